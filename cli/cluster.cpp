@@ -82,6 +82,10 @@ void print_status(json::value const& s) {
                     withheld.is_object() ? plain_text(withheld.at("rights")) : ""});
     }
     spaces.print();
+    json::array building;
+    for (auto const all = member_of(s, "indexes"); auto const& one : all.is_array() ? all.get_array() : json::array())
+        if (one.at("percent_built") != 100) building.push_back(one);
+    print_indexes(building);
     table alarms({"LAST RAISED", "STATE", "ALARM"});
     for (auto const all = member_of(s, "alarms"); auto const& a : all.is_array() ? all.get_array() : json::array())
         alarms.add({dunlin::time_text(std::chrono::milliseconds(a.at("last").to_number<std::int64_t>())),

@@ -74,6 +74,20 @@ std::vector<command> const& commands() {
           {"--limit", "N", "at most so many; the default is 100 on a terminal, and all otherwise"}},
          "It prints a line of JSON for each key."},
         {"count", "ADDRESS TYPE [PREFIX]", "how many objects there are", 2, 3, count, {space}},
+        {"query", "ADDRESS TYPE [CONDITION...]", "selects, orders or counts objects by their fields", 2, 10'000, query,
+         {space, {"--order", "FIELD", "in the order of this field"},
+          {"--descending", nullptr, "the greatest value first"},
+          {"--limit", "N", "at most so many; the default is 100 on a terminal and for counts, and all otherwise"},
+          {"--objects", nullptr, "also the objects"},
+          {"--count", nullptr, "prints only how many there are"},
+          {"--count-by", "FIELD", "prints the most frequent values of this field"},
+          {"--scan", nullptr, "reads all objects, so it needs no index"}},
+         "A condition is FIELD=VALUE, FIELD__in=A,B,C or FIELD__isnull. For bounds, use __gte, __gt, __lte and __lt.\n"
+         "It uses an index that the program has made. Name the fields in the order that `dunlin indexes` shows.\n"
+         "    dunlin query 127.0.0.1:7700 player city=Oslo --order score --descending --limit 10"},
+        {"indexes", "ADDRESS", "the indexes in the file of a node, and how far they are built", 1, 1, list_indexes},
+        {"indexes drop", "ADDRESS TYPE INDEX", "deletes an index from the file of a node", 3, 3, drop_index, {space},
+         "Each node has its own indexes. The next query that needs this one builds it again."},
         {"du", "ADDRESS [TYPE]", "the largest types and objects", 1, 2, sizes,
          {space, {"--limit", "N", "so many objects, up to 100; the default is 10"}}},
         {"get", "ADDRESS TYPE KEY", "an object, as that node sees it", 3, 3, get, {space}},
@@ -93,12 +107,12 @@ std::vector<command> const& commands() {
          "The exit status is 3 if something remains that a purge cannot reach."},
         {"backup", "ADDRESS FILE", "copies the data of a running node to FILE on this machine", 2, 2, backup, {},
          "Shards that this node lacks come from other members, so this machine must reach them too."},
-        {"verify", "ADDRESS or FILE", "compares a node with its peers, or checks a backup", 1, 1,
+        {"verify", "ADDRESS or FILE", "compares a node with its peers and checks its indexes, or checks a backup", 1, 1,
          [](call const& c) {
              if (c.has("--cluster")) return verify_cluster(c);
              return is_file(c.words[0]) ? verify_backup(c) : verify(c.words[0], c.key);
          }, {{"--cluster", nullptr, "compares each node with its peers, and so covers all shards"}},
-         "The exit status is 3 if the nodes differ."},
+         "The exit status is 3 if the nodes differ, or an index was damaged. The node builds that index again."},
         {"restore", "BACKUP FILE", "makes a data file of a backup", 2, 2, restore,
          {{"--member", nullptr, "for a new member of the cluster that the backup is from"},
           {"--new-cluster", nullptr, "for the first node of a new cluster, whose jobs are paused"}}},

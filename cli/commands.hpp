@@ -90,6 +90,14 @@ int erase(call const& c);
 int list(call const& c);
 int count(call const& c);
 int sizes(call const& c);
+// queries.cpp
+int query(call const& c);
+int list_indexes(call const& c);
+int drop_index(call const& c);
+/// Prints a table of the member `indexes` of a status.
+void print_indexes(boost::json::value const& all);
+/// Lets the node check its indexes, and says the result on standard error. Null if it has none.
+boost::json::value check_indexes(connection& node);
 // backup.cpp, restore.cpp, export.cpp, import.cpp
 int backup(call const& c);
 int verify_backup(call const& c);

@@ -98,7 +98,7 @@ int list(call const& c) {
     return std::cout ? 0 : 1;
 }
 
-/// It reads the objects step by step, so that it leaves no index in the memory of the node.
+/// It reads the objects step by step, so that it leaves no index in the file of the node.
 int count(call const& c) {
     if (c.word(2).empty()) return print_json(read_usage(c, 0).types[c.words[1]].objects);
     auto node = c.connect();

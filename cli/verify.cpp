@@ -51,23 +51,37 @@ int show_summary(boost::json::value const& report) {
     return 1;
 }
 
+/// Returns true if one of them was damaged.
+bool add_indexes(boost::json::value const& checked, boost::json::value& report) {
+    if (checked.is_null()) return false;
+    report.as_object()["indexes"] = checked;
+    return !checked.at("damaged").as_array().empty();
+}
+
 } // namespace
 
 int verify(std::string const& address, key_source const& key) {
     using namespace std::chrono_literals;
     int status = 1;
     unsigned polls = 0;
+    boost::json::value indexes;
+    {
+        connection node(address, key);
+        indexes = check_indexes(node);
+    }
     ask_on(address, key, {"verify", "begin"}, [&](dunlin::tool_reply answer) -> std::vector<std::string> {
         if (answer.failed && answer.text == dunlin::unknown_question)
             answer.text = "this node is of an older release, which does not know `dunlin verify`";
         if (answer.failed) return print(answer, address), std::vector<std::string>();
-        auto const report = boost::json::parse(answer.text);
+        auto report = boost::json::parse(answer.text);
         bool const is_running = field_text(report, "result") == "running";
         if (!is_running || ++polls % 10 == 0)
             std::cerr << field_number(report, "percent") << " %, " << field_number(report, "compared")
                       << " objects compared\n";
         if (is_running) return std::this_thread::sleep_for(100ms), std::vector<std::string>{"verify", "report"};
         status = show_summary(report);
+        if (add_indexes(indexes, report)) status = 3;
+        if (!indexes.is_null()) answer.text = boost::json::serialize(report);
         if (print(answer, address) && status == 0) status = 1;
         return {};
     });
@@ -100,7 +114,7 @@ int verify_cluster(call const& c) {
         std::cerr << dunlin::printable(node->address()) << ": " << field_number(report, "compared")
                   << " objects compared\n";
         auto const status = show_summary(report);
-        differs = differs || status == 3;
+        differs = add_indexes(check_indexes(*node), report) || differs || status == 3;
         is_complete = is_complete && status != 1;
         report.as_object()["address"] = node->address();
         reports.push_back(std::move(report));

@@ -1,5 +1,5 @@
-// Indexed: indexed<F> is a field of type F by which queries can sort the objects of a type. Each node that queries by
-// the field keeps an index (lib/query.hpp).
+// Indexed: indexed<F> is a field of type F by which queries can select and sort the objects of a type. Each node that
+// queries by the field keeps an index (lib/query.hpp).
 //
 //   struct player { dunlin::indexed<dunlin::counter> score; };
 //   node.all<player>().order_by(&player::score, dunlin::descending).limit(10)
@@ -8,25 +8,29 @@
 //             `indexed` at any time: nodes with it and nodes without it understand each other.
 //
 // F needs a value() with an order: counter, bounded_counter, flag, latest, maximum and minimum of numbers, enums, bool,
-// double, strings and bytes. Objects are sorted by value(), which is T() if the field was never set.
-// Size    It adds nothing to the object. On a node that queries, the index takes about 160 bytes per object.
+// double, strings and bytes. Objects are sorted by value(), which is T() if the field was never set. F may also be a
+// latest of a std::optional of these, or a set of them. A set selects its object by each element.
+// Size    It adds nothing to the object.
 // Errors  They are those of F. Inside a nested struct or a map, indexed<F> is a plain F, and you cannot query by it.
 // Source  This is the secondary index of databases.
 #pragma once
 #include "maximum.hpp"
 #include "object.hpp"
+#include "type/index_values.hpp"
 
 namespace dunlin {
 
 /// The type of a field's value(), without reference and const.
-template <class F> struct field_value {
-    using type = void;
-};
+template <class F> struct field_value { using type = void; };
 template <class F>
-    requires requires(F const& f) { f.value(); }
+requires requires(F const& f) { f.value(); }
 struct field_value<F> {
     using type = std::remove_cvref_t<decltype(std::declval<F const&>().value())>;
 };
+template <class T, class Policy> class set;
+template <class F> constexpr bool is_set_field = false;
+template <class T, class Policy> constexpr bool is_set_field<set<T, Policy>> = true;
+template <class T, class Policy> struct field_value<set<T, Policy>> { using type = T; };
 template <class F> using value_of_field = typename field_value<F>::type;
 
 class expiry;
@@ -37,15 +41,32 @@ template <class F> constexpr bool changes_by_itself = std::same_as<F, expiry>;
 template <class T> constexpr bool changes_by_itself<present<T>> = true;
 template <class T> constexpr bool changes_by_itself<ephemeral<T>> = true;
 
+template <class V> constexpr bool has_order = ordered_value<V> || std::is_enum_v<V>;
+template <class V> constexpr bool is_optional_with_order = false;
+template <class V> constexpr bool is_optional_with_order<std::optional<V>> = has_order<V>;
+
 template <class F>
 concept indexable = field_type<F> && !changes_by_itself<F> && value<value_of_field<F>> &&
-                    (ordered_value<value_of_field<F>> || std::is_enum_v<value_of_field<F>>);
+                    (has_order<value_of_field<F>> || (is_optional_with_order<value_of_field<F>> && !is_set_field<F>));
+
+class counter;
+class flag;
+class disable_wins_flag;
+template <class T> class latest;
+/// False for a class of the program. Its value() may change with the program, so its index is not kept in the file.
+template <class F> constexpr bool has_own_value =
+    !(std::same_as<F, counter> || std::same_as<F, bounded_counter> || std::same_as<F, flag> ||
+      std::same_as<F, disable_wins_flag> || is_set_field<F>);
+template <class T> constexpr bool has_own_value<latest<T>> = false;
+template <class T> constexpr bool has_own_value<maximum<T>> = false;
+template <class T> constexpr bool has_own_value<minimum<T>> = false;
 
 template <class F> class indexed : public F {
     static_assert(
         indexable<F>,
         "an indexed field has a value() with an order: counter, bounded_counter, flag, latest<T>, maximum<T> or "
-        "minimum<T> of numbers, enums, bool, strings or bytes");
+        "minimum<T> of numbers, enums, bool, strings or bytes; or it is a latest<std::optional<T>> or a set<T> of "
+        "these");
 
 public:
     using value_type = value_of_field<F>;
@@ -57,7 +78,11 @@ public:
     static void put_value(value_type const& v, encoder& out) {
         if constexpr (std::floating_point<value_type>)
             value_codec<value_type>::put(out, v == 0 ? value_type(0) : v);
-        else
+        else if constexpr (is_optional_with_order<value_type>) {
+            encoder plain;
+            value_codec<value_type>::put(plain, v);
+            out.raw(sortable_value('a', plain.take()));
+        } else
             value_codec<value_type>::put(out, v);
     }
 };

@@ -186,7 +186,7 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
         auto* const index = body->features().indexes.find(t, field);
         if (!index)
             return done(explained(node_errc::not_indexed, "'" + printable(field) + "'"), listed_keys({}, cursor));
-        body->features().indexes.read(*index, range, 0, [range, done](auto failed, index_page page) {
+        body->features().indexes.read(*index, range, std::nullopt, [range, done](auto failed, index_page page) {
             std::vector<std::string> keys;
             for (auto& row : page.rows) keys.push_back(std::move(row.key));
             auto const next = range.skip + keys.size();

@@ -145,8 +145,8 @@ public:
         return wait_for<void(boost::system::error_code, listed_keys)>(std::forward<Token>(token),
                                                                       listing(std::move(type), cursor, limit));
     }
-    /// Like list() above, but ordered by an indexed field (query.hpp), and by key where values are equal. The program
-    /// on this node must have run a query in this order before; otherwise the error is not_indexed. The cursor counts
+    /// Like list() above, but ordered by an indexed field (query.hpp), and by key where values are equal. A query
+    /// on this node must have made that index; otherwise the error is not_indexed. The cursor counts
     /// objects, so a page may repeat or miss objects that have moved since the previous page.
     template <class Token = default_token> auto list(std::string type, std::string field, bool greatest_first,
                                                      page_cursor cursor, std::size_t limit,

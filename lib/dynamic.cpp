@@ -1,5 +1,5 @@
 #include "dynamic.hpp"
-#include "../crdt/type/shown_value.hpp"
+#include "../crdt/type/index_values.hpp"
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "space/space_body.hpp"
@@ -34,78 +34,129 @@ call_start<std::optional<dynamic_change>> dynamic_watch::waiting() const {
 
 // ---- queries
 
-/// The value of the field before becomes a part of the group.
-dynamic_query dynamic_query::with_field(std::string_view field) const {
+static std::string sortable_for(indexed_field const& field, dynamic_value const& v) {
+    char const kind = index_kind(*field.type);
+    return sortable_value(kind, v.bytes_of_kind(kind));
+}
+
+indexed_field dynamic_query::field_named(std::string_view field) const {
     if (is_ordered_) throw_bad_call("where() and order_by() cannot follow order_by()");
-    if (!type_.form().at(field).is_indexed)
-        throw boost::system::system_error(node_errc::not_indexed, "declare '" + printable(field) + "' as indexed");
+    if (!type_.form().at(field).is_indexed && conditions_.origin != row_origin::scan)
+        throw boost::system::system_error(node_errc::not_indexed,
+                                          "declare '" + printable(field) + "' as indexed, or ask for a scan");
+    return indexed_field_named(type_, field);
+}
+
+template <class Change> dynamic_query dynamic_query::with(Change change) const {
     auto other = *this;
-    if (!fields_.empty()) {
-        encoder group;
-        group.bytes(std::exchange(other.range_.from, std::nullopt).value());
-        other.range_.group += group.view();
-        other.range_.to.reset();
-        other.range_.after.reset();
-    }
-    other.fields_.push_back(indexed_field_named(type_, field));
+    change(other);
     return other;
 }
 
-char dynamic_query::value_kind() const {
-    if (fields_.empty()) throw_bad_call("this query needs where() or order_by() first");
-    return shown_kind(*fields_.back().type);
+/// What concerns the page, and not the values, stays.
+dynamic_query dynamic_query::planned(query_plan plan) const {
+    plan.range.skip = plan_.range.skip;
+    plan.range.limit = plan_.range.limit;
+    plan.range.wants_total = plan_.range.wants_total;
+    return with([&](dynamic_query& q) { q.plan_ = std::move(plan); });
 }
 
-std::string dynamic_query::bytes_of(dynamic_value const& v) const {
-    auto const& bytes = v.bytes_of_kind(value_kind());
-    return v.kind() == 'd' && v.as<double>() == 0 ? dynamic_value(0.0).bytes() : bytes;
+template <class Add> dynamic_query dynamic_query::narrowed(Add add) const {
+    auto const other = with([&](dynamic_query& q) { add(q.conditions_); });
+    return other.planned(other.conditions_.plan());
+}
+
+dynamic_query dynamic_query::scan() const {
+    return with([](dynamic_query& q) { q.conditions_.origin = q.plan_.origin = row_origin::scan; });
 }
 
 dynamic_query dynamic_query::where(std::string_view field, dynamic_value const& v) const {
-    return with_field(field).at_least(v).at_most(v);
+    auto const named = field_named(field);
+    return narrowed([&](conditions& all) { all.add_equal(named, sortable_for(named, v)); });
+}
+
+dynamic_query dynamic_query::where(std::string_view field, comparison_with how, dynamic_value const& v) const {
+    auto const named = field_named(field);
+    return narrowed([&](conditions& all) { all.add_bound(named, how, sortable_for(named, v)); });
+}
+
+dynamic_query dynamic_query::where_any(std::string_view field, std::vector<dynamic_value> const& values) const {
+    auto const named = field_named(field);
+    std::vector<std::string> bytes;
+    bytes.reserve(values.size());
+    for (auto const& v : values) bytes.push_back(sortable_for(named, v));
+    return narrowed([&](conditions& all) { all.add_one_of(named, std::move(bytes)); });
 }
 
 dynamic_query dynamic_query::order_by(std::string_view field, order by) const {
-    auto other = with_field(field);
-    other.range_.descending = by == descending;
+    auto other = planned(conditions_.plan_order(field_named(field), by == descending));
     other.is_ordered_ = true;
     return other;
 }
 
-dynamic_query dynamic_query::at_least(dynamic_value const& v) const {
-    auto other = *this;
-    other.range_.from = bytes_of(v);
+dynamic_query dynamic_query::count_by(std::string_view field) const {
+    auto unordered = *this;
+    unordered.is_ordered_ = false;
+    auto other = planned(conditions_.plan_counts(unordered.field_named(field)));
+    other.is_ordered_ = true;
     return other;
+}
+
+char dynamic_query::value_kind() const {
+    if (plan_.shape.fields.empty()) throw_bad_call("this query needs where() or order_by() first");
+    return plan_.kind;
+}
+
+std::string dynamic_query::bytes_of(dynamic_value const& v) const {
+    if (!value_kind()) throw_bad_call("the rows of this query have no values: call order_by() first");
+    return sortable_for(plan_.shape.fields.back(), v);
+}
+
+dynamic_query dynamic_query::at_least(dynamic_value const& v) const {
+    return with([&](dynamic_query& q) { q.plan_.range.from = bytes_of(v); });
 }
 
 dynamic_query dynamic_query::at_most(dynamic_value const& v) const {
-    auto other = *this;
-    other.range_.to = bytes_of(v);
-    return other;
+    return with([&](dynamic_query& q) { q.plan_.set_greatest(bytes_of(v)); });
 }
 
 dynamic_query dynamic_query::after(std::string key, dynamic_value const& v) const {
-    auto other = *this;
-    other.range_.after = index_row{std::move(key), bytes_of(v)};
-    return other;
+    return with([&](dynamic_query& q) { q.plan_.set_after(std::move(key), bytes_of(v)); });
+}
+
+dynamic_query dynamic_query::after(std::string key) const {
+    if (value_kind()) throw_bad_call("the rows of this query have values: pass that of the last row too");
+    return with([&](dynamic_query& q) { q.plan_.set_after(std::move(key), {}); });
 }
 
 dynamic_query dynamic_query::skip(std::size_t n) const {
-    auto other = *this;
-    other.range_.skip = n;
-    return other;
+    return with([&](dynamic_query& q) { q.plan_.range.skip = n; });
 }
 
 dynamic_query dynamic_query::limit(std::size_t n) const {
-    auto other = *this;
-    other.range_.limit = n;
-    return other;
+    return with([&](dynamic_query& q) {
+        q.plan_.range.limit = n;
+        q.has_limit_ = true;
+    });
+}
+
+dynamic_query dynamic_query::without_total() const {
+    return with([](dynamic_query& q) { q.plan_.range.wants_total = false; });
+}
+
+dynamic_query dynamic_query::with_json() const {
+    return with([](dynamic_query& q) { q.with_json_ = true; });
 }
 
 query_body dynamic_query::body() const {
     value_kind();
-    query_body what(in_, type_, fields_);
-    what.range() = range_;
+    return body_or_all();
+}
+
+query_body dynamic_query::body_or_all() const {
+    query_body what(in_, type_, plan_);
+    what.has_limit = has_limit_;
+    what.with_json = with_json_;
     return what;
 }
 

@@ -37,25 +37,45 @@ private:
     call_start<std::optional<dynamic_change>> waiting() const;
 };
 
-/// Selects and orders objects by their indexed fields. A row's value has the kind of the last of these fields.
+/// Selects and orders objects by their indexed fields.
 class dynamic_query {
 public:
     dynamic_query(query_scope in, dynamic_type type) : in_(std::move(in)), type_(type) {}
 
+    /// Call it first. The fields of a scan need not be indexed.
+    dynamic_query scan() const;
     /// These throw not_indexed.
     dynamic_query where(std::string_view field, dynamic_value const& v) const;
+    dynamic_query where(std::string_view field, comparison_with how, dynamic_value const& v) const;
+    dynamic_query where_any(std::string_view field, std::vector<dynamic_value> const& values) const;
     dynamic_query order_by(std::string_view field, order by = ascending) const;
+    /// The rows are counts then, see count_in().
+    dynamic_query count_by(std::string_view field) const;
     /// These need a field: call them behind where() or order_by().
     dynamic_query at_least(dynamic_value const& v) const;
     dynamic_query at_most(dynamic_value const& v) const;
     dynamic_query after(std::string key, dynamic_value const& v) const;
+    /// For rows without values.
+    dynamic_query after(std::string key) const;
     dynamic_query skip(std::size_t n) const;
     dynamic_query limit(std::size_t n) const;
+    dynamic_query without_total() const;
+    dynamic_query with_json() const;
 
+    /// That of the field that was named last. It is 0 behind where_any(), whose rows have no values. plain_value()
+    /// turns the bytes of a row into those of a dynamic_value.
     char value_kind() const;
+    dynamic_type type() const { return type_; }
     std::optional<std::size_t> rank(std::string_view key) const { return body().rank(key); }
+    template <class Token = default_token> auto read_rank(std::string key, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::optional<std::size_t>)>(std::forward<Token>(token),
+                                                                                     body().ranking_of(std::move(key)));
+    }
     template <class Token = default_token> auto read(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, index_page)>(std::forward<Token>(token), body().reading());
+    }
+    template <class Token = default_token> auto count(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), body().counting());
     }
     /// With a new `last`, it returns the present rows. Later calls wait until they differ from those returned last.
     template <class Token = default_token>
@@ -63,19 +83,30 @@ public:
         return wait_for<void(boost::system::error_code, std::optional<index_page>)>(std::forward<Token>(token),
                                                                                     body().next(last));
     }
+    /// These two iterate over the selected objects, or over all if nothing is selected.
+    std::shared_ptr<iteration_place> begin_iteration() const { return body_or_all().begin_iteration(); }
+    template <class Token = default_token>
+    auto next_objects(std::shared_ptr<iteration_place> const& place, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, opened_objects)>(std::forward<Token>(token),
+                                                                         body_or_all().next_objects(place));
+    }
     /// Of all objects of the type, whatever this query selects.
     key_query keys() const { return {in_, type_}; }
 
 private:
     query_scope in_;
     dynamic_type type_;
-    indexed_fields fields_;
-    index_range range_;
-    bool is_ordered_ = false;
+    conditions conditions_;
+    query_plan plan_;
+    bool is_ordered_ = false, has_limit_ = false, with_json_ = false;
 
-    dynamic_query with_field(std::string_view field) const;
+    indexed_field field_named(std::string_view field) const;
+    template <class Change> dynamic_query with(Change change) const;
+    template <class Add> dynamic_query narrowed(Add add) const;
+    dynamic_query planned(query_plan plan) const;
     std::string bytes_of(dynamic_value const& v) const;
     query_body body() const;
+    query_body body_or_all() const;
 };
 
 class dynamic_objects {

@@ -6,6 +6,7 @@
 #include "../crdt/list.hpp"
 #include "../crdt/map.hpp"
 #include "../crdt/type/applying.hpp"
+#include "../crdt/type/index_values.hpp"
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
 #include "error.hpp"
@@ -97,8 +98,9 @@ public:
         auto const& form = field(0);
         if (is_indexed) expect('>');
         if (!word().empty() || !rest_.empty()) fail("its type has more text behind its end");
-        if (is_indexed && (std::string_view("iubdsy").find(shown_kind(*form.ops)) == std::string_view::npos))
-            fail("only a counter, a flag, or one number, string or time can be indexed");
+        if (is_indexed && !index_kind(*form.ops))
+            fail(
+                "only a counter, a flag, one number, string or time, an optional one, or a set of them can be indexed");
         if (form.members.empty() && form.ops->kind().size() > kind_registry::kind_bytes_max)
             fail("its type is too long");
         return {form, is_indexed};

@@ -66,7 +66,7 @@ public:
         return wait_for<void(boost::system::error_code, key_page)>(std::forward<Token>(token), reading());
     }
     /// Counts the keys of all pages. With a prefix or after(), it reads these objects. Otherwise only the first call
-    /// reads them, and then the node keeps the count in an index, as long as that fits into its memory.
+    /// ever reads them, and then the node keeps the count in its file.
     template <class Token = default_token> auto count(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), counting());
     }

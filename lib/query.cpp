@@ -1,9 +1,11 @@
 #include "query.hpp"
-#include "../crdt/type/shown_value.hpp"
+#include "../crdt/type/index_values.hpp"
 #include "../net/explain.hpp"
 #include "call/refusal.hpp"
+#include "service/iteration.hpp"
 #include "service/operations.hpp"
 #include "service/page_watch.hpp"
+#include "space/core/index/index_shape.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
@@ -24,41 +26,123 @@ std::shared_ptr<page_handler> asked_by(page_handler handler, any_io_executor to)
         });
     return asked;
 }
+
+/// Makes a call that passes the page of `inner` through `f`.
+template <class Value, class F> call_start<Value> from_exact_page(call_start<index_page> inner, F f) {
+    return [inner = std::move(inner), f](auto who) {
+        auto handler = handler_of(std::move(who));
+        auto slot = boost::asio::get_associated_cancellation_slot(handler);
+        auto answer = [f, h = std::move(handler)](boost::system::error_code ec, index_page page) mutable {
+            if (!ec && !page.exact) ec = node_errc::object_unknown;
+            std::move(h)(ec, ec ? Value() : f(std::move(page)));
+        };
+        wait_for<void(boost::system::error_code, index_page)>(
+            boost::asio::bind_cancellation_slot(slot, std::move(answer)), inner);
+    };
+}
+
+index_range range_for_rank(index_range range, std::string key) {
+    range.result = index_result::rank;
+    range.after = index_row{std::move(key), {}};
+    return range;
+}
+
+std::optional<std::size_t> rank_in(index_page const& page) {
+    return page.rows.empty() ? std::nullopt : std::optional(page.first);
+}
+
+[[noreturn]] void throw_missing_index(struct_ops const& type, index_shape const& shape) {
+    throw boost::system::system_error(
+        reworded(node_errc::not_indexed,
+                 "the type '" + printable(type.name()) + "' has no index '" +
+                     printable(index_title(definition_of(shape, type))) +
+                     "' on this node, so the query would read all objects; ask for a scan to allow that"));
+}
 } // namespace
 
 indexed_field indexed_field_named(struct_ops const& type, std::string_view name) {
     for (auto const& m : type.members())
-        if (m.name == name && std::string_view("iubdsy").find(shown_kind(*m.type)) != std::string_view::npos)
-            return {m.offset, m.number, m.type, nullptr};
+        if (m.name == name && index_kind(*m.type)) return {m.offset, m.number, m.type, nullptr};
     throw boost::system::system_error(
         reworded(node_errc::not_indexed,
                  "'" + printable(type.name()) + "' has no field '" + printable(name) + "' with an order"));
 }
 
-query_body::query_body(query_scope in, struct_ops const& type, indexed_fields const& fields) : scope_(std::move(in)) {
-    if (!scope_.shards()) {
-        index_ = &body().features().indexes.of(body().type_of(type), fields);
+query_body::query_body(query_scope in, struct_ops const& type, query_plan plan)
+    : scope_(std::move(in)), type_(&type), plan_(std::move(plan)) {
+    if (scope_.shards()) {
+        sharding::declare(*scope_.shards(), type);
+    } else if (auto& known = body().type_of(type); plan_.origin != row_origin::scan) {
+        index_ = &body().features().indexes.of(known, plan_.shape);
+        if (plan_.origin == row_origin::existing_index && !indexes::exists(*index_))
+            throw_missing_index(type, plan_.shape);
+        plan_.shape = {}; // so that a copy of the query allocates nothing
         return;
     }
-    sharding::declare(*scope_.shards(), type);
-    sharding::index_name name{type.name(), {}};
-    for (auto const& one : fields) name.fields.push_back(type.at_offset(one.offset).name);
-    name_ = std::make_shared<sharding::index_name>(std::move(name));
+    name_ = std::make_shared<sharding::index_name>(sharding::index_name::of(type, plan_.shape, plan_.origin));
+}
+
+sharding::index_name query_body::name() const {
+    return name_ ? *name_ : sharding::index_name::of(*type_, indexes::shape_of(*index_), plan_.origin);
 }
 
 std::optional<index_page> query_body::local() const {
-    return index_ ? body().features().indexes.page(*index_, range_) : std::nullopt;
+    return index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
 }
+
+std::optional<index_page> query_body::at_once() const {
+    return index_ ? body().features().indexes.page_at_once(*index_, range()) : std::nullopt;
+}
+
 std::optional<std::size_t> query_body::rank(std::string_view key) const {
-    return index_ ? body().features().indexes.rank(*index_, key, range_) : std::nullopt;
+    auto const page =
+        index_ ? body().features().indexes.page(*index_, range_for_rank(range(), std::string(key))) : std::nullopt;
+    return page && page->exact ? rank_in(*page) : std::nullopt;
 }
 
 call_start<index_page> query_body::reading() const {
-    if (name_) return service::as_call(service::query, scope_, {*name_, range_});
-    return [what = *this](auto who) { what.read(handler_of(std::move(who))); };
+    if (name_ || with_json)
+        return service::as_call(with_json ? service::query_objects : service::query, scope_, {name(), range()});
+    return [what = *this](auto who) { what.read(nullptr, handler_of(std::move(who))); };
+}
+
+call_start<index_page> query_body::reading_exactly() const {
+    return from_exact_page<index_page>(reading(), [](index_page page) { return page; });
+}
+
+call_start<std::size_t> query_body::counting() const {
+    auto all = *this;
+    all.with_json = false;
+    all.range().after.reset();
+    all.range().skip = all.range().limit = 0;
+    all.range().wants_total = true;
+    return from_exact_page<std::size_t>(all.reading(), [](index_page const& page) { return page.total; });
+}
+
+call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) const {
+    if (!index_)
+        throw_bad_call("a scan and a query of a sharded space have no ranks: count the rows before the object");
+    auto one = *this;
+    one.with_json = false;
+    one.range() = range_for_rank(range(), std::move(key));
+    return from_exact_page<std::optional<std::size_t>>(one.reading(), rank_in);
+}
+
+std::shared_ptr<iteration_place> query_body::begin_iteration() const {
+    if (scope_.shards())
+        throw_bad_call(
+            "the objects of a sharded space are on other nodes: read them as JSON, or call a shard function");
+    return std::make_shared<iteration_place>(iteration_place{range().after, -1, has_limit ? range().limit : SIZE_MAX});
+}
+
+call_start<opened_objects> query_body::next_objects(std::shared_ptr<iteration_place> const& place) const {
+    service::iteration const next{{name(), range()}, not_empty(place, "cursor"), has_limit};
+    return service::next_objects(scope_.in(), next);
 }
 
 call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
+    if (with_json || plan_.origin == row_origin::scan)
+        throw_bad_call("a scan and a query with objects cannot be watched: watch the rows of an index, or the type");
     return [what = *this, last = not_empty(last, "watch")](auto who) {
         auto handler = handler_of(std::move(who));
         if (std::exchange(last->waits, true))
@@ -73,14 +157,14 @@ call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_
         };
         page_handler bound = boost::asio::bind_cancellation_slot(slot, std::move(answer));
         if (what.name_) return what.read_others_of_shards(last, std::move(bound));
-        what.read_others({last, &last->page}, std::move(bound));
+        what.read({last, &last->page}, std::move(bound));
     };
 }
 
 /// After an error, the next call begins a new watch.
 void query_body::read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const {
     auto const asked = asked_by(std::move(handler), scope_.executor());
-    if (!last->of_shards) last->of_shards = std::make_shared<sharding::page_watch>(*scope_.shards(), *name_, range_);
+    if (!last->of_shards) last->of_shards = std::make_shared<sharding::page_watch>(*scope_.shards(), *name_, range());
     last->of_shards->await_other(last->page, [asked, &reported = *last](boost::system::error_code ec, index_page p) {
         if (!*asked) return; // otherwise the handler keeps `reported` alive
         ec ? reported.of_shards.reset() : void(reported.page = p);
@@ -88,32 +172,21 @@ void query_body::read_others_of_shards(std::shared_ptr<reported_page> const& las
     });
 }
 
-void query_body::read(page_handler handler) const {
-    auto asked = asked_by(std::move(handler), body().executor());
-    scope_.in().when_synced([what = *this, asked](boost::system::error_code failed) {
-        if (!*asked) return;
-        if (failed) return std::move(*asked)(failed, index_page());
-        what.body().features().indexes.read(*what.index_, what.range_, 0, std::move(*asked));
-    });
-}
-
-/// Waits until the rows of the query differ from `last`. The version of the index changes whenever any row changes, but
-/// most rows are outside the range of the query. So `looked` compares the rows themselves, and waits again if they are
-/// the same. A cancelled call does not change `last`.
-void query_body::read_others(std::shared_ptr<index_page> last, page_handler handler) const {
+/// A cancelled call does not change `last`.
+void query_body::read(std::shared_ptr<index_page> last, page_handler handler) const {
     auto slot = boost::asio::get_associated_cancellation_slot(handler);
     auto asked = asked_by(std::move(handler), body().executor());
     scope_.in().when_synced([what = *this, last, slot, asked](boost::system::error_code failed) {
         if (!*asked) return;
         if (failed) return std::move(*asked)(failed, index_page());
-        auto looked = [what, last, asked](boost::system::error_code ec, index_page p) {
-            bool same = last->version && p.rows == last->rows && p.first == last->first && p.exact == last->exact;
-            if (!ec) *last = std::move(p);
-            if (!ec && same) return what.read_others(last, std::move(*asked));
-            std::move (*asked)(ec, ec ? index_page() : *last);
+        auto& all = what.body().features().indexes;
+        if (!last) return all.read(*what.index_, what.range(), std::nullopt, std::move(*asked));
+        auto looked = [last, asked](boost::system::error_code ec, index_page p) {
+            if (!ec) *last = p;
+            std::move (*asked)(ec, std::move(p));
         };
-        what.body().features().indexes.read(*what.index_, what.range_, last->version,
-                                            boost::asio::bind_cancellation_slot(slot, std::move(looked)));
+        all.read(*what.index_, what.range(), last->version ? std::optional(*last) : std::nullopt,
+                 boost::asio::bind_cancellation_slot(slot, std::move(looked)));
     });
 }
 

@@ -127,6 +127,12 @@ awaitable<space> sharded::visit(sharding::address in, std::uint32_t shard) {
 
 void sharding::declare(address const& in, struct_ops const& type) { keeper_at(in).declare(type); }
 
+struct_ops const* sharding::declared_type(address const& in, std::string_view name) {
+    auto const& all = keeper_at(in).declared();
+    auto const found = std::ranges::find(all, name, &struct_ops::name);
+    return found == all.end() ? nullptr : *found;
+}
+
 void sharded::declare(struct_ops const& type) const { sharding::declare(in_, type); }
 
 query_scope sharded::scope() const { return query_scope(std::make_shared<sharding::address const>(in_)); }

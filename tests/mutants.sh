@@ -136,6 +136,10 @@ index     index_trusts_the_clock                 sim_tests   query.*
 index     index_outlives_a_joined_state          sim_tests   query.*
 index     index_answers_who_gave_up              sim_tests   query.*
 index     index_waits_for_an_entry               sim_tests   query.*
+index     index_lacks_what_is_not_saved          sim_tests   heavy_index_histories.*
+index     index_lacks_pending_deltas             sim_tests   heavy_index_histories.*
+index     index_trusts_a_program_without_it      sim_tests   heavy_index_histories.*
+index     index_build_undoes_a_later_write       sim_tests   heavy_index_histories.*
 ephemeral ephemeral_is_logged                    sim_tests   ephemeral.makes_no_entry*
 ephemeral ephemeral_oldest_wins                  net_tests   ephemeral_table.*
 ephemeral ephemeral_oldest_wins                  sim_tests   ephemeral.*

@@ -112,6 +112,16 @@ public:
         live(v) ? access_.put(v, out) : out.raw(nothing());
         return out.take();
     }
+    /// The bytes that the program would see if the register had this value.
+    std::string shown_for(bytes_view value) const {
+        std::vector<std::max_align_t> blank(size() / sizeof(std::max_align_t) + 1);
+        encoder out;
+        make(blank.data());
+        access_.get(blank.data(), value);
+        access_.put(blank.data(), out);
+        destroy(blank.data());
+        return out.take();
+    }
     /// Writes the value, unless a maximum or a minimum has a better one. Returns whether it has written.
     bool offer(void* v, bytes_view value) const {
         bool const is_ordered = view_ == register_view::maximum || view_ == register_view::minimum;

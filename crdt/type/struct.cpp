@@ -15,7 +15,9 @@ void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, 
     to.push_back({full, field_id(full, type.kind()), offset, &type, unsigned(to.size())});
 }
 
-struct_ops::struct_ops(std::string name) : struct_ops(std::move(name), 8, [](void*) {}, [](void*) {}, {}) {}
+struct_ops::struct_ops(std::string name)
+    : struct_ops(
+          std::move(name), 8, [](void*) {}, [](void*) {}, {}) {}
 
 struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
                        std::vector<member> members)
@@ -103,6 +105,18 @@ bool struct_ops::shows(void const* v, std::int64_t now_ms) const {
     bool any = false;
     each(v, [&](type_ops const& p, void* x) { any = any || (!is_deadline(p) && is_life(p) && p.shows(x, now_ms)); });
     return any;
+}
+
+struct_ops::support struct_ops::support_of(void const* v, bool undeclared_may_end) const {
+    auto best = support::none;
+    auto const add = [&](type_ops const& p, void const* x, bool may_end) {
+        if (best != support::lasting && !is_deadline(p) && is_life(p) && p.live(x))
+            best = may_end || p.may_end() ? support::timed : support::lasting;
+    };
+    for (auto const& m : members_) add(*m.type, at(v, m.offset), false);
+    if (auto const* const others = unknown(v))
+        for (auto const& i : *others) add(*i.type, i.value, undeclared_may_end && i.type->nested());
+    return best;
 }
 
 /// Expired elements in an undeclared field are erased by the nodes that declare it. But the search for the first

@@ -55,6 +55,10 @@ public:
     /// True if something was written, or a deadline was set, since begin_anew.
     bool has_begun(void const* v) const;
     bool shows(void const* v, std::int64_t now_ms) const override;
+    /// What lets the struct exist, if its own deadline is left aside. `timed`: only elements that may expire.
+    enum class support : std::uint8_t { none, timed, lasting };
+    /// `undeclared_may_end`: the structs in undeclared fields may have deadlines, which their operations do not know.
+    support support_of(void const* v, bool undeclared_may_end) const;
     void end(void* v, expiry_walk& e) const override;
     bool vacant(void const* v) const override;
     bool flush(void* v, delta_writer& f) const override;

@@ -1,5 +1,4 @@
 #include "gateway.hpp"
-#include "../../crdt/type/shown_value.hpp"
 #include "../call/any_waiter.hpp"
 #include "../node/node_body.hpp"
 #include "program_pages.hpp"
@@ -64,16 +63,15 @@ void gateway::authorize(authorize_function decides) const { server_->router().au
 
 void gateway::add_type(struct_ops const& type) const { server_->router().declare(type); }
 
-void gateway::add_index(struct_ops const& type, indexed_fields fields, std::string kinds) const {
-    server_->router().add(web::served_index{&type, std::move(fields), std::move(kinds)});
+void gateway::add_index(struct_ops const& type, indexed_fields fields) const {
+    server_->router().add(web::served_index{&type, std::move(fields)});
 }
 
 void gateway::order_by(struct_ops const& type, std::vector<std::string> const& fields) const {
     if (fields.empty()) throw_bad_call("order_by() needs at least one field");
     indexed_fields found;
-    std::string kinds;
-    for (auto const& name : fields) kinds += shown_kind(*found.emplace_back(indexed_field_named(type, name)).type);
-    add_index(type, std::move(found), std::move(kinds));
+    for (auto const& name : fields) found.push_back(indexed_field_named(type, name));
+    add_index(type, std::move(found));
 }
 
 awaitable<gateway::response> gateway::handle(request q, asio::ip::tcp::endpoint client) const {

@@ -32,7 +32,7 @@ class gateway {
     std::shared_ptr<web::server> server_;
     call_start<nothing> stopping() const;
     void add_type(struct_ops const& type) const;
-    void add_index(struct_ops const& type, indexed_fields fields, std::string kinds) const;
+    void add_index(struct_ops const& type, indexed_fields fields) const;
 
 public:
     using request = boost::beast::http::request<boost::beast::http::string_body>;
@@ -77,11 +77,9 @@ public:
     void declare(struct_ops const& type) const { add_type(type); }
     /// Lets clients order the objects of a type by this field: GET /v1/SPACE/player?order=score. The node keeps an
     /// index from the first such request on. They can also select by it: ?where.score=5. With several fields, they give
-    /// a value for each but the last: order_by(&order::user, &order::placed) allows ?where.user=ada&order=placed.
+    /// a condition for each but the last: order_by(&order::user, &order::placed) allows ?where.user=ada&order=placed.
     template <class T, class F, class... More> void order_by(indexed<F> T::*member, indexed<More> T::*... more) const {
-        add_index(struct_of<T>(), {indexed_field_of(member), indexed_field_of(more)...},
-                  {value_codec<typename indexed<F>::value_type>::kind,
-                   value_codec<typename indexed<More>::value_type>::kind...});
+        add_index(struct_of<T>(), {indexed_field_of(member), indexed_field_of(more)...});
     }
 
     /// The same by the names of the fields. Throws not_indexed.

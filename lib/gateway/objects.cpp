@@ -243,11 +243,9 @@ awaitable<void> objects::read(call& c) {
 
 awaitable<void> objects::list(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const {
     if (asks_for_index(t)) {
-        auto index = index_for(t, indexes_);
-        if (t.why()) co_return a.problem(t.why());
-        ordered_list rows(in, *index, t, asks);
-        if (t.why()) co_return a.problem(t.why());
-        co_return co_await rows.read(a);
+        auto const rows = ordered_list::of(in, indexes_, t, asks);
+        if (!rows || t.why()) co_return a.problem(t.why());
+        co_return co_await rows->read(a);
     }
     co_await answer_type_request(in, t, asks, a);
 }
@@ -266,8 +264,10 @@ std::unique_ptr<feed> objects::feed_of_type(query_scope const& in, target& t,
     if (in.executor() != node_->context.executor)
         return t.refuse("The order of a space with an executor of its own cannot be watched."), nullptr;
     if (t.has("objects")) return t.refuse("A watch of an order has no objects. Watch those that you show."), nullptr;
-    auto index = index_for(t, indexes_);
-    return index ? ordered_list(in, *index, t, asks).watch() : nullptr;
+    if (t.has("count") || t.has("count_by") || t.has("scan"))
+        return t.refuse("Counts and scans cannot be watched. Watch the rows, or ask again."), nullptr;
+    auto const rows = ordered_list::of(in, indexes_, t, asks);
+    return rows ? rows->watch() : nullptr;
 }
 
 std::unique_ptr<feed> objects::watch(target& t, std::string_view tokens, std::shared_ptr<applicant const> const& who,

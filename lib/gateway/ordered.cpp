@@ -1,9 +1,9 @@
 #include "ordered.hpp"
 #include "../../crdt/json/json_text.hpp"
-#include "../../crdt/json/value_from_json.hpp"
 #include "../../net/explain.hpp"
 #include "../call/change_token.hpp"
 #include "../service/operations.hpp"
+#include "../service/query_words.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <set>
 
@@ -36,9 +36,10 @@ awaitable<row_batch> read_by_value(query_body what, std::optional<index_row> aft
     what.range().after = std::move(after);
     what.range().skip = 0;
     what.range().limit = count;
+    what.range().wants_total = false;
     auto page = co_await wait_for<void(boost::system::error_code, index_page)>(asio::use_awaitable, what.reading());
     row_batch batch;
-    batch.has_more = page.first + page.rows.size() < page.total;
+    batch.has_more = page.has_more();
     batch.is_exact = page.exact;
     batch.rows = std::move(page.rows);
     co_return batch;
@@ -46,63 +47,130 @@ awaitable<row_batch> read_by_value(query_body what, std::optional<index_row> aft
 } // namespace
 
 bool asks_for_index(target const& t) {
-    return std::ranges::any_of(t.parameters(),
-                               [](auto const& p) { return p.first == "order" || p.first.starts_with("where."); });
+    return std::ranges::any_of(t.parameters(), [](auto const& p) {
+        return p.first == "order" || p.first == "count_by" || p.first == "scan" || service::field_in_condition(p.first);
+    });
 }
 
-served_index const* index_for(target& t, std::deque<served_index> const& allowed) {
-    auto const order = t.take("order");
-    std::set<std::string> wanted;
-    for (auto const& [name, value] : t.parameters())
-        if (name.starts_with("where.")) wanted.insert(name.substr(name.find('.') + 1));
-    if (order) wanted.insert(*order);
-    for (auto const& one : allowed) {
-        std::set<std::string> fields;
-        for (std::size_t k = 0; k < one.fields.size(); ++k) fields.insert(one.name(k));
-        if (one.type->name() == t[2] && fields == wanted && (!order || one.name() == *order)) return &one;
+/// The parameters that decide which index is needed.
+struct ordered_list::wish {
+    std::optional<std::string> order, count_by;
+    bool scans;
+    std::vector<service::query_word> conditions;
+    std::vector<std::string> fields; // of the index, in its order
+
+    explicit wish(target& t) : order(t.take("order")), count_by(t.take("count_by")), scans(t.take_switch("scan")) {
+        std::ranges::copy_if(t.parameters(), std::back_inserter(conditions),
+                             [](auto const& p) { return service::field_in_condition(p.first).has_value(); });
+        for (auto const& one : conditions) t.take(one.first);
+        if (order && count_by) t.refuse("Counts are ordered by their size. Leave out `order`.");
     }
-    std::string names;
-    for (auto const& name : wanted) names += (names.empty() ? "'" : " and '") + printable(name) + "'";
-    t.refuse("Objects cannot be " + std::string(order ? "ordered" : "selected") + " by " + names +
-             ": the program allows that with gateway::order_by().");
-    return nullptr;
+
+    std::optional<std::string> const& last() const { return count_by ? count_by : order; }
+
+    std::set<std::string, std::less<>> named() const {
+        std::set<std::string, std::less<>> all;
+        for (auto const& one : conditions) all.emplace(service::field_in_condition(one.first).value_or(""));
+        if (last()) all.insert(*last());
+        return all;
+    }
+
+    /// Returns the type, and sets `fields`.
+    struct_ops const* find_in(std::deque<served_index> const& allowed, target& t) {
+        auto const wanted = named();
+        for (auto const& one : allowed) {
+            fields.clear();
+            for (auto const& field : one.fields) fields.push_back(one.type->at_offset(field.offset).name);
+            if (one.type->name() == t[2] && decltype(wanted)(fields.begin(), fields.end()) == wanted &&
+                (!last() || fields.back() == *last()))
+                return one.type;
+        }
+        std::string names;
+        for (auto const& name : wanted) names += (names.empty() ? "'" : " and '") + printable(name) + "'";
+        t.refuse("Objects cannot be " +
+                 std::string(count_by ? "counted"
+                             : order  ? "ordered"
+                                      : "selected") +
+                 " by " + names +
+                 ": the program allows that with gateway::order_by(). Or add `scan`, which reads all objects.");
+        return nullptr;
+    }
+
+    /// One value of the field of the order needs no other index than it does without `order`.
+    bool fixes_order() const {
+        return order && std::ranges::count(conditions, "where." + *order, &service::query_word::first) > 0 &&
+               std::ranges::count(conditions, "any." + *order, &service::query_word::first) == 0;
+    }
+
+    query_plan plan(struct_ops const& type) const {
+        auto all = service::read_conditions(type, conditions, fields);
+        all.origin = scans ? row_origin::scan : row_origin::index;
+        if (count_by) return all.plan_counts(indexed_field_named(type, *count_by));
+        return order && !fixes_order() ? all.plan_order(indexed_field_named(type, *order), false) : all.plan();
+    }
+};
+
+std::optional<ordered_list> ordered_list::of(query_scope const& in, std::deque<served_index> const& allowed, target& t,
+                                             std::shared_ptr<permit> only) {
+    wish asked(t);
+    auto const* const type = asked.scans ? service::declared_type(in, std::string(t[2])) : asked.find_in(allowed, t);
+    if (asked.scans) {
+        if (!type) t.refuse("A scan needs a type that the program declares, and not '" + printable(t[2]) + "'.");
+        for (auto const& name : asked.named())
+            if (name != asked.last()) asked.fields.push_back(name);
+        if (asked.last()) asked.fields.push_back(*asked.last());
+        if (asked.fields.empty()) t.refuse("A scan needs `order`, `count_by` or a condition such as `where.FIELD`.");
+    }
+    if (t.why()) return std::nullopt;
+    try {
+        return ordered_list(in, *type, asked, t, std::move(only));
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != node_errc::bad_call && e.code() != node_errc::not_indexed) throw;
+        auto const subject = subject_of(e);
+        t.refuse((subject.empty() ? code_of(e).message() : subject) + ".");
+        return std::nullopt;
+    }
 }
 
-/// Also adds the parameter to the link.
-std::optional<std::string> ordered_list::take_value(target& t, std::string const& parameter, char kind) {
-    auto const text = t.take(parameter);
-    if (!text) return std::nullopt;
-    std::string problem;
-    auto value = value_from_key(kind, *text, problem);
-    if (!value) t.refuse("'" + printable(parameter) + "' is a value of the field, not " + printable(*text) + ".");
-    link_ += "&" + percent_encoded(parameter) + "=" + percent_encoded(*text);
-    return value;
-}
-
-ordered_list::ordered_list(query_scope const& in, served_index const& index, target& t, std::shared_ptr<permit> only)
-    : index_(index), in_(in), what_(in, *index.type, index.fields), only_(std::move(only)) {
-    link_ = "/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]) + "?order=" + percent_encoded(index.name());
+ordered_list::ordered_list(query_scope const& in, struct_ops const& type, wish const& asked, target& t,
+                           std::shared_ptr<permit> only)
+    : type_(&type), in_(in), what_(in, type, asked.plan(type)), field_(asked.fields.back()), only_(std::move(only)) {
+    gives_ = asked.count_by ? result::counts : t.take_switch("count") ? result::count : result::rows;
     auto& range = what_.range();
-    if ((range.descending = t.take_switch("descending"))) link_ += "&descending";
-    if ((with_objects_ = t.take_switch("objects"))) link_ += "&objects";
-    encoder group;
-    for (std::size_t k = 0; k + 1 < index.fields.size(); ++k)
-        group.bytes(take_value(t, "where." + index.name(k), index.kinds[k]).value_or(""));
-    range.group = group.take();
-    range.from = range.to = take_value(t, "where." + index.name(), index.kinds.back());
-    if (!range.from) {
-        range.from = take_value(t, "from", index.kinds.back());
-        range.to = take_value(t, "to", index.kinds.back());
-    }
-    range.limit = t.take_number("limit", 1, rows_max).value_or(rows_usual);
+    auto const add_to_link = [&](std::string const& parameter) {
+        link_ += (link_.empty() ? "/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]) + "?" : "&") + parameter;
+    };
+    if (asked.order) add_to_link("order=" + percent_encoded(field_));
+    if (gives_ == result::rows && (range.descending = t.take_switch("descending"))) add_to_link("descending");
+    if (gives_ == result::rows && (with_objects_ = t.take_switch("objects"))) add_to_link("objects");
+    if (gives_ == result::rows && t.has("total") && !(range.wants_total = t.take_switch("total")))
+        add_to_link("total=false");
+    if (asked.scans) add_to_link("scan");
+    for (auto const& [parameter, text] : asked.conditions)
+        add_to_link(percent_encoded(parameter) + "=" + percent_encoded(text));
+    bool const has_one_value = range.from.has_value();
+    for (std::string const bound : {"from", "to"})
+        if (auto const text = has_one_value ? std::nullopt : t.take(bound)) {
+            auto value = service::read_sortable(type, field_, bound, *text);
+            bound == "to" ? what_.plan().set_greatest(std::move(value)) : void(range.from = std::move(value));
+            add_to_link(bound + "=" + percent_encoded(*text));
+        }
+    if (gives_ != result::count) range.limit = t.take_number("limit", 1, rows_max).value_or(rows_usual);
+    if (gives_ == result::rows) take_page(t);
+    t.finish(
+        "order, where.FIELD, any.FIELD, null.FIELD, from.FIELD, above.FIELD, to.FIELD, below.FIELD, descending, from, "
+        "to, objects, total, count, count_by, scan, limit, after, cursor, watch, reach, deadline");
+}
+
+void ordered_list::take_page(target& t) {
+    auto& range = what_.range();
     range.skip = t.take_number("cursor", 0, std::uint64_t(INT64_MAX)).value_or(0);
     link_ += "&limit=" + std::to_string(range.limit);
     auto after = t.take("after");
-    if (after) range.after = row_of_cursor(*after, index.name());
+    if (after) range.after = row_of_cursor(*after, field_);
     if (after && !range.after) t.refuse("'after' is not from a page in this order. Use `next` as it is.");
     wanted_ = {range.after, range.skip, range.limit, after ? link_ + "&after=" + percent_encoded(*after) : link_,
                t.take("resume").value_or("")};
-    t.finish("order, where.FIELD, descending, from, to, objects, limit, after, cursor, watch, reach, deadline");
 }
 
 /// The link to what follows the first `rows` of the page. If there is no row to name, it counts from this page's start.
@@ -111,7 +179,7 @@ std::string ordered_list::link_behind(allowed_page const& page, std::size_t rows
     auto const& last = page.rows[rows - 1];
     if (last.key.size() + last.value.size() > cursor_row_max)
         return wanted_.listing + link_position(wanted_.skip + rows, wanted_.resume);
-    return link_ + "&after=" + cursor_of_row(last, index_.name());
+    return link_ + "&after=" + cursor_of_row(last, field_);
 }
 
 /// An object is null if the client may not read it, or if it was erased meanwhile. A large page ends early.
@@ -129,31 +197,62 @@ awaitable<std::string> ordered_list::json_of(allowed_page page, std::size_t tota
         if (&row != &rows.front()) out += ',';
         out += "{\"key\":";
         append_json(row.key, out);
-        boost::json::value value;
-        value_to_json(index_.kinds.back(), row.value, value);
-        out.append(",\"value\":").append(json_text(value));
+        out.append(",\"value\":").append(service::value_json(what_.plan(), row));
         if (with_objects_) {
             bool is_allowed = true;
             if (only_) is_allowed = co_await only_->allows_reading(row.key);
             std::string object = "null";
-            service::object_request const one{index_.type->name(), row.key};
+            service::object_request const one{type_->name(), row.key};
             if (is_allowed) object = co_await service::get(in_, one);
             out.append(",\"object\":").append(object);
         }
         out += '}';
     }
-    out += "],\"total\":" + std::to_string(total) + ",\"next\":" + (next.empty() ? "null" : '"' + next + '"');
+    out += "],\"total\":" + (what_.range().wants_total ? std::to_string(total) : "null") +
+           ",\"next\":" + (next.empty() ? "null" : '"' + next + '"');
     co_return out + '}';
 }
 
 awaitable<std::string> ordered_list::json_of(index_page page) const {
-    bool const has_more = page.first + page.rows.size() < page.total;
+    bool const has_more = page.has_more();
     return json_of({{std::move(page.rows), {}, has_more, page.exact}, 0, {}}, page.total);
 }
 
 row_source ordered_list::source() const { return std::bind_front(read_by_value, what_); }
 
+/// A scan and counts by value cannot leave out hidden objects. So they are for those who may see all.
 awaitable<void> ordered_list::read(response& a) const {
+    bool is_allowed = true;
+    if (only_ && (gives_ == result::counts || what_.plan().origin == row_origin::scan))
+        is_allowed = co_await only_->allows(access::inspect);
+    if (!is_allowed) throw permit::refusal();
+    auto reading = gives_ == result::rows ? read_rows(a) : read_count(a);
+    co_await std::move(reading);
+}
+
+awaitable<void> ordered_list::read_count(response& a) const {
+    using boost::system::error_code;
+    if (gives_ == result::counts) {
+        auto const page = co_await wait_for<void(error_code, index_page)>(asio::use_awaitable, what_.reading_exactly());
+        a.body = R"({"counts":)" + service::counts_json(what_.plan(), page) + "}\n";
+        co_return;
+    }
+    std::size_t count = 0;
+    if (only_) {
+        wanted_rows none;
+        none.skip = SIZE_MAX;
+        auto const rows = source();
+        auto const page = co_await allowed_rows(rows, none, *only_);
+        if (page.has_more) co_return a.problem(400, "There are too many rows to check. Add a condition.");
+        if (!page.is_exact) throw boost::system::system_error(node_errc::object_unknown);
+        count = page.skipped;
+    } else {
+        count = co_await wait_for<void(error_code, std::size_t)>(asio::use_awaitable, what_.counting());
+    }
+    a.body = R"({"count":)" + std::to_string(count) + "}\n";
+}
+
+awaitable<void> ordered_list::read_rows(response& a) const {
     if (only_) {
         auto const rows = source();
         auto const page = co_await allowed_rows(rows, wanted_, *only_);

@@ -1,5 +1,11 @@
-// Ordered lists: answers GET /v1/SPACE/TYPE?order=FIELD, which lists objects in the order of a field. Each such field
-// needs an index in memory. So clients can order only by the fields that the program allows.
+// Ordered lists: answers the requests at /v1/SPACE/TYPE that select, order or count by fields:
+//
+//   ?where.city=Oslo&order=score     a page of rows; lib/service/query_words.hpp has all conditions
+//   ?where.city=Oslo&count           how many there are
+//   ?count_by=tags                   the most frequent values
+//
+// Each combination of fields needs an index, which stays. So clients can name only those that the program allows,
+// unless they ask for a scan.
 #pragma once
 #include "../query.hpp"
 #include "allowed_rows.hpp"
@@ -14,30 +20,32 @@ namespace dunlin::web {
 struct served_index {
     struct_ops const* type;
     indexed_fields fields;
-    std::string kinds; // the kinds of their values, see crdt/bytes/value.hpp
-
-    std::string const& name(std::size_t field) const { return type->at_offset(fields[field].offset).name; }
-    /// The field that gives the order.
-    std::string const& name() const { return name(fields.size() - 1); }
 };
 
-/// True if the query has `order`, or a parameter such as `where.email`.
+/// True if the query names a field, or asks for a scan.
 bool asks_for_index(target const& t);
-/// Returns the index for such a query. If the program allows none, returns null and sets t.why().
-served_index const* index_for(target& t, std::deque<served_index> const& allowed);
 
-/// The rows that a client asks for in its URL query. The constructor sets t.why() if the query is invalid.
+/// What a client asks for in its URL query.
 class ordered_list {
-    served_index const& index_;
+    enum class result : std::uint8_t { rows, count, counts };
+    struct wish;
+
+    struct_ops const* type_;
     query_scope in_;
     query_body what_;
+    result gives_ = result::rows;
+    std::string field_; // that gives the order
     bool with_objects_ = false;
     std::string link_;             // the URL of the next page, without the cursor
     std::shared_ptr<permit> only_; // if set, the client sees only the rows that it allows
     wanted_rows wanted_;
 
+    ordered_list(query_scope const& in, struct_ops const& type, wish const& asked, target& t,
+                 std::shared_ptr<permit> only);
+    void take_page(target& t);
     std::string link_behind(allowed_page const& page, std::size_t rows) const;
-    std::optional<std::string> take_value(target& t, std::string const& parameter, char kind);
+    awaitable<void> read_count(response& a) const;
+    awaitable<void> read_rows(response& a) const;
     awaitable<std::string> json_of(allowed_page page, std::size_t total) const;
     awaitable<std::string> json_of(index_page page) const;
     row_source source() const;
@@ -47,7 +55,9 @@ class ordered_list {
     class allowed_feed;
 
 public:
-    ordered_list(query_scope const& in, served_index const& index, target& t, std::shared_ptr<permit> only);
+    /// Sets t.why() if the query is invalid or not allowed. It may return nothing then.
+    static std::optional<ordered_list> of(query_scope const& in, std::deque<served_index> const& allowed, target& t,
+                                          std::shared_ptr<permit> only);
 
     awaitable<void> read(response& a) const;
     std::unique_ptr<feed> watch() const;

@@ -54,7 +54,7 @@ class ordered_list::allowed_feed final : public whole_feed {
 
     /// A new watch has no backlog, so one search serves all changes so far.
     awaitable<void> search_index() {
-        type_.emplace(list_.in_, list_.index_.type->name());
+        type_.emplace(list_.in_, list_.type_->name());
         co_await type_->begin_watch();
         auto const read = list_.source();
         found_ = co_await allowed_rows(read, wanted_, *list_.only_);

@@ -182,6 +182,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
         context.alarm({"the node stops, and what was changed last could not be saved: " + file.about(unsaved).message(),
                        severity::error});
     co_await members.stop();
+    if (!unsaved && context.has_file()) co_await spaces.finish_checkpoints();
     co_await file.close();
     co_await spaces.stop();
     context.alarm({alarm_kind::event, "the node has stopped", severity::note});

@@ -1,10 +1,37 @@
 #include "node_status.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "../space/core/index/index_shape.hpp"
 #include "../space/listing.hpp"
 
 namespace dunlin {
 
 namespace {
+/// The indexes in the file. Those of the shards of a sharded space are added up.
+boost::json::array indexes_json(node_body& node) {
+    struct sum {
+        std::uint64_t rows = 0, copies = 0;
+        double built = 0;
+    };
+    std::map<std::tuple<std::string, std::string, std::string>, sum> all;
+    auto const& file = node.file.store();
+    for (auto const& info : file ? file->indexes(0) : std::vector<index_info>()) {
+        auto space = file->name(name_kind::space, info.id.space);
+        if (node.spaces.is_shard(space)) space.resize(space.rfind('#'));
+        auto& one = all[{space, file->name(name_kind::type, info.id.type), index_title(info.definition)}];
+        one.rows += info.terms;
+        one.built += double(info.built_to + 1) / double(hash_max + 1);
+        ++one.copies;
+    }
+    boost::json::array out;
+    for (auto const& [name, one] : all)
+        out.push_back(boost::json::object{{"space", std::get<0>(name)},
+                                          {"type", std::get<1>(name)},
+                                          {"index", std::get<2>(name)},
+                                          {"rows", one.rows},
+                                          {"percent_built", int(100 * one.built / double(one.copies))}});
+    return out;
+}
+
 /// `ids` has 4 bytes for each key.
 boost::json::array key_ids_json(bytes_view ids) {
     boost::json::array all;
@@ -144,6 +171,7 @@ std::string status_of(node_body& node) {
                 vector[hex_of(w.node).substr(0, 8) + "/" + std::to_string(w.run)] = n;
             }
     }
+    if (auto stored = indexes_json(node); !stored.empty()) out["indexes"] = std::move(stored);
     out["alarms"] = alarms_json(node.context.alarms.recent);
     // Adding a key may move the others, so both are added before a reference is taken.
     out["roster"].emplace_array();

@@ -6,6 +6,7 @@
 #include "../call/awaited.hpp"
 #include "../space/core/schema/shapes.hpp"
 #include "../space/listing.hpp"
+#include "scan.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <set>
 
@@ -117,6 +118,21 @@ void change_or_take_word(any_ref const& o, operation one, boost::json::value con
         } catch (system_error const&) { throw first; }
     }
 }
+
+object_type& declared_here(space const& in, std::string const& name) {
+    auto* const type = in.body()->find_type(name);
+    if (!type || !type->known)
+        throw system_error(node_errc::unknown_type,
+                           "'" + printable(name) + "' at a holder; call sharded::declare() on every node");
+    return *type;
+}
+
+query_plan plan_named(object_type const& type, sharding::index_query r) {
+    query_plan plan{{{}, {}, r.index.is_counted}, std::move(r.range), r.index.origin};
+    for (auto const& name : r.index.fields) plan.shape.fields.push_back(indexed_field_named(*type.ops, name));
+    for (auto const& name : r.index.filters) plan.shape.filters.push_back(indexed_field_named(*type.ops, name));
+    return plan;
+}
 } // namespace
 
 awaitable<void> ready(space const& in) {
@@ -131,15 +147,8 @@ object_type& type_named(space const& in, std::string const& name) {
 }
 
 query_body query_named(space const& in, sharding::index_query r) {
-    auto const* const type = in.body()->find_type(r.index.type);
-    if (!type || !type->known)
-        throw system_error(node_errc::unknown_type,
-                           "'" + printable(r.index.type) + "' at a holder; call sharded::declare() on every node");
-    indexed_fields indexed;
-    for (auto const& name : r.index.fields) indexed.push_back(indexed_field_named(*type->ops, name));
-    query_body made(in, *type->ops, indexed);
-    made.range() = std::move(r.range);
-    return made;
+    auto const& type = declared_here(in, r.index.type);
+    return {in, *type.ops, plan_named(type, std::move(r))};
 }
 
 std::string json_of(any_ref const& o) { return o.exists() ? o.json() : "null"; }
@@ -201,7 +210,7 @@ awaitable<key_page> keys(space in, keys_request r) {
     co_return co_await walk_keys(in, r);
 }
 
-/// An index without fields counts a whole type, as long as it fits into the memory.
+/// An index without fields counts a whole type. If the file cannot keep it, it may be too large for the memory.
 awaitable<std::size_t> count(space in, keys_request r) {
     if (!answers_at_once(in)) co_await ready(in);
     if (r.prefix.empty() && r.after.empty()) try {
@@ -209,8 +218,9 @@ awaitable<std::size_t> count(space in, keys_request r) {
             auto& all = indexes.of(type_named(in, r.type), {});
             index_range none;
             none.limit = 0;
-            auto page = answers_at_once(in) ? indexes.page(all, none) : std::nullopt;
-            if (!page) page = co_await awaited<index_page>([&](auto done) { indexes.read(all, none, 0, done); });
+            auto page = answers_at_once(in) ? indexes.page_at_once(all, none) : std::nullopt;
+            if (!page)
+                page = co_await awaited<index_page>([&](auto done) { indexes.read(all, none, std::nullopt, done); });
             if (!page->exact) throw system_error(node_errc::object_unknown);
             co_return page->total;
         } catch (system_error const& e) {
@@ -226,8 +236,14 @@ awaitable<std::size_t> count(space in, keys_request r) {
 }
 
 awaitable<index_page> query(space in, sharding::index_query r) {
+    if (r.index.origin != row_origin::index) co_await ready(in);
+    if (r.index.origin == row_origin::scan) {
+        auto& type = declared_here(in, r.index.type);
+        auto scanning = scan(in, type, plan_named(type, std::move(r)));
+        co_return co_await std::move(scanning);
+    }
     auto const asked = query_named(in, std::move(r));
-    if (auto page = answers_at_once(in) ? asked.local() : std::nullopt) co_return std::move(*page);
+    if (auto page = answers_at_once(in) ? asked.at_once() : std::nullopt) co_return std::move(*page);
     auto reading = wait_for<void(error_code, index_page)>(use_awaitable, asked.reading());
     co_return co_await std::move(reading);
 }

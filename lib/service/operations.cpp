@@ -10,7 +10,7 @@
 #include "../space/space_body.hpp"
 #include "in_space.hpp"
 #include "shard_tokens.hpp"
-#include <boost/asio/co_spawn.hpp>
+#include "spawned_call.hpp"
 #include <boost/json/parse.hpp>
 #include <set>
 
@@ -136,8 +136,10 @@ awaitable<key_page> merged_by_key(address in, char const* name, keys_request r) 
 }
 
 awaitable<index_page> merged_by_value(address in, char const* name, index_query r) {
-    auto const ask = [part = r](index_row const* after, std::size_t rows) mutable {
+    if (r.range.result == index_result::most_frequent) co_return co_await merge_counts(in, name, r);
+    auto const ask = [part = r, in](index_row const* after, std::size_t rows) mutable {
         if (after) part.range.after = *after;
+        if (after || !part.range.wants_total) part.range.wants_total = !has_only_new_holders(in);
         part.range.limit = rows;
         return part.bytes();
     };
@@ -147,6 +149,36 @@ awaitable<index_page> merged_by_value(address in, char const* name, index_query 
     auto const end = all.page.first + all.page.rows.size();
     all.page.total = all.has_more ? std::max(all.page.total, end + 1) : end;
     co_return std::move(all.page);
+}
+
+awaitable<void> get_into(query_scope in, object_request r, std::shared_ptr<std::string> json) {
+    *json = co_await get(in, r);
+}
+
+/// The objects are read after the rows, a good number at a time.
+awaitable<index_page> rows_with_objects(query_scope in, index_query r) {
+    constexpr std::size_t objects_at_once = 32;
+    auto rows = co_await query(in, r);
+    auto const page = std::make_shared<index_page>(std::move(rows));
+    auto& objects = page->objects;
+    for (std::size_t bytes = 0; objects.size() < page->rows.size() && bytes <= in_space::page_bytes_max;) {
+        auto const first = objects.size();
+        objects.resize(std::min(first + objects_at_once, page->rows.size()));
+        std::vector<awaitable<void>> reads;
+        for (auto k = first; k < objects.size(); ++k)
+            reads.push_back(get_into(in, {r.index.type, page->rows[k].key}, {page, &objects[k]}));
+        auto reading = sharding::run_together(in.executor(), std::move(reads));
+        co_await std::move(reading);
+        for (auto k = first; k < objects.size(); ++k) bytes += objects[k].size();
+    }
+    page->rows.resize(objects.size());
+    co_return std::move(*page);
+}
+
+awaitable<index_page> objects_of_space(space in, index_query r) { return rows_with_objects(in, std::move(r)); }
+
+awaitable<index_page> objects_of_shards(address in, char const*, index_query r) {
+    return rows_with_objects(query_scope(std::make_shared<address const>(std::move(in))), std::move(r));
 }
 
 /// The cursor has the shard in its high bits.
@@ -181,6 +213,7 @@ decltype(usage) usage{"dunlin.usage", in_space::usage, shard_after_shard};
 decltype(keys) keys{"dunlin.keys", in_space::keys, merged_by_key};
 decltype(count) count{"dunlin.count", in_space::count, sum_of_all};
 decltype(query) query{"dunlin.rows", in_space::query, merged_by_value};
+decltype(query_objects) query_objects{"", objects_of_space, objects_of_shards};
 decltype(get) get{"dunlin.object", in_space::get, by_key};
 decltype(change) change{"set", in_space::change, by_key_once<change_request>};
 decltype(erase) erase{"erase", in_space::erase, by_key_once<erase_request>};
@@ -203,7 +236,7 @@ std::string result_bytes(index_page page, bool has_more = false) {
     std::size_t rows = 0;
     for (std::size_t bytes = 0; rows < page.rows.size() && bytes < bytes_max; ++rows)
         bytes += page.rows[rows].key.size() + page.rows[rows].value.size();
-    has_more = has_more || rows < page.rows.size() || page.first + rows < page.total;
+    has_more = has_more || rows < page.rows.size() || page.has_more();
     page.rows.resize(rows);
     return batch{std::move(page), has_more}.bytes();
 }
@@ -315,15 +348,8 @@ std::string text_of(std::exception const& thrown) {
 
 template <class Result, class Request>
 call_start<Result> as_call(operation_of<Result, Request> const& read, query_scope in, Request r) {
-    return call_with_callback<Result>([&read, in = std::move(in), r = std::move(r)](auto done) {
-        boost::asio::co_spawn(in.executor(), read(in, r), [done](std::exception_ptr const& thrown, Result value) {
-            boost::system::error_code failed;
-            try {
-                if (thrown) std::rethrow_exception(thrown);
-            } catch (system_error const& e) { failed = sharding::with_details(code_of(e), subject_of(e)); }
-            done(failed, std::move(value));
-        });
-    });
+    auto const executor = in.executor();
+    return spawned_call<Result>(executor, [&read, in = std::move(in), r = std::move(r)] { return read(in, r); });
 }
 template call_start<texts> as_call(decltype(types)&, query_scope, types_request);
 template call_start<key_page> as_call(decltype(keys)&, query_scope, keys_request);

@@ -83,11 +83,12 @@ extern operation_of<std::string, usage_request> const usage;   // one step, see 
 extern operation_of<key_page, keys_request> const keys;
 extern operation_of<std::size_t, keys_request> const count;
 extern operation_of<index_page, sharding::index_query> const query;
-extern operation_of<std::string, object_request> const get;         // the object, or null
-extern operation_of<std::string, change_request> const change;      // the object, when the change is saved
-extern operation_of<std::string, erase_request> const erase;        // {"erased":1}, or 0 if there was none
-extern operation_of<std::string, import_request> const import_rows; // see import.cpp
-extern operation_of<std::string, watch_request> const watch;        // the object when it differs; empty: ask again
+extern operation_of<index_page, sharding::index_query> const query_objects; // the same, with index_page::objects
+extern operation_of<std::string, object_request> const get;                 // the object, or null
+extern operation_of<std::string, change_request> const change;              // the object, when the change is saved
+extern operation_of<std::string, erase_request> const erase;                // {"erased":1}, or 0 if there was none
+extern operation_of<std::string, import_request> const import_rows;         // see import.cpp
+extern operation_of<std::string, watch_request> const watch; // the object when it differs; empty: ask again
 
 /// Waits until this node, or a holder, has the changes of these tokens.
 awaitable<void> reach(query_scope in, std::vector<std::string> tokens, std::chrono::milliseconds deadline);

@@ -2,6 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../call/refusal.hpp"
 #include "../call/while_alive.hpp"
+#include "../index/term_source.hpp"
 #include <set>
 
 namespace dunlin::sharding {
@@ -16,9 +17,53 @@ struct merge_source {
     std::size_t asked, taken = 0;
 };
 
+using maybe_texts = std::optional<std::vector<std::string>>;
+
+std::string test_bytes(value_test const& test) { return encoded(test.one_of, test.least, test.below); }
+
+value_test read_test(bytes_view bytes) {
+    auto [one_of, least, below] = decoded<maybe_texts, std::optional<std::string>, std::optional<std::string>>(bytes);
+    if (one_of) std::ranges::sort(*one_of);
+    return {std::move(one_of), std::move(least), std::move(below)};
+}
+
+/// What release 0.3 does not know.
+std::string additions_of(index_query const& q) {
+    std::vector<std::string> tests{test_bytes(q.range.bounds)};
+    std::ranges::transform(q.range.filters, std::back_inserter(tests), test_bytes);
+    return encoded(q.index.filters, q.index.is_counted, std::uint64_t(q.index.origin), q.range.groups,
+                   q.range.groups_overlap, tests, q.range.wants_total, std::uint64_t(q.range.result));
+}
+
+void read_additions(bytes_view bytes, index_query& to) {
+    using texts = std::vector<std::string>;
+    std::uint64_t origin = 0, result = 0;
+    texts tests;
+    std::tie(to.index.filters, to.index.is_counted, origin, to.range.groups, to.range.groups_overlap, tests,
+             to.range.wants_total, result) =
+        decoded<texts, bool, std::uint64_t, maybe_texts, bool, texts, bool, std::uint64_t>(bytes);
+    if (origin > std::uint64_t(row_origin::scan) || result > std::uint64_t(index_result::most_frequent) ||
+        tests.size() != to.index.filters.size() + 1)
+        throw_other_types();
+    to.index.origin = row_origin(origin);
+    to.range.result = index_result(result);
+    if (to.range.groups) std::ranges::sort(*to.range.groups);
+    to.range.bounds = read_test(tests[0]);
+    std::transform(tests.begin() + 1, tests.end(), std::back_inserter(to.range.filters), read_test);
+}
+
+void require_all_shards(address const& in, shard_texts const& found) {
+    if (found.size() < in.shards)
+        throw boost::system::system_error(node_errc::unknown_type, "call sharded::declare() on every node");
+}
 } // namespace
 
-std::size_t rows_needed(index_range const& range) { return range.skip + std::min(range.limit, SIZE_MAX - range.skip); }
+index_name index_name::of(struct_ops const& type, index_shape const& shape, row_origin origin) {
+    index_name made{type.name(), {}, {}, shape.is_counted, origin};
+    for (auto const& one : shape.fields) made.fields.push_back(type.at_offset(one.offset).name);
+    for (auto const& one : shape.filters) made.filters.push_back(type.at_offset(one.offset).name);
+    return made;
+}
 
 void check_skip(index_range const& range) {
     if (range.skip > skip_max)
@@ -27,17 +72,24 @@ void check_skip(index_range const& range) {
 
 std::string index_query::bytes() const {
     auto const after_key = range.after ? std::optional(range.after->key) : std::nullopt;
-    return encoded(index.type, index.fields, range.group, range.from, range.to, range.descending, after_key,
-                   range.after ? range.after->value : std::string(), std::uint64_t(range.limit));
+    auto first = encoded(index.type, index.fields, range.group, range.from, range.to, range.descending, after_key,
+                         range.after ? range.after->value : std::string(), std::uint64_t(range.limit));
+    static auto const no_additions = additions_of({});
+    auto const additions = additions_of(*this);
+    return additions == no_additions ? std::move(first) : encoded(true, first, additions);
 }
 
 index_query index_query::read(bytes_view bytes) {
     using text = std::string;
     using maybe_text = std::optional<text>;
+    std::optional<std::tuple<bool, text, text>> parts;
+    if (bytes.starts_with(value_codec<bool>::kind))
+        bytes = std::get<1>(parts.emplace(decoded<bool, text, text>(bytes)));
     auto const [type, fields, group, from, to, descending, after_key, after_value, limit] =
         decoded<text, std::vector<text>, text, maybe_text, maybe_text, bool, maybe_text, text, std::uint64_t>(bytes);
     index_query found{{type, fields}, {from, to, descending, 0, limit, {}, group}};
     if (after_key) found.range.after = index_row{*after_key, after_value};
+    if (parts) read_additions(std::get<2>(*parts), found);
     return found;
 }
 
@@ -70,8 +122,7 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
     auto const needed = rows_needed(how.range);
     auto const share = std::clamp<std::size_t>(needed, 1, 2 * std::min(needed / in.shards, batch_rows_max / 2) + spare);
     auto const found = co_await ask_all(in, function, how.ask(nullptr, share));
-    if (!how.is_by_key && found.size() < in.shards)
-        throw boost::system::system_error(node_errc::unknown_type, "call sharded::declare() on every node");
+    if (!how.is_by_key) require_all_shards(in, found);
 
     batch all;
     std::vector<merge_source> heap;
@@ -110,6 +161,37 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
     all.page.first += passed - all.page.rows.size();
     all.has_more = !heap.empty();
     co_return all;
+}
+
+/// Each round asks all shards for their next values. A sum is complete if no shard may have more of that value.
+awaitable<index_page> merge_counts(address in, std::string function, index_query wanted) {
+    constexpr std::size_t values_at_once = 2048;
+    frequent_values best(wanted.range);
+    wanted.range.result = index_result::counts;
+    wanted.range.limit = values_at_once;
+    for (bool is_exact = true;;) {
+        auto const found = co_await ask_all(in, function, wanted.bytes());
+        require_all_shards(in, found);
+        std::map<std::string, std::size_t> sums;
+        std::optional<std::string> complete_to;
+        for (auto const& [shard, bytes] : found) {
+            auto const some = batch::read(bytes);
+            is_exact = is_exact && some.page.exact;
+            for (auto const& row : some.page.rows) sums[row.value] += count_in(row);
+            if (some.has_more && (!complete_to || some.page.rows.back().value < *complete_to))
+                complete_to = some.page.rows.back().value;
+        }
+        std::vector<index_row> complete;
+        for (auto const& [value, count] : sums)
+            if (!complete_to || value <= *complete_to) complete.push_back(counted_row(value, count));
+        best.add(std::move(complete));
+        if (!complete_to) {
+            auto page = best.finish();
+            page.exact = is_exact;
+            co_return page;
+        }
+        wanted.range.after = index_row{{}, *complete_to};
+    }
 }
 
 // ---- watches

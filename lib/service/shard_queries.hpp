@@ -5,7 +5,7 @@
 // Bounds   A query skips at most 100,000 rows.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "../space/core/index/index_page.hpp"
+#include "../space/core/index/query_plan.hpp"
 #include "shard_survey.hpp"
 #include "subscription.hpp"
 
@@ -13,15 +13,23 @@ namespace dunlin::sharding {
 
 void declare(address const& in, struct_ops const& type);
 
+/// The struct that the program has declared under this name; null if there is none.
+struct_ops const* declared_type(address const& in, std::string_view name);
+
 /// Names an index on all nodes.
 struct index_name {
     std::string type;
-    std::vector<std::string> fields;
+    std::vector<std::string> fields, filters{};
+    bool is_counted = false;
+    row_origin origin = row_origin::index;
+
+    static index_name of(struct_ops const& type, index_shape const& shape, row_origin origin);
 };
 struct index_query {
     index_name index;
     index_range range; // `skip` is not sent
 
+    /// A holder of release 0.3 can read them, unless the query needs more than that release has.
     std::string bytes() const;
     static index_query read(bytes_view bytes);
 };
@@ -38,16 +46,6 @@ struct batch {
 constexpr std::size_t skip_max = 100'000;
 /// Throws bad_call if the range skips more.
 void check_skip(index_range const& range);
-/// The rows that a page skips or returns.
-std::size_t rows_needed(index_range const& range);
-
-struct index_order {
-    bool descending;
-    bool operator()(index_row const& a, index_row const& b) const {
-        return descending ? std::tie(b.value, b.key) < std::tie(a.value, a.key)
-                          : std::tie(a.value, a.key) < std::tie(b.value, b.key);
-    }
-};
 
 /// How to read the batches of all shards as one.
 struct row_merge {
@@ -58,6 +56,9 @@ struct row_merge {
     std::size_t bytes_max = SIZE_MAX; // of the values
 };
 awaitable<batch> merge_rows(address in, std::string function, row_merge how);
+
+/// Adds up the counts of all shards.
+awaitable<index_page> merge_counts(address in, std::string function, index_query wanted);
 
 class change_watch : public std::enable_shared_from_this<change_watch> {
 public:

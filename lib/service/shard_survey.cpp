@@ -109,6 +109,12 @@ awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string f
         }
 }
 
+bool has_only_new_holders(address const& in) {
+    std::size_t shards = 0;
+    for (auto const& [holder, some] : shards_by_holder(in)) shards += some.size();
+    return shards == in.shards;
+}
+
 awaitable<shard_texts> ask_each(address in, std::string function, shard_texts arguments, bool reads) {
     return ask_unasked(
         std::make_shared<survey>(survey{std::move(in), std::move(function), reads, std::move(arguments)}));

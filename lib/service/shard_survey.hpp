@@ -16,6 +16,9 @@ awaitable<void> run_together(any_io_executor executor, std::vector<awaitable<voi
 /// Calls a function that changes nothing.
 awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments);
 
+/// False if a shard may be answered by a node of release 0.3.
+bool has_only_new_holders(address const& in);
+
 using shard_texts = std::map<std::uint32_t, std::string>;
 /// Calls the function in these shards. A shard that does not know the type has no answer. Throws unknown_type if that
 /// holds for all. `reads`: the function changes nothing, so it may run twice.

@@ -76,6 +76,7 @@ public:
     std::map<std::string, std::weak_ptr<void>> shared_streams;
     /// Makes the type known in each shard that is here, or comes here. Throws bad_struct.
     void declare(struct_ops const& type);
+    std::vector<struct_ops const*> const& declared() const { return types_; }
     /// The nodes that have all of the shard, the best first.
     std::vector<node_id> holders(std::uint32_t number) const;
     /// Those that answer, the fittest first. Among equals this node comes first, so that a caller reads its own writes.

@@ -1,6 +1,7 @@
 #include "store.hpp"
 #include "../../net/system.hpp"
 #include "store_core.hpp"
+#include <future>
 
 namespace dunlin {
 
@@ -80,6 +81,34 @@ void store::read_rows(std::uint64_t row, std::size_t bytes_max,
             if (file && file->broken()) error = file->broken_reason();
             return [done = std::move(done), error, rows = std::move(rows)]() mutable { done(error, std::move(rows)); };
         });
+}
+
+std::vector<index_info> store::indexes(std::uint32_t space) const { return core_->indexes(space); }
+std::optional<index_info> store::index(index_id const& id) const { return core_->index(id); }
+
+void store::read_index(index_read request, std::function<void(error_code, index_answer)> done) {
+    core_->submit_before_writes([request = std::move(request), done = std::move(done)](
+                                    store_file* file, error_code error) mutable -> core::completion {
+        index_answer answer;
+        if (file) answer = file->read_index(std::move(request));
+        if (file && file->broken()) error = file->broken_reason();
+        return
+            [done = std::move(done), error, answer = std::move(answer)]() mutable { done(error, std::move(answer)); };
+    });
+}
+
+std::optional<index_answer> store::read_index_now(index_read request) {
+    constexpr std::chrono::seconds patience{2};
+    auto const promise = std::make_shared<std::promise<std::optional<index_answer>>>();
+    auto answer = promise->get_future();
+    core_->submit_before_writes(
+        [request = std::move(request), promise](store_file* file, error_code) mutable -> core::completion {
+            auto found = file ? file->read_index(std::move(request)) : index_answer();
+            promise->set_value(file && !file->broken() ? std::optional(std::move(found)) : std::nullopt);
+            return [] {};
+        });
+    if (runner_->is_inline()) core_->run_index_reads();
+    return answer.wait_for(patience) == std::future_status::ready ? answer.get() : std::nullopt;
 }
 
 void store::snapshot(std::function<void(error_code, snapshot_handle)> done) {

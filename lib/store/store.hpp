@@ -94,6 +94,14 @@ public:
     void read_rows(std::uint64_t row, std::size_t bytes_max,
                    std::function<void(error_code, std::vector<log_row>)> done);
 
+    // ---- indexes (store_indexes.hpp)
+    /// The indexes of a space, or with 0 of all spaces, as of the last commit.
+    std::vector<index_info> indexes(std::uint32_t space) const;
+    std::optional<index_info> index(index_id const& id) const;
+    void read_index(index_read request, std::function<void(error_code, index_answer)> done);
+    /// Blocks until it has the answer. Returns nothing after an error, or if the disk takes more than two seconds.
+    std::optional<index_answer> read_index_now(index_read request);
+
     // ---- the file as a whole
     using snapshot_handle = std::shared_ptr<store_snapshot const>;
     /// Holds the database file as it is after all writes that were answered. Fails with busy if it is held already.

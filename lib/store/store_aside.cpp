@@ -2,6 +2,7 @@
 #include "store_aside.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
+#include "store_indexes.hpp"
 #include <algorithm>
 #include <cstdio>
 #include <fcntl.h>
@@ -88,6 +89,16 @@ std::string aside_name(store_options const& options, char const* why, int n) {
 /// The name of the WAL while the file is being moved to `to`. As long as the WAL has this name, the file must not be
 /// opened.
 std::string on_its_way(std::string const& to) { return to + "-wal.moving"; }
+
+/// Checks one table, or with "1" the whole file. quick_check is not enough. It misses an index that differs from its
+/// table, which makes the same write fail again.
+int check_integrity(store_connection& c, std::string const& what) {
+    store_statement check;
+    if (int const rc = check.prepare(c.db, ("PRAGMA integrity_check(" + what + ")").c_str())) return rc;
+    store_statement::use q(check);
+    int const rc = q.step();
+    return rc != SQLITE_ROW ? rc : q.blob(0) == "ok" ? SQLITE_OK : SQLITE_CORRUPT;
+}
 
 } // namespace
 
@@ -176,18 +187,24 @@ boost::system::error_code store_file::put_back(store_options const& options) {
     return {};
 }
 
+/// Indexes can be built again, so their damage is no reason to give up the objects.
+bool store_file::lose_damaged_indexes() {
+    auto& c = *connection_;
+    if (!store_indexes::has_tables(c)) return false;
+    for (auto const* table : {"log", "object", "part", "space", "name", "meta", "quarantine"})
+        if (check_integrity(c, table)) return false;
+    c.log_frames = 0;
+    int const rc = store_indexes::abandon_tables(c);
+    if (c.log_frames) sure_frames_ = c.log_frames;
+    return !rc && !check_integrity(c, "1");
+}
+
 boost::system::error_code store_file::look_again(store_options const& options) {
-    if (auto error = open(options)) return error;
-    store_statement check;
-    // quick_check is not enough. It misses an index that differs from its table, which makes the same write fail again.
-    int rc = check.prepare(connection_->db, "PRAGMA integrity_check(1)");
-    bool whole = false;
-    if (!rc) {
-        store_statement::use q(check);
-        rc = q.step();
-        whole = rc == SQLITE_ROW && q.blob(0) == "ok";
-    }
-    bool damaged = rc == SQLITE_ROW ? !whole : (rc & 0xFF) == SQLITE_CORRUPT || (rc & 0xFF) == SQLITE_NOTADB;
+    if (auto error = open(options, false)) return error;
+    int const rc = check_integrity(*connection_, "1");
+    bool const damaged = (rc & 0xFF) == SQLITE_CORRUPT || (rc & 0xFF) == SQLITE_NOTADB;
+    has_lost_indexes_ = damaged && lose_damaged_indexes();
+    bool const whole = rc == SQLITE_OK || has_lost_indexes_;
     // Mark the file as broken even if it is intact, so that closing it writes nothing.
     broken_ = damaged ? store_errc::damaged_file : store_errc::reopen_needed;
     auto error = whole ? boost::system::error_code() : broken_;

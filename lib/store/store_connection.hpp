@@ -64,8 +64,10 @@ public:
 
 /// Returns the current row of `q`, which must run one of the statements object_read, object_at or list_all.
 inline object_row object_of(store_statement::use& q) {
-    return {q.integer(0), std::uint32_t(q.integer(1)), q.blob(2), std::uint64_t(q.integer(3)), q.blob(5), q.blob(6),
-            q.blob(7)};
+    return {q.integer(0), std::uint32_t(q.integer(1)),
+            q.blob(2),    std::uint64_t(q.integer(3)),
+            q.blob(5),    q.blob(6),
+            q.blob(7),    q.blob(4)};
 }
 inline bool is_whole(object_row const& row, store_statement::use& q) { return same_sum(row.sum(), q.blob(4)); }
 

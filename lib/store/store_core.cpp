@@ -11,15 +11,21 @@ std::size_t entries_of(store_write const& write) {
     return log ? std::size_t(log->span.last - log->span.first + 1) : 1;
 }
 
+std::size_t rows_of(store_write const& write) {
+    if (auto const* const w = std::get_if<state_write>(&write)) return 1 + w->terms.by_definition.size();
+    return std::holds_alternative<log_write>(write) ? 0 : 1;
+}
+
 } // namespace
 
 store::core::nanoseconds store::core::step() {
     file_.takes_long = false;
     answer_refused();
     if (run_control()) return nanoseconds(0);
-    if (!writes_next_ && run_reads()) {
-        writes_next_ = true;
-        return nanoseconds(0);
+    if (!writes_next_) {
+        bool const has_read_indexes = run_index_reads();
+        writes_next_ = run_reads() || has_read_indexes;
+        if (writes_next_) return nanoseconds(0);
     }
     writes_next_ = false;
     return run_writes();
@@ -47,23 +53,45 @@ bool store::core::run_reads() {
         keep_place();
     }
     std::size_t n = 0;
-    for (; n < jobs.size() && (n == 0 || clock_.steady_now() < end); ++n) {
-        bool open = file_.is_open() && !gives_up_; // the rows lack the writes that were given up
-        auto why = open ? error_code() : file_.is_open() ? make_error_code(store_errc::disk_full) : why_closed();
-        done.push_back(jobs[n](open ? &file_ : nullptr, why));
-        if (file_.is_open() && file_.broken()) give_up(file_.broken_reason());
-    }
+    for (; n < jobs.size() && (n == 0 || clock_.steady_now() < end); ++n) done.push_back(run_read(jobs[n]));
     if (n < jobs.size()) {
         std::lock_guard lock(mutex_);
         reads_.insert(reads_.begin(), std::move_iterator(jobs.begin() + std::ptrdiff_t(n)),
                       std::move_iterator(jobs.end()));
     }
+    deliver_all(std::move(done));
+    return true;
+}
+
+bool store::core::run_index_reads() {
+    std::vector<read_job> jobs;
+    {
+        std::lock_guard const lock(mutex_);
+        jobs.swap(index_reads_);
+    }
+    if (jobs.empty()) return false;
+    std::vector<completion> done;
+    done.reserve(jobs.size());
+    for (auto& job : jobs) done.push_back(run_read(job));
+    deliver_all(std::move(done));
+    return true;
+}
+
+store::core::completion store::core::run_read(read_job& job) {
+    bool open = file_.is_open() && !gives_up_; // the rows lack the writes that were given up
+    auto why = open ? error_code() : file_.is_open() ? make_error_code(store_errc::disk_full) : why_closed();
+    auto done = job(open ? &file_ : nullptr, why);
+    if (file_.is_open() && file_.broken()) give_up(file_.broken_reason());
+    return done;
+}
+
+void store::core::deliver_all(std::vector<completion> done) {
+    auto const answers = done.size();
     deliver(
         [done = std::move(done)] {
             for (auto& one : done) one();
         },
-        n);
-    return true;
+        answers);
 }
 
 /// How much longer the writes that have arrived may wait for further ones.
@@ -92,7 +120,7 @@ store::core::nanoseconds store::core::run_writes() {
         answer_all_writes(why_closed());
         finish_stop();
         std::lock_guard lock(mutex_);
-        return reads_.empty() && arrived_.empty() && !opening_ ? store_runner::until_woken : nanoseconds(0);
+        return !has_reads() && arrived_.empty() && !opening_ ? store_runner::until_woken : nanoseconds(0);
     }
     if (gives_up_) answer_all_writes(store_errc::disk_full);
     auto now = clock_.steady_now();
@@ -101,7 +129,7 @@ store::core::nanoseconds store::core::run_writes() {
     {
         std::lock_guard lock(mutex_);
         stopping = bool(stopping_);
-        more = !reads_.empty();
+        more = has_reads();
     }
     if (!is_stuck_ && now >= checkpoint_at_ && is_wal_due()) {
         checkpoint();
@@ -132,25 +160,22 @@ store::core::nanoseconds store::core::run_writes() {
     if (!file_.wal_frames() && !file_.has_more_to_cut()) return rest(now);
     if (is_held()) return idle_before_checkpoint;
     if (now < last_commit_ + idle_before_checkpoint) return last_commit_ + idle_before_checkpoint - now;
-    if (file_.has_more_to_cut() && keep_place()) {
-        cut_log();
-        return nanoseconds(0);
-    }
+    if (file_.has_more_to_cut() && keep_place() && cut_log()) return nanoseconds(0);
     if (!file_.is_open()) return nanoseconds(0);
     checkpoint(true);
     // Restart the idle time, so that a failed checkpoint is not tried again at once.
     last_commit_ = now;
-    return file_.is_open() && !file_.wal_frames() ? rest(now) : idle_before_checkpoint;
+    return file_.is_open() && !file_.wal_frames() && !file_.has_more_to_cut() ? rest(now) : idle_before_checkpoint;
 }
 
 /// Commits one transaction from the head of the queue. Answers its writes only if the file is still at its path, where
 /// the next start will look for it. Returns false if the disk is full.
 bool store::core::commit_some() {
-    bool fits = unanswered_ || commit_from_queue();
+    bool fits = unanswered_ || commit_from_queue(is_stuck_ || is_near_reserve);
     if (!fits && !is_stuck_ &&
         file_.reserve().applies()) { // the disk is not full while the log or the WAL can give way
         make_room();
-        fits = !file_.is_open() || commit_from_queue();
+        fits = !file_.is_open() || commit_from_queue(true);
     }
     if (!fits) {
         get_stuck(store_errc::disk_full);
@@ -196,15 +221,17 @@ bool store::core::is_long_enough(nanoseconds transaction) const {
     if (transaction > milliseconds(20)) return true;
     if (transaction < std::max<nanoseconds>(milliseconds(2), commit_took_ / 2)) return false;
     std::lock_guard lock(mutex_);
-    return !reads_.empty();
+    return has_reads();
 }
 
-bool store::core::commit_from_queue() {
+bool store::core::commit_from_queue(bool frugal) {
+    run_index_reads();
+    if (!file_.is_open()) return true;
     results_.clear();
     measure();
     std::size_t bytes = 0, entries = 0, rows = 0;
     auto const begun = clock_.steady_now();
-    file_.begin(clock_.wall_now().count());
+    file_.begin(clock_.wall_now().count(), frugal);
     auto& reserve = file_.reserve();
     if (reserve.wants_record()) {
         encoder size;
@@ -216,7 +243,7 @@ bool store::core::commit_from_queue() {
         entries += entries_of(one.write);
         if (!results_.empty() && (bytes > batch_bytes_max || entries > batch_entries_max)) break;
         // Even a small row puts whole pages of the table and its indexes into the WAL.
-        rows += !std::holds_alternative<log_write>(one.write);
+        rows += rows_of(one.write);
         if (!results_.empty() && bytes + rows * 3 * store_file::page_bytes > reserve.wal_bytes_max() / 2) break;
         if (results_.size() % 16 == 15 && is_long_enough(clock_.steady_now() - begun)) break;
         results_.push_back(file_.add(one.write));
@@ -265,6 +292,10 @@ void store::core::note_sizes() {
     checkpoint_row_ = file_.checkpoint_row();
     file_bytes_ = file_.bytes();
     log_bytes_ = file_.log_bytes();
+    for (auto& [id, info] : file_.take_index_news()) {
+        std::lock_guard const lock(mutex_);
+        info ? void(indexes_[id] = std::move(*info)) : void(indexes_.erase(id));
+    }
 }
 
 bool store::core::is_held() const {
@@ -331,12 +362,17 @@ void store::core::prepare_retry() {
     delayed_until_.reset();
 }
 
-/// Each commit cuts some rows, also one without writes.
-void store::core::cut_log() {
+/// Each commit cuts some rows, also one without writes. Returns false if the disk is full.
+bool store::core::cut_log() {
     file_.begin(clock_.wall_now().count());
-    if (file_.commit().outcome == commit_outcome::unknown) return give_up(file_.broken_reason());
+    auto const outcome = file_.commit().outcome;
+    if (outcome == commit_outcome::unknown) {
+        give_up(file_.broken_reason());
+        return true;
+    }
     first_row_ = file_.first_row();
     note_sizes();
+    return outcome == commit_outcome::ok;
 }
 
 /// Tries to free room on a full disk. A checkpoint lets SQLite overwrite the WAL, and cutting the log frees pages.

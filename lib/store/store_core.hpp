@@ -32,6 +32,10 @@ public:
     // ---- any thread (store_queue.cpp)
     void submit(store_write write, std::function<void(write_result const&)> done);
     void submit(read_job job);
+    /// Unlike other reads, this one runs before all writes that are submitted later.
+    void submit_before_writes(read_job job);
+    std::vector<index_info> indexes(std::uint32_t space) const;
+    std::optional<index_info> index(index_id const& id) const;
     void hurry();
     std::uint32_t intern(name_kind kind, bytes_view bytes);
     void rename_space(std::uint32_t number, bytes_view name);
@@ -59,6 +63,8 @@ public:
 
     /// Does one piece of work. Returns how long the runner may wait before the next step.
     nanoseconds step();
+    /// A part of a step: runs the reads of submit_before_writes(). Returns false if there were none.
+    bool run_index_reads();
     /// For read jobs that have got the file.
     snapshot_handle hold_file(error_code& error);
     error_code scrub(std::uint64_t row);
@@ -81,12 +87,15 @@ private:
 
     bool run_control();
     bool run_reads();
+    completion run_read(read_job& job);
+    void deliver_all(std::vector<completion> done);
+    bool has_reads() const { return !reads_.empty() || !index_reads_.empty(); } // under mutex_
     nanoseconds run_writes();
     nanoseconds delay_left();
     void take_arrived();
     bool commit_some();
     bool is_long_enough(nanoseconds transaction) const;
-    bool commit_from_queue();
+    bool commit_from_queue(bool frugal);
     bool keep_place();
     nanoseconds rest(nanoseconds now);
     void after_commit(commit_result const& result, std::size_t count);
@@ -95,7 +104,7 @@ private:
     void measure();
     void get_stuck(error_code why);
     void prepare_retry();
-    void cut_log();
+    bool cut_log();
     void make_room();
     void checkpoint(bool resting = false);
     bool read_in_background();
@@ -115,16 +124,18 @@ private:
     clock& clock_;
 
     mutable std::mutex mutex_;
-    std::deque<queued> arrived_;     // under mutex_: queued writes that no step has taken yet
-    nanoseconds commit_delay_{};     // under mutex_
-    std::size_t delayed_bytes_ = 0;  // under mutex_: the size of arrived_ if all of it may wait, and else 0
-    std::vector<queued> refused_;    // under mutex_: writes queued before open(); they will fail with reopen_needed
-    std::deque<read_job> reads_;     // under mutex_: queued reads
-    std::optional<opening> opening_; // under mutex_: the arguments of open(), until a step takes them
-    std::function<void()> stopping_; // under mutex_: the callback of a pending stop()
-    store_names names_;              // under mutex_
-    bool named_ = false;             // under mutex_: the file was opened once, so its names are known
-    bool scanning_ = false;          // under mutex_: open() is running, and has read all names of the file
+    std::deque<queued> arrived_;        // under mutex_: queued writes that no step has taken yet
+    nanoseconds commit_delay_{};        // under mutex_
+    std::size_t delayed_bytes_ = 0;     // under mutex_: the size of arrived_ if all of it may wait, and else 0
+    std::vector<queued> refused_;       // under mutex_: writes queued before open(); they will fail with reopen_needed
+    std::deque<read_job> reads_;        // under mutex_: queued reads
+    std::vector<read_job> index_reads_; // under mutex_
+    std::map<index_id, index_info> indexes_; // under mutex_: as of the last commit
+    std::optional<opening> opening_;         // under mutex_: the arguments of open(), until a step takes them
+    std::function<void()> stopping_;         // under mutex_: the callback of a pending stop()
+    store_names names_;                      // under mutex_
+    bool named_ = false;                     // under mutex_: the file was opened once, so its names are known
+    bool scanning_ = false;                  // under mutex_: open() is running, and has read all names of the file
     static constexpr auto all_learnt = std::numeric_limits<std::int64_t>::max();
     row_filter rows_;                     // under mutex_
     std::int64_t learnt_ = -1;            // used by steps: the last object row that was added to rows_

@@ -12,6 +12,8 @@
 //   meta         k, sum, v                                            one value; key 1 holds the checkpoint row
 //   quarantine   id, h, at, type, key, bytes                          a row that failed its checksum
 //
+// The indexes of queries have further tables (store_indexes.hpp).
+//
 // The key `k` of a name is kind << 32 | number. The id `h` of an object consists of the number of its space, its hash,
 // and two more bits, called the slot. So four ids have the same space and hash. These four ids are called a window.
 //
@@ -53,6 +55,7 @@ struct store_connection;
 struct object_row;
 struct object_copy;
 struct part_directory;
+class store_indexes;
 
 class store_file {
 public:
@@ -72,7 +75,8 @@ public:
     store_file& operator=(store_file const&) = delete;
 
     /// Opens the file, or creates it. After an error the file is closed. A file of another program stays unchanged.
-    boost::system::error_code open(store_options const& options);
+    /// Without `reads_indexes`, it can only be checked.
+    boost::system::error_code open(store_options const& options, bool reads_indexes = true);
     /// Checkpoints the WAL and closes the file. If broken(), it writes nothing.
     void close();
     bool is_open() const { return connection_ != nullptr; }
@@ -86,15 +90,16 @@ public:
     boost::system::error_code scan(store_sink& sink, store_summary& summary);
 
     // ---- writing
-    void begin(std::int64_t now_ms);
+    /// A batch that is `frugal` leaves out the writes that make or build indexes.
+    void begin(std::int64_t now_ms, bool frugal = false);
     /// Does not keep references to `write`. The result is valid once commit() has returned ok.
     write_result add(store_write const& write);
     /// Commits. If the log is above its budget, it first cuts at most 100 rows.
     commit_result commit();
     /// Frees room in a full file: cuts the log up to the checkpoint row, but at most `rows_max` rows.
     commit_result cut_to_checkpoint(std::size_t rows_max);
-    /// True if the last commit would have cut more rows of the log than one commit may.
-    bool has_more_to_cut() const { return has_more_to_cut_; }
+    /// True if the last commit would have deleted more rows, of the log or of dropped indexes, than one commit may.
+    bool has_more_to_cut() const;
     /// Writes all of `writes` in one transaction: calls begin(), add() for each write, and commit().
     commit_result write_batch(std::int64_t now_ms, std::span<store_write const> writes,
                               std::vector<write_result>* results = nullptr);
@@ -115,6 +120,9 @@ public:
     object_state load(std::uint32_t space, std::uint32_t type, std::uint64_t hash, bytes_view key);
     list_page list(list_query const& query);
     std::vector<due_item> due(due_query const& query);
+    index_answer read_index(index_read request);
+    /// See store_indexes::take_news().
+    std::map<index_id, std::optional<index_info>> take_index_news();
     /// Reads one log row. If there is no such row, the result has row == 0.
     log_row read_row(std::uint64_t row);
     /// Returns the log rows from `row` on: at least one, if there is one. Together they have at most bytes_max, unless
@@ -163,8 +171,10 @@ public:
 
     // ---- damaged pages; call these while the file is closed (store_aside.cpp)
     /// Opens the file and checks all of it, because a damaged page may only have been read wrongly. Returns no error if
-    /// the file is sound. Close the file afterwards.
+    /// the file is sound, or only its indexes were damaged: these are removed. Close the file afterwards.
     boost::system::error_code look_again(store_options const& options);
+    /// True if the last look_again() has removed them.
+    bool has_lost_indexes() const { return has_lost_indexes_; }
     /// Renames the file and its WAL to PATH.WHY-N, for example game.db.damaged-1. The next opening creates a new file.
     static boost::system::error_code move_aside(store_options const& options, std::string& moved_to,
                                                 char const* why = "damaged");
@@ -172,6 +182,7 @@ public:
     static boost::system::error_code put_back(store_options const& options);
 
 private:
+    friend class store_indexes;
     struct space_checkpoint {
         std::uint32_t space;
         std::uint64_t checkpoint_row; // from the last checkpoint_write of this space
@@ -227,6 +238,8 @@ private:
     write_result apply(meta_write const& w);
     write_result apply(checkpoint_write const& w);
     write_result apply(clear_write const& w);
+    write_result apply(index_write const& w);
+    write_result apply(terms_write const& w);
     space_checkpoint& checkpoint_of(std::uint32_t space);
     void put_checkpoint_row();
     void end_row();
@@ -272,12 +285,16 @@ private:
     bool quarantine(std::vector<object_copy> const& rows);
     void lift_quarantine(object_name const& object, bool existed);
     int read_quarantine();
+    bool has_quarantined(std::uint32_t space, std::uint32_t type) const;
+    bool lose_damaged_indexes();
     void drop_log_rows(std::vector<std::uint64_t> const& rows);
     void add_marks(list_query const& query, std::uint64_t last_hash, list_page& page) const;
 
     int checked(int rc);
     /// Executes a statement. In a batch, it does nothing after another statement has failed.
     template <class Use> int step(Use&& use) { return in_batch_ && failed_ ? failed_ : checked(use.step()); }
+    /// The same for statements as text.
+    void run(char const* sql);
     boost::system::error_code break_with(int rc);
 
     struct mark { // a row in quarantine
@@ -287,10 +304,11 @@ private:
     };
 
     std::unique_ptr<store_connection> connection_;
+    std::unique_ptr<store_indexes> indexes_; // its statements must go before the connection
     store_options options_;
     position now_, before_;
     disk_reserve reserve_;
-    bool has_more_to_cut_ = false;
+    bool has_more_to_cut_ = false, has_lost_indexes_ = false;
     std::map<std::int64_t, std::vector<mark>> quarantined_; // key: the row's id without its slot bits
     std::map<std::uint32_t, std::uint64_t> heads_at_;       // for each space: the last log row in its stored heads
     bool quarantine_changed_ = false;
@@ -298,7 +316,7 @@ private:
     std::uint64_t first_row_wanted_ = 0; // log rows before this one are cut, to stay within log_writers_max
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;
-    bool in_batch_ = false, scanned_ = false, fresh_ = false;
+    bool in_batch_ = false, is_frugal_ = false, scanned_ = false, fresh_ = false;
     // sure_frames_ counts the WAL frames that hold confirmed commits. is_short_ is set if a checkpoint finds fewer
     // frames, which means that such commits are lost. Both keep their values when the file is opened again.
     int sure_frames_ = 0;

@@ -56,7 +56,7 @@ bool store_file::list_row(list_query const& query, object_row const& row, bool s
     auto hash = hash_of(row.h);
     bool full = page.items.size() >= query.count_max || page.bytes >= query.bytes_max;
     if (full && !page.items.empty() && page.items.back().hash != hash) return false;
-    object_state object{row_presence::present, row.upto, {}, {}};
+    object_state object{row_presence::present, row.upto, {}, {}, short_sum(row.stored_sum)};
     if (sound && query.states) {
         object.state = row.state;
         sound = read_parts(row, object);

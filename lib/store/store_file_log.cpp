@@ -114,7 +114,7 @@ void store_file::cut(std::uint64_t budget_bytes, std::int64_t oldest_ms, std::si
 }
 
 commit_result store_file::cut_to_checkpoint(std::size_t rows_max) {
-    begin(now_ms_);
+    begin(now_ms_, true);
     cut(0, INT64_MAX, rows_max);
     return commit();
 }

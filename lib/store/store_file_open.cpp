@@ -3,6 +3,7 @@
 #include "store_file.hpp"
 #include "store_fork.hpp"
 #include "store_format.hpp"
+#include "store_indexes.hpp"
 #include "wal_check.hpp"
 #include <cerrno>
 #include <fcntl.h>
@@ -103,6 +104,7 @@ void store_file::close() {
     // When SQLite closes the file, it checkpoints and deletes the WAL. If a complete checkpoint is not possible, the
     // WAL must stay as it is.
     if (broken_ || !checks_in_whole()) sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    indexes_.reset();
     connection_.reset();
 }
 
@@ -125,7 +127,7 @@ boost::system::error_code store_file::break_with(int rc) {
     return broken_;
 }
 
-boost::system::error_code store_file::open(store_options const& options) {
+boost::system::error_code store_file::open(store_options const& options, bool reads_indexes) {
     close();
     options_ = options;
     broken_ = {};
@@ -150,6 +152,8 @@ boost::system::error_code store_file::open(store_options const& options) {
         error = meaning(rc);
     if (!error) error = set_up();
     if (!error) error = read_positions();
+    indexes_ = std::make_unique<store_indexes>(*this);
+    if (int const rc = error || !reads_indexes ? SQLITE_OK : checked(indexes_->open())) error = meaning(rc);
     if (!error) {
         note_place();
         if (options.vfs.empty()) connection_->files.emplace(closer_of_files(*connection_));
@@ -160,6 +164,7 @@ boost::system::error_code store_file::open(store_options const& options) {
         error = store_errc::unwritable;
     // A file that belongs to another program, or is damaged, must stay exactly as it was.
     if (connection_->db) sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    indexes_.reset();
     connection_.reset();
     return error;
 }
@@ -216,6 +221,7 @@ boost::system::error_code store_file::set_up() {
     run("PRAGMA mmap_size = 0");
     run("PRAGMA cell_size_check = ON");
     run("PRAGMA trusted_schema = OFF");
+    if (!rc) rc = checked(sqlite3_db_config(c.db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr));
     if (fresh_) {
         run(schema);
         if (rc) c.run("ROLLBACK");

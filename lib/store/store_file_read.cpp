@@ -3,6 +3,7 @@
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
+#include "store_indexes.hpp"
 #include <algorithm>
 #include <boost/assert.hpp>
 
@@ -51,6 +52,7 @@ object_state store_file::read_object(std::int64_t window, std::uint32_t type, by
             if (!ours) continue;
             found.is = row_presence::present;
             found.upto = row.upto;
+            found.sum = short_sum(q.blob(4));
             found.state = row.state;
             if (!read_parts(row, found)) {
                 damaged.push_back(row.copy());
@@ -115,6 +117,15 @@ bool store_file::read_parts(object_row const& row, object_state& into) {
     return unpack(into.state);
 }
 
+index_answer store_file::read_index(index_read request) {
+    BOOST_ASSERT(connection_ && !in_batch_);
+    return indexes_->read(std::move(request));
+}
+
+std::map<index_id, std::optional<index_info>> store_file::take_index_news() {
+    return indexes_ ? indexes_->take_news() : std::map<index_id, std::optional<index_info>>();
+}
+
 // ---- the log
 
 static log_row log_row_of(use& q) {
@@ -169,6 +180,12 @@ std::vector<log_row> store_file::read_log(std::uint64_t id, std::size_t bytes_ma
 
 // ---- quarantine
 
+bool store_file::has_quarantined(std::uint32_t space, std::uint32_t type) const {
+    return std::any_of(quarantined_.lower_bound(window_of(space, 0)),
+                       quarantined_.upper_bound(window_of(space, hash_max)),
+                       [&](auto const& marks) { return std::ranges::count(marks.second, type, &mark::type) > 0; });
+}
+
 /// True if the id of the row is damaged, and its object is in quarantine under the right id. Such a row is only
 /// deleted. If the index has its id, the row belongs to an object of the same type and key in another space.
 bool store_file::is_astray(object_copy const& row) {
@@ -207,6 +224,7 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
         // For a ghost, insert a temporary row, so that the erase below removes the entry in the index too.
         if (is_ghost && !row.key.empty()) put_object({row.h, row.type, row.key, 0, {}, {}, {}}, false, 0);
         step(use(connection_->object_erase).bind(1, row.h));
+        indexes_->rows_lost(row.h);
         quarantine_changed_ = true;
     }
     return !own || commit().outcome == commit_outcome::ok;

@@ -2,6 +2,7 @@
 #include "../../crdt/type/table.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
+#include "store_indexes.hpp"
 #include "wal_check.hpp"
 #include <boost/assert.hpp>
 
@@ -54,7 +55,8 @@ boost::system::error_code store_file::scrub(std::uint64_t row) {
     first_row_wanted_ = std::max(first_row_wanted_, row + 1);
     begin(now_ms_);
     cut(options_.log_budget_bytes, INT64_MIN, std::size_t(row + 1));
-    if (!failed_) checked(connection_->run("UPDATE quarantine SET bytes = x''"));
+    run("UPDATE quarantine SET bytes = x''");
+    indexes_->sweep_all();
     if (auto const done = commit(); done.error) return done.error;
     if (reserve_.applies() && !empty_wal()) return broken_ ? broken_ : make_error_code(store_errc::disk_full);
 

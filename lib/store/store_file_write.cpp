@@ -4,6 +4,7 @@
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
+#include "store_indexes.hpp"
 #include <boost/assert.hpp>
 #include <utility>
 
@@ -21,10 +22,11 @@ static std::uint32_t space_of(store_write const& write) {
     return 0;
 }
 
-void store_file::begin(std::int64_t now_ms) {
+void store_file::begin(std::int64_t now_ms, bool frugal) {
     BOOST_ASSERT(connection_ && !in_batch_ && !broken_);
     before_ = now_;
     now_ms_ = now_ms;
+    is_frugal_ = frugal;
     failed_ = 0;
     quarantine_changed_ = false;
     row_bytes_.clear();
@@ -46,12 +48,16 @@ commit_result store_file::commit() {
     end_row();
     std::int64_t oldest_ms = options_.log_budget_age_ms ? now_ms_ - options_.log_budget_age_ms : INT64_MIN;
     if (scanned_) cut(log_bytes_kept(), oldest_ms, cut_rows_max);
+    constexpr std::size_t swept_rows_max = 1000;
+    if (!is_frugal_) indexes_->sweep(swept_rows_max);
+    indexes_->before_commit();
     spare_reserve();
     // If the commit writes something, the WAL hook sets log_frames again. Otherwise it stays 0.
     connection_->log_frames = 0;
     step(use(connection_->commit));
     in_batch_ = false;
     if (!failed_) {
+        indexes_->committed();
         if (connection_->log_frames) sure_frames_ = connection_->log_frames;
         return {commit_outcome::ok, {}, last_row(), now_.first_row};
     }
@@ -65,8 +71,15 @@ commit_result store_file::commit() {
     if (!sqlite3_get_autocommit(connection_->db)) use(connection_->rollback).step();
     bool clean = (failed_ & 0xFF) == SQLITE_FULL && sqlite3_get_autocommit(connection_->db);
     if (clean && quarantine_changed_) clean = read_quarantine() == SQLITE_OK;
+    clean = clean && indexes_->rolled_back() == SQLITE_OK;
     if (clean) return {commit_outcome::disk_full, store_errc::disk_full, last_row(), now_.first_row};
     return {commit_outcome::unknown, break_with(failed_), last_row(), now_.first_row};
+}
+
+bool store_file::has_more_to_cut() const { return has_more_to_cut_ || (indexes_ && indexes_->has_more_to_sweep()); }
+
+void store_file::run(char const* sql) {
+    if (!failed_) checked(connection_->run(sql));
 }
 
 commit_result store_file::write_batch(std::int64_t now_ms, std::span<store_write const> writes,
@@ -201,6 +214,7 @@ write_result store_file::apply(state_write const& w) {
     }
     put_object(row, exists, w.ends_ms);
     lift_quarantine(w.object, exists);
+    indexes_->row_written(w.object, w.terms, true);
     result.row = row.upto;
     return result;
 }
@@ -275,6 +289,7 @@ write_result store_file::apply(delta_write const& w) {
     parts = encode_directory(directory);
     row.parts = parts;
     put_object(row, exists, row_ends_ms_ && w.ends_ms ? std::min(row_ends_ms_, w.ends_ms) : row_ends_ms_ + w.ends_ms);
+    indexes_->row_written(w.object, w.terms, true);
     auto base = row.state.size() + directory.base_bytes(), deltas = row.tail.size() + directory.delta_bytes();
     result.wants_fold = exists && deltas > std::max<std::uint64_t>(base / 2, options_.thresholds.deltas_in_row_bytes);
     result.row = row.upto;
@@ -294,6 +309,8 @@ write_result store_file::apply(erase_write const& w) {
     } else if (known)
         make_sure_of_none(w.object);
     lift_quarantine(w.object, exists);
+    indexes_->row_written(w.object, w.terms, false);
+    if (!w.object.type) indexes_->rows_lost(window_of(w.object.space, w.object.hash));
     // An erase with type 0 means that the space has recovered all its damaged objects. If the index object_type differs
     // from the table, rebuild it now. Until now it was needed to find objects that a damaged page of the table hides.
     bool all_are_there = !w.object.type;
@@ -307,6 +324,7 @@ write_result store_file::apply(clear_write const& w) {
     write_result result;
     end_row();
     std::erase_if(now_.spaces, [&](auto& s) { return s.space == w.space; });
+    indexes_->drop_space(w.space);
     auto const first = window_of(w.space, 0), last = window_of(w.space, hash_max) + std::int64_t(slots_a_hash - 1);
     std::vector<std::pair<std::int64_t, std::string>> rows;
     {
@@ -330,6 +348,15 @@ write_result store_file::apply(clear_write const& w) {
     step(use(connection_->space_erase).bind(1, w.space));
     for (auto key : w.meta_keys) step(use(connection_->meta_erase).bind(1, key));
     return result;
+}
+
+write_result store_file::apply(index_write const& w) {
+    if (is_frugal_ && w.does != index_write::action::drop) return {store_errc::disk_full};
+    return indexes_->apply(w);
+}
+
+write_result store_file::apply(terms_write const& w) {
+    return is_frugal_ ? write_result{store_errc::disk_full} : indexes_->apply(w);
 }
 
 // ---- small rows

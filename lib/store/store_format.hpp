@@ -49,10 +49,14 @@ public:
 
 inline bool same_sum(row_sum const& a, bytes_view b) { return view_of(a) == b; }
 
+/// See object_state::sum. It is never 0.
+inline std::uint64_t short_sum(bytes_view sum) { return decoder(sum).u64() | 1; }
+
 constexpr std::uint64_t slots_a_hash = 4;
 inline std::int64_t window_of(std::uint32_t space, std::uint64_t hash) {
     return std::int64_t(std::uint64_t(space) << 43 | (hash & hash_max) << 2);
 }
+inline std::uint32_t space_of_row(std::int64_t h) { return std::uint32_t(std::uint64_t(h) >> 43); }
 inline std::uint64_t hash_of(std::int64_t h) { return std::uint64_t(h) >> 2 & hash_max; }
 
 struct part_place {
@@ -100,6 +104,7 @@ struct object_row {
     bytes_view parts; // the encoded part_directory; empty if the object has no rows in the table `part`
     bytes_view tail;
     bytes_view state;
+    bytes_view stored_sum{}; // of a row that was read
     row_sum sum() const {
         return row_summer()
             .number(std::uint64_t(h))

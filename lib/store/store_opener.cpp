@@ -40,10 +40,14 @@ boost::system::error_code store_opener::open_or_move(store_options const& option
     // anything is read.
     if (!error && failed_ && !file_.empty_wal())
         error = file_.broken() ? file_.broken_reason() : make_error_code(store_errc::disk_full);
+    bool const is_sink_used = !error;
     if (!error) error = file_.scan(sink, summary);
     if (!error && sink.lost_names && options.moves_damaged && !was_open_) return without_names(options, summary);
     if (auto why = !error && options.moves_as ? options.moves_as() : nullptr) return move_marked(options, why, summary);
-    return error == store_errc::damaged_file ? check_and_open(options, to, summary, true) : error;
+    if (error != store_errc::damaged_file) return error;
+    error = check_and_open(options, to, summary, true);
+    bool const is_mended = error == store_errc::reopen_needed && !suspect_ && file_.has_lost_indexes();
+    return is_mended && !is_sink_used ? open_or_move(options, to, summary) : error;
 }
 
 /// Checks the whole file after a damaged page was read, and opens it if it is intact. But if `sink_used` is true, the

@@ -10,6 +10,12 @@ namespace {
 
 template <class... F> struct overloaded : F... { using F::operator()...; };
 
+std::size_t bytes_of_terms(terms_write const& w) {
+    std::size_t sum = 0;
+    for (auto const& row : w.rows) sum += row.key.size() + row.terms.bytes();
+    return sum;
+}
+
 std::size_t bytes_of(store_write const& write) {
     return 128 + std::visit(overloaded{[](log_write const& w) { return w.bytes.size(); },
                                        [](state_write const& w) { return w.state.size() + w.object.key.size(); },
@@ -19,7 +25,9 @@ std::size_t bytes_of(store_write const& write) {
                                        [](name_write const& w) { return w.bytes.size(); },
                                        [](meta_write const& w) { return w.value.size(); },
                                        [](checkpoint_write const&) { return std::size_t(0); },
-                                       [](clear_write const&) { return std::size_t(0); }},
+                                       [](clear_write const&) { return std::size_t(0); },
+                                       [](index_write const&) { return std::size_t(0); },
+                                       [](terms_write const& w) { return bytes_of_terms(w); }},
                             write);
 }
 
@@ -74,6 +82,29 @@ void store::core::submit(read_job job) {
         reads_.push_back(std::move(job));
     }
     runner->wake();
+}
+
+void store::core::submit_before_writes(read_job job) {
+    {
+        std::lock_guard const lock(mutex_);
+        expect_answer();
+        index_reads_.push_back(std::move(job));
+    }
+    runner->wake();
+}
+
+std::vector<index_info> store::core::indexes(std::uint32_t space) const {
+    std::lock_guard const lock(mutex_);
+    std::vector<index_info> found;
+    for (auto it = indexes_.lower_bound({space}); it != indexes_.end() && (!space || it->first.space == space); ++it)
+        found.push_back(it->second);
+    return found;
+}
+
+std::optional<index_info> store::core::index(index_id const& id) const {
+    std::lock_guard const lock(mutex_);
+    auto const it = indexes_.find(id);
+    return it == indexes_.end() ? std::nullopt : std::optional(it->second);
 }
 
 /// Assigns the number of a new name and queues its row under one lock. So the row comes before every write that uses
@@ -146,6 +177,7 @@ void store::core::open(store_options options, std::shared_ptr<store_sink> sink,
         delayed_bytes_ = 0;
         commit_delay_ = options.commit_delay;
         rows_ = {};
+        indexes_.clear();
         opening_.emplace(opening{std::move(options), std::move(sink), std::move(done)});
     }
     runner->wake();

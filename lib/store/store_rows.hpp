@@ -16,6 +16,7 @@
 #include "../../crdt/bytes/codec.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../tuning/thresholds.hpp"
+#include "index_rows.hpp"
 #include <boost/system/error_code.hpp>
 #include <chrono>
 #include <cstdint>
@@ -83,6 +84,7 @@ struct state_write {
     object_name object;
     std::string state;
     std::int64_t ends_ms = 0; // the earliest deadline in the object; 0: none
+    row_terms terms{};
 };
 /// Deltas that are appended to the stored state, in log order. The reader gets all deltas of an object in one string,
 /// so each delta must tell where it ends.
@@ -91,12 +93,14 @@ struct delta_write {
     std::string deltas;
     std::uint64_t upto = 0;   // the last log row that the deltas include; 0: all rows that were queued before
     std::int64_t ends_ms = 0; // a deadline; the row keeps the earlier of this and its stored one. 0: none
+    row_terms terms{};
 };
 /// Deletes the row of an object that has become empty. The entries that emptied it must be queued first. With type 0,
 /// the write instead deletes the quarantined rows with this hash. The caller does this when the space has recovered all
 /// its damaged objects.
 struct erase_write {
     object_name object;
+    row_terms terms{}; // only its version counts
 };
 /// The heads of a space, which include all entries that were queued before this write. Despite its name, `vector` holds
 /// the progress of a join (lib/space/core/state/join_progress.hpp).
@@ -135,11 +139,12 @@ struct clear_write {
 };
 
 using store_write = std::variant<log_write, state_write, delta_write, erase_write, space_write, name_write, meta_write,
-                                 checkpoint_write, clear_write>;
+                                 checkpoint_write, clear_write, index_write, terms_write>;
 
 /// The result of a write whose batch was committed.
 struct write_result {
     /// If this is too_large, no_slot or object_damaged, the store has left out this write and committed the others.
+    /// It also leaves out an index_write or a terms_write, with disk_full, if they would hold up the others.
     boost::system::error_code error;
     /// For a log_write, the log row that holds it. For other writes, the last log row that the written data includes.
     std::uint64_t row = 0;
@@ -161,8 +166,9 @@ enum class row_presence : std::uint8_t { absent, present, damaged };
 struct object_state {
     row_presence is = row_presence::absent;
     std::uint64_t upto = 0;
-    std::string state;  // empty if only deltas were ever stored
-    std::string deltas; // to be applied after state, in order
+    std::string state;     // empty if only deltas were ever stored
+    std::string deltas;    // to be applied after state, in order
+    std::uint64_t sum = 0; // a part of the checksum of the row
 };
 
 /// The keys that begin with `prefix`, and come after the key `after`.
@@ -195,6 +201,45 @@ struct list_page {
     std::vector<list_item> items;
     std::size_t bytes = 0; // total size of the keys and states
     bool end = false;
+};
+
+/// Applies the patches, and then reads the index. No write that is queued later overtakes it.
+struct index_read {
+    struct terms_page { // the terms of the objects with hashes above `after`
+        std::int64_t after;
+        std::size_t objects_max;
+    };
+    struct stale_page { // the stale rows with hashes above `after`
+        std::int64_t after;
+        std::size_t objects_max;
+    };
+    struct audit {}; // compares the tables of the index with each other, and looks for objects without a row
+
+    index_id index;
+    std::variant<std::monostate, index_range, terms_page, stale_page, audit> wants{};
+    std::string type_name{};
+    std::int64_t now_ms = 0;
+    std::vector<index_patch> patches{};
+    bool replaces_patches = false;
+    std::size_t doubtful_bytes_max = SIZE_MAX; // for the patches of objects whose stored terms cannot be used
+};
+struct index_answer {
+    enum class status : std::uint8_t {
+        done,
+        missing,       // there is no such index, or it is not built
+        damaged,       // a checksum is wrong, or the audit has failed
+        needs_patches, // the store has none; send all with replaces_patches
+        needs_objects, // send patches for `keys`, whose stored terms cannot be used, and ask again
+        too_many       // doubtful_bytes_max is exceeded
+    };
+    status is = status::done;
+    std::vector<std::string> keys{};
+    index_page page{};                   // `exact` is set for a terms_page too
+    std::vector<index_patch> terms{};    // of a terms_page
+    list_page stale{};                   // of a stale_page
+    std::int64_t last = 0;               // the page covers the hashes up to this one
+    std::int64_t next_end_ms = never_ms; // then the answer may change by itself
+    std::size_t work = 0;                // how many rows were read
 };
 
 /// A position in the list of objects sorted by deadline: the deadline and the row id. The deadline in a row is only a

@@ -140,6 +140,7 @@ public:
         if (work_) schedule();
     }
     void deliver(std::function<void()> completion) override { completions_.push_back(std::move(completion)); }
+    bool is_inline() const override { return true; }
     nanoseconds running_for() const override {
         return step_began_ ? clock_.steady_now() - *step_began_ : nanoseconds(0);
     }

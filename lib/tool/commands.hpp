@@ -8,6 +8,7 @@
 
 namespace dunlin {
 class node_body;
+class query_scope;
 class tool_server;
 } // namespace dunlin
 
@@ -31,12 +32,16 @@ using refusal = std::runtime_error;
 using command = awaitable<std::string>(request const&);
 
 // object_commands.cpp
+/// The open space or the sharded space with this name.
+query_scope scope_named(node_body& node, std::string const& name);
 command list_types, list_fields, list_objects, show_usage, get_object, set_object, erase_object, import_objects,
     watch_object, start_jobs;
 // operator_commands.cpp, health_report.cpp and verify_report.cpp
 command status, quick_status, schema, begin_backup, read_backup, purge, release, repair_status, begin_repair, verify,
     remove_member, leave_status, begin_leave, show_decisions, force_decisions, trust_files, health, failed_jobs,
     retry_job;
+// query_commands.cpp
+command query_objects, drop_index, check_indexes;
 // shard_commands.cpp
 command show_shards, drain, refound, list_sharded, change_sharded, set_copies;
 

@@ -10,13 +10,13 @@
 
 namespace dunlin::tooling {
 
-namespace {
 query_scope scope_named(node_body& node, std::string const& name) {
     if (auto shards = node.sharded_address(name)) return query_scope(std::move(shards));
     if (auto const in = any_objects::find(node.shared_from_this(), name)) return in->space();
     throw refusal("this node has no such space open: '" + name + "'; `dunlin status` lists its spaces");
 }
 
+namespace {
 /// Runs the operation in the space that the second word names.
 template <class Result, class Request>
 awaitable<Result> perform(request const& r, service::operation_of<Result, Request> const& what, Request asked) {

@@ -51,6 +51,9 @@ constexpr table_row command_table[] = {
     {"erase", 3, erase_object},    // space, type, key
     {"import", 4, import_objects}, // space, type, "check" or "write", rows
     {"watch", 4, watch_object},    // space, type, key, seen
+    {"query", 3, query_objects},   // space, type, the query as JSON
+    {"indexes", 1, check_indexes}, // "begin" or "report"
+    {"indexes", 3, drop_index},    // space, type, title
 };
 
 /// The older forms of these questions name no space.

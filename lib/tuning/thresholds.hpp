@@ -25,7 +25,7 @@ struct thresholds {
     std::size_t packed_bytes = 4096;                  // smaller states are not packed: a row needs a page anyway
     std::size_t pending_bytes = ~std::size_t(0);      // more pending deltas are saved, even if there is memory for them
     std::size_t checkpoint_step_objects = 64;         // a checkpoint lets other work run after so many objects
-    std::size_t checkpoint_at_stop_objects = 1000;    // if more objects have changed, the next start replays the log
+    std::size_t checkpoint_at_stop_objects = 1000;    // if more objects have changed, a stop writes them in steps
     std::size_t checkpoint_at_start_objects = 10'000; // if the log has deltas for more objects, they go on waiting
 
     // ---- the file
@@ -36,6 +36,14 @@ struct thresholds {
     std::size_t tail_bytes = 2 << 10;          // more deltas behind a state in parts become a part too
     std::size_t deltas_in_row_bytes = 4096;    // fewer deltas in a row are no reason to write the whole state
     std::size_t key_index_rows = 1000;         // a type with more rows gets an index when it is listed by key
+
+    // ---- indexes
+    std::size_t index_memory_rows = 1000; // a larger index is in memory only while its queries pay for that
+    std::size_t index_page_objects = 512; // so many objects are read at a time, to build or to load an index
+    std::size_t index_run_objects = 4096; // the least number of objects whose terms are sorted and written together
+    std::size_t index_unsaved_objects = 50'000; // more changed objects of indexed types begin a checkpoint
+    std::size_t index_loads = 64;               // so many changed objects are loaded at a time
+    std::size_t index_waiting_loads = 65'536;   // if more objects wait for a load, their rows become stale instead
 
     // ---- whole states
     std::size_t piece_objects = 512;  // objects in each piece of a state that is sent to a peer

@@ -26,7 +26,7 @@ from ._native import Counter
 from ._node import Node
 from ._object import Flag, Indexed, Maximum, Minimum, Object, erase, exists, key
 from ._plain import plain
-from ._query import Objects, Query, Row, Rows
+from ._query import Counted, Objects, Query, Row, Rows
 from ._receipt import Atomic, Receipt
 from ._sharded import Sharded, ShardFunction
 from ._space import Space
@@ -41,6 +41,7 @@ __all__ = [
     "BoundedCounter",
     "CallFailed",
     "Change",
+    "Counted",
     "Counter",
     "Error",
     "Expiry",

@@ -21,7 +21,7 @@ class Form:
     is_value = False
     is_view = True  # what `read` gives follows the field
     has_origin = True  # it knows where it was read from; see _origins.py
-    codec: Codec | None = None  # of the value that an index orders by
+    codec: Codec | None = None  # of the values that an index has
 
     def __init__(self, name: str, read: Callable[[_native.Field], Any], advice: str = "") -> None:
         self.name = name
@@ -59,6 +59,7 @@ class Form:
 
 class SetForm(Form):
     def __init__(self, codec: Codec) -> None:
+        self.codec = codec
         self._keys = keys = keys_of(codec)
         super().__init__(f"set<{codec.name}>", lambda field: Set(field, keys), "use add(), discard() or clear()")
 

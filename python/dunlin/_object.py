@@ -37,7 +37,7 @@ Maximum: TypeAlias = Annotated[T, "maximum"]
 Minimum: TypeAlias = Annotated[T, "minimum"]
 """Keeps the least value that was assigned."""
 Indexed: TypeAlias = Annotated[T, "indexed"]
-"""Queries can select and order by this field."""
+"""Queries can select and order by this field. A Set selects its object by each element."""
 
 
 class _Member:

@@ -1,24 +1,36 @@
 """Queries: lists, counts, selects and orders the objects of a type."""
 
+import json
 import sys
-from collections.abc import AsyncIterator, Callable, Iterator
-from typing import Any, NamedTuple
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from dataclasses import dataclass, replace
+from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
 
 from . import _native
 from ._errors import error
 from ._limits import checked, cut, to_ask, warn_of_cut
+from ._loops import Loop, Pages, Seen
 from ._object import Object
-from ._values import Codec
-from ._waiting import Steps, await_, twins, wait
+from ._origins import read_from
+from ._values import Codec, require
+from ._waiting import Steps, twins, wait
 from ._watch import Watch
 
+T = TypeVar("T", bound=Object)
+
 _PAGE = 1000  # of an iteration
+_COUNTS = 100
+_BOUNDS = ("gte", "gt", "lte", "lt")  # in the order of comparison_with
+
+_Make: TypeAlias = Callable[[], Steps[_native.Query]]
+_Change: TypeAlias = Callable[[_native.Query], _native.Query]
+_Page: TypeAlias = tuple[list[tuple[str, object]], int, int, list[str]]
 
 
 class Row(NamedTuple):
     key: str
     value: Any
-    """Of the field that the query has named last."""
+    """Of the field that the query has named last. None after `__in`, whose rows are ordered by their keys."""
 
 
 class Rows(list[Row]):
@@ -26,60 +38,165 @@ class Rows(list[Row]):
     """The rank of the first row, from 0."""
     total: int
     """How many rows there would be without `after`, `skip` and `limit`."""
+    has_more: bool
+    """True if the limit has left out rows behind the last one."""
 
 
-class _Selection:
+class Counted(NamedTuple):
+    value: Any
+    objects: int
+
+
+@dataclass(frozen=True)
+class Source(Generic[T]):
+    """What a query knows besides its native part."""
+
+    cls: type[T]
+    space: Callable[[], Steps[_native.Space]] | None  # None: the space is sharded
+    scans: bool = False
+    limit: int | None = None
+    codec: Codec | None = None  # of the values of its rows
+    has_order: bool = False  # a change can move an object to a later row
+
+
+class _Selection(Generic[T]):
     """Each method returns a new query. Nothing is read, and no node starts, until you ask for a result."""
 
-    def __init__(self, cls: type[Object], make: Callable[[], Steps[_native.Query]]) -> None:
-        self._cls = cls
+    def __init__(self, source: Source[T], make: _Make) -> None:
+        self._source = source
         self._make = make
-        self._limit: int | None = None
 
-    def where(self, **equal: object) -> "Query":
-        """Selects the objects whose indexed fields have these values."""
-        if not equal:
+    def where(self, **conditions: object) -> "Query[T]":
+        """Selects the objects whose indexed fields have these values. A Set must have the value as an element.
+
+        `author__in=[...]` takes one of several values. `price__gte`, `__gt`, `__lte` and `__lt` are bounds.
+        """
+        if not conditions:
             raise TypeError('where() needs a field, as in where(country="NO")')
-        codecs = {field: self._codec_of(field) for field in equal}
+        query = self
+        for name, value in conditions.items():
+            query = narrowed = query._with_condition(name, value)
+        return narrowed
 
-        def narrowed(query: _native.Query) -> _native.Query:
-            for field, codec in codecs.items():
-                query = query.where(field, codec.kind, codec.to_native(equal[field]))
-            return query
+    def order_by(self, field: str, *, descending: bool = False) -> "Query[T]":
+        codec = self._codec_of(field)
+        return self._then(lambda query: query.order_by(field, descending), codec=codec, has_order=True)
 
-        return self._then(narrowed, list(codecs.values())[-1])
+    def _count_by(self, field: str, *, limit: int | None = None) -> Steps[list[Counted]]:
+        """How many objects have each value, or each element. The most frequent value comes first.
 
-    def order_by(self, field: str, *, descending: bool = False) -> "Query":
-        return self._then(lambda query: query.order_by(field, descending), self._codec_of(field))
+        Without a limit it has 100 values at most, and warns if more follow.
+        """
+        codec = self._codec_of(field)
+        limit = self._source.limit if limit is None else checked(limit, "limit")
+        found, _, total, _ = yield (yield from self._make()).count_by(field, _COUNTS if limit is None else limit)
+        if limit is None and total > len(found):
+            warn_of_cut(len(found), "pass a limit to count_by()")
+        return [Counted(codec.from_native(value), count) for value, count in found]
+
+    count_by, acount_by = twins(_count_by)
+
+    def objects(self) -> Loop[T]:
+        """For a loop over the objects themselves, which are read a page at a time. Use `json` in a sharded space."""
+        source = self._source
+        get_space = source.space
+        if not get_space:
+            raise error("bad_call", "the objects of a sharded space are on other nodes; use json(), or a shard function")
+
+        def begin() -> Pages[T]:
+            iteration: _native.Iteration | None = None
+            seen = Seen() if source.has_order else None
+
+            def read() -> Steps[list[T] | None]:
+                nonlocal iteration
+                iteration = iteration or (yield from self._make()).objects()
+                space = yield from get_space()
+                fields: list[_native.Field] = yield iteration.next()
+                new = [field for field in fields if seen.is_new(field.key())] if seen else fields
+                return [read_from(space, source.cls._of(field)) for field in new] if fields else None
+
+            return read
+
+        return Loop(begin)
+
+    def _with_condition(self, name: str, value: Any) -> "Query[T]":
+        field, _, how = (name, "", "") if name in self._source.cls._forms or "__" not in name else name.rpartition("__")
+        codec = self._codec_of(field)
+        if not how:
+            return self._then(lambda q: q.where(field, codec.kind, codec.to_native(value)), codec=codec, has_order=False)
+        if how in _BOUNDS:
+            if value is None:
+                raise TypeError(f"{name} is None, which is no bound; use where({field}=None), or leave it out")
+            bound = _BOUNDS.index(how)
+            return self._then(
+                lambda q: q.where_within(field, codec.kind, bound, codec.to_native(value)), codec=codec, has_order=True
+            )
+        if how != "in":
+            raise TypeError(f"where() does not know '__{how}'; it has __in, __gte, __gt, __lte and __lt")
+        if isinstance(value, str | bytes) or not isinstance(value, Iterable):
+            raise TypeError(f"{name} takes a list of values, and got {value!r}")
+        values = [codec.to_native(one) for one in value]
+        return self._then(lambda q: q.where_any(field, codec.kind, values), codec=None, has_order=False)
 
     def _codec_of(self, field: str) -> Codec:
-        form = self._cls._forms.get(field)
-        if not (form and form.codec and form.name.startswith("indexed<")):
-            raise error("not_indexed", f"'{self._cls.__name__}' has no field {field!r} that is dunlin.Indexed")
-        return form.codec
+        cls = self._source.cls
+        form = cls._forms.get(field)
+        if form and form.codec and (self._source.scans or form.name.startswith("indexed<")):
+            return form.codec
+        advice = "; declare it so, or read all objects with scan()" if form and form.codec else ""
+        wanted = "with an order" if self._source.scans else "that is dunlin.Indexed"
+        raise error("not_indexed", f"'{cls.__name__}' has no field {field!r} {wanted}{advice}")
 
-    def _then(self, change: Callable[[_native.Query], _native.Query], codec: Codec) -> "Query":
+    def _changed(self, change: _Change) -> _Make:
         def make() -> Steps[_native.Query]:
             return change((yield from self._make()))
 
-        query = Query(self._cls, make, codec)
-        query._limit = self._limit
-        return query
+        return make
+
+    def _then(self, change: _Change, **news: Any) -> "Query[T]":
+        return Query(replace(self._source, **news), self._changed(change))
 
 
-class Objects(_Selection):
+class Objects(_Selection[T]):
     """All objects of a type. A loop over it gives all their keys, in order."""
 
     def __iter__(self) -> Iterator[str]:
-        keys = [""]
-        while keys := self.keys(after=keys[-1], limit=_PAGE):
-            yield from keys
+        return iter(Loop(self._pages_of_keys))
 
-    async def __aiter__(self) -> AsyncIterator[str]:
+    def __aiter__(self) -> AsyncIterator[str]:
+        return aiter(Loop(self._pages_of_keys))
+
+    def scan(self) -> "Objects[T]":
+        """For a query that reads all objects for each page. Its fields need not be indexed, and it makes no index."""
+        return Objects(replace(self._source, scans=True), self._changed(lambda query: query.scan()))
+
+    def json(self) -> Loop[tuple[str, dict[str, Any]]]:
+        """For a loop over each key and its object, as the gateway shows it."""
+
+        def begin() -> Pages[tuple[str, dict[str, Any]]]:
+            after: str | None = ""
+
+            def read() -> Steps[list[tuple[str, dict[str, Any]]] | None]:
+                nonlocal after
+                if after is None:
+                    return None
+                keys, objects, has_more = yield (yield from self._make()).keys_with_json(after, _PAGE)
+                after = keys[-1] if has_more else None
+                return list(zip(keys, map(json.loads, objects), strict=True))
+
+            return read
+
+        return Loop(begin)
+
+    def _pages_of_keys(self) -> Pages[str]:
         keys = [""]
-        while keys := await self.akeys(after=keys[-1], limit=_PAGE):
-            for key in keys:
-                yield key
+
+        def read() -> Steps[list[str] | None]:
+            nonlocal keys
+            keys = yield from self._keys(after=keys[-1], limit=_PAGE)
+            return keys or None
+
+        return read
 
     def _keys(self, *, prefix: str = "", after: str = "", limit: int | None = None) -> Steps[list[str]]:
         """A page of keys, in order. For the next page, pass the last one as `after`.
@@ -100,81 +217,113 @@ class Objects(_Selection):
 class _Cursor:
     """Reads the rows of a query, a page at a time."""
 
-    def __init__(self, query: "Query") -> None:
-        self._query = query
+    def __init__(self, source: Source[Any], make: _Make) -> None:
+        self._source = source
+        self._make = make
         self._rest: _native.Query | None = None
-        self._seen: set[str] = set()  # a loop that changes the ordered field would meet its objects again
-        self.left = sys.maxsize if query._limit is None else query._limit
+        self._seen = Seen() if source.has_order else None
+        self._left = sys.maxsize if source.limit is None else source.limit
 
-    def read(self) -> Steps[list[Row]]:
-        rest = self._rest or (yield from self._query._make())
-        size = min(self.left, _PAGE)
-        found, _, _ = yield rest.limit(size).read()
-        if found:  # the native value is exact, while a datetime has lost its nanoseconds
-            self._rest = rest.skip(0).after(*found[-1])
-        rows = [Row(key, self._query._codec.from_native(value)) for key, value in found if key not in self._seen]
-        self._seen.update(row.key for row in rows)
-        self.left = self.left - len(rows) if len(found) == size else 0
-        return rows
+    def rows(self) -> Steps[list[Row] | None]:
+        found = yield from self._read()
+        return None if found is None else [_row(self._source, key, value) for key, value, _ in found]
+
+    def objects(self) -> Steps[list[tuple[str, dict[str, Any]]] | None]:
+        found = yield from self._read()
+        return None if found is None else [(key, json.loads(text)) for key, _, text in found if text != "null"]
+
+    def _read(self) -> Steps[list[tuple[str, object, str]] | None]:
+        if not self._left:
+            return None
+        rest = self._rest or (yield from self._make()).without_total()
+        page: _Page = yield rest.limit(min(self._left, _PAGE)).read()
+        rows, first, total, objects = page
+        if rows:  # the native value is exact, while a datetime has lost its nanoseconds
+            self._rest = rest.skip(0).after(*rows[-1]) if self._source.codec else rest.skip(0).after_key(rows[-1][0])
+        found = [
+            (key, value, objects[at] if objects else "")
+            for at, (key, value) in enumerate(rows)
+            if not self._seen or self._seen.is_new(key)
+        ]
+        self._left = self._left - len(found) if first + len(rows) < total else 0
+        return found
 
 
-class Query(_Selection):
+def _row(source: Source[Any], key: str, value: object) -> Row:
+    return Row(key, source.codec.from_native(value) if source.codec else None)
+
+
+class Query(_Selection[T]):
     """A loop over it gives all its rows, or as many as `limit` says. No object comes twice."""
 
-    def __init__(self, cls: type[Object], make: Callable[[], Steps[_native.Query]], codec: Codec) -> None:
-        super().__init__(cls, make)
-        self._codec = codec
-
     def __iter__(self) -> Iterator[Row]:
-        cursor = _Cursor(self)
-        while cursor.left:
-            yield from wait(cursor.read())
+        return iter(Loop(lambda: _Cursor(self._source, self._make).rows))
 
-    async def __aiter__(self) -> AsyncIterator[Row]:
-        cursor = _Cursor(self)
-        while cursor.left:
-            for row in await await_(cursor.read()):
-                yield row
+    def __aiter__(self) -> AsyncIterator[Row]:
+        return aiter(Loop(lambda: _Cursor(self._source, self._make).rows))
 
-    def at_least(self, value: object) -> "Query":
-        return self._then(lambda query: query.at_least(self._codec.to_native(value)), self._codec)
+    def json(self) -> Loop[tuple[str, dict[str, Any]]]:
+        """For a loop over each key and its object, as the gateway shows it."""
+        return Loop(lambda: _Cursor(self._source, self._changed(lambda query: query.with_json())).objects)
 
-    def at_most(self, value: object) -> "Query":
-        return self._then(lambda query: query.at_most(self._codec.to_native(value)), self._codec)
+    def at_least(self, value: object) -> "Query[T]":
+        return self._then(lambda query: query.at_least(self._native_value(value)), has_order=True)
 
-    def after(self, row: Row) -> "Query":
-        return self._then(lambda query: query.after(row.key, self._codec.to_native(row.value)), self._codec)
+    def at_most(self, value: object) -> "Query[T]":
+        return self._then(lambda query: query.at_most(self._native_value(value)), has_order=True)
 
-    def skip(self, count: int) -> "Query":
+    def after(self, row: Row) -> "Query[T]":
+        if not self._source.codec:
+            return self._then(lambda query: query.after_key(row.key))
+        return self._then(lambda query: query.after(row.key, self._native_value(row.value)))
+
+    def skip(self, count: int) -> "Query[T]":
         count = checked(count, "skip")
-        return self._then(lambda query: query.skip(count), self._codec)
+        return self._then(lambda query: query.skip(count))
 
-    def limit(self, count: int) -> "Query":
+    def limit(self, count: int) -> "Query[T]":
         """Without it, `rows` and `watch` give 100 rows at most, and warn if more follow."""
         count = checked(count, "limit")
-        limited = self._then(lambda query: query.limit(count), self._codec)
-        limited._limit = count
-        return limited
+        return self._then(lambda query: query.limit(count), limit=count)
+
+    def without_total(self) -> "Query[T]":
+        """Does not count the rows outside of the page. Then only `has_more` is of use, and not `first` and `total`."""
+        return self._then(lambda query: query.without_total())
 
     def watch(self) -> Watch[Rows]:
         """Gives the present rows, and then the rows after each change."""
+        if self._source.scans:
+            raise error("bad_call", "a scan cannot be watched; declare its fields as dunlin.Indexed")
         return Watch(wait(self._make()).watch(), self._converted)
 
-    def _converted(self, page: tuple[list[tuple[str, object]], int, int]) -> Rows:
-        rows = Rows(Row(key, self._codec.from_native(value)) for key, value in page[0])
-        rows.first, rows.total = page[1:]
-        if self._limit is None and rows.first + len(rows) < rows.total:
+    def _native_value(self, value: object) -> object:
+        if not self._source.codec:
+            raise error("bad_call", "the rows of this query have no values; call order_by() first")
+        return self._source.codec.to_native(value)
+
+    def _converted(self, page: _Page) -> Rows:
+        rows = Rows(_row(self._source, key, value) for key, value in page[0])
+        rows.first, rows.total = page[1:3]
+        rows.has_more = rows.first + len(rows) < rows.total
+        if self._source.limit is None and rows.has_more:
             warn_of_cut(len(rows), "call limit(), or loop over the query")
         return rows
 
     def _rows(self) -> Steps[Rows]:
         return self._converted((yield (yield from self._make()).read()))
 
+    def _count(self) -> Steps[int]:
+        """How many rows there are, whatever `after`, `skip` and `limit` say."""
+        count: int = yield (yield from self._make()).count_rows()
+        return count
+
     def _rank(self, key: str) -> Steps[int | None]:
         """The place of an object, from 0. None if it is not among the rows, and in a sharded space."""
+        require(key, str)
         query = yield from self._make()
-        yield query.limit(1).read()  # this builds the index
-        return query.rank(key)
+        rank: int | None = (yield query.rank(key)) if self._source.space else None
+        return rank
 
     rows, arows = twins(_rows)
+    count, acount = twins(_count)
     rank, arank = twins(_rank)

@@ -12,7 +12,7 @@ from ._dispatcher import Dispatcher, Handler
 from ._errors import error
 from ._life import Life, Part, running_loop
 from ._object import Object, type_of
-from ._query import Objects
+from ._query import Objects, Source
 from ._space import Space
 from ._values import Codec, Duration, Reader, codec_of, seconds
 from ._waiting import Steps, await_, twins, wait
@@ -125,13 +125,13 @@ class Sharded:
         self._part.life.set_up_shards(lambda node, _: self._part.of(node).declare(kind))
         return cls
 
-    def all(self, cls: type[Object]) -> Objects:
+    def all(self, cls: type[T]) -> Objects[T]:
         kind = type_of(cls)
 
         def make() -> Steps[_native.Query]:
             return (yield from self._part.get()).query(kind)
 
-        return Objects(cls, make)
+        return Objects(Source(cls, None), make)
 
     def _shard_of(self, key: str) -> Steps[Space]:
         """A node that does not hold the shard fetches it first."""

@@ -6,7 +6,7 @@ from . import _native
 from ._life import Part
 from ._object import Object, type_of
 from ._origins import read_from
-from ._query import Objects
+from ._query import Objects, Source
 from ._receipt import Atomic, Receipt
 from ._values import Duration, require, seconds
 from ._waiting import Steps, await_, twins, wait
@@ -42,13 +42,13 @@ class Space:
             of.declare(kind)
         return cls
 
-    def all(self, cls: type[Object]) -> Objects:
+    def all(self, cls: type[T]) -> Objects[T]:
         kind = type_of(cls)
 
         def make() -> Steps[_native.Query]:
             return (yield from self._get()).query(kind)
 
-        return Objects(cls, make)
+        return Objects(Source(cls, self._get), make)
 
     def atomic(self) -> Atomic:
         """For a with statement. Open the objects before it, and do not wait or await inside."""

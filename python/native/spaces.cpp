@@ -116,16 +116,35 @@ void bind_watches(nb::module_& m) {
     });
 }
 
-auto rows_for_python(char kind) {
-    return [kind](std::optional<index_page> page) -> for_python {
+/// Gives (rows, first, total, objects as JSON). A row is (key, value), or with `are_counts` (value, count).
+auto rows_for_python(char kind, bool are_counts = false) {
+    return [kind, are_counts](std::optional<index_page> page) -> for_python {
         if (!page) return later();
-        return [kind, page = std::move(*page)] {
+        return [kind, are_counts, page = std::move(*page)] {
             if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
             nb::list rows;
-            for (auto const& row : page.rows) rows.append(nb::make_tuple(row.key, from_value({kind, row.value})));
-            return nb::make_tuple(rows, page.first, page.total);
+            for (auto const& row : page.rows) {
+                auto const value = kind ? from_value({kind, plain_value(kind, row.value)}) : nb::none();
+                rows.append(are_counts ? nb::make_tuple(value, count_in(row)) : nb::make_tuple(row.key, value));
+            }
+            return nb::make_tuple(rows, page.first, page.total, page.objects);
         };
     };
+}
+
+struct iterated_query {
+    dynamic_query objects;
+    std::shared_ptr<iteration_place> place;
+};
+
+operation next_objects(held<iterated_query> const& i) {
+    auto const convert = [i](opened_objects found) -> for_python {
+        std::vector<held<dynamic_field>> all;
+        all.reserve(found.objects.size());
+        for (auto& o : found.take()) all.push_back(i.with(dynamic_field(std::move(o), i.get().objects.type().form())));
+        return later(std::move(all));
+    };
+    return {i, [](iterated_query const& q, auto done) { q.objects.next_objects(q.place, std::move(done)); }, convert};
 }
 
 struct followed_query {
@@ -144,6 +163,34 @@ void bind_queries(nb::module_& m) {
     bind_class<any_query>(m, "Query")
         .def("where", [](any_query const& q, std::string const& field, char kind,
                          nb::handle value) { return q.with(q.get().where(field, to_value(kind, value))); })
+        .def("where_any",
+             [](any_query const& q, std::string const& field, char kind, nb::list const& values) {
+                 std::vector<dynamic_value> all;
+                 for (auto const one : values) all.push_back(to_value(kind, one));
+                 return q.with(q.get().where_any(field, all));
+             })
+        .def("where_within",
+             [](any_query const& q, std::string const& field, char kind, std::uint8_t how, nb::handle value) {
+                 return q.with(q.get().where(field, comparison_with(how), to_value(kind, value)));
+             })
+        .def("scan", [](any_query const& q) { return q.with(q.get().scan()); })
+        .def("without_total", [](any_query const& q) { return q.with(q.get().without_total()); })
+        .def("with_json", [](any_query const& q) { return q.with(q.get().with_json()); })
+        .def("after_key", [](any_query const& q, std::string const& key) { return q.with(q.get().after(key)); })
+        .def(
+            "count_rows",
+            [](any_query const& q) { return operation(q, [](auto& rows, auto done) { rows.count(std::move(done)); }); })
+        .def("count_by",
+             [](any_query const& q, std::string const& field, std::size_t limit) {
+                 auto const counts = q.get().count_by(field).skip(0).limit(limit);
+                 return operation(
+                     q, [&](auto&, auto done) { counts.read(std::move(done)); },
+                     rows_for_python(counts.value_kind(), true));
+             })
+        .def("objects",
+             [](any_query const& q) {
+                 return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
+             })
         .def("order_by",
              [](any_query const& q, std::string const& field, bool is_descending) {
                  return q.with(q.get().order_by(field, is_descending ? descending : ascending));
@@ -158,7 +205,7 @@ void bind_queries(nb::module_& m) {
         .def("limit", [](any_query const& q, std::size_t n) { return q.with(q.get().limit(n)); })
         .def("rank",
              [](any_query const& q, std::string const& key) {
-                 return outside_atomic(q, [&](auto& rows) { return rows.rank(key); }).get();
+                 return operation(q, [&](auto& rows, auto done) { rows.read_rank(key, std::move(done)); });
              })
         .def("read",
              [](any_query const& q) {
@@ -174,9 +221,19 @@ void bind_queries(nb::module_& m) {
                  };
                  return operation(q, start, [](key_page page) { return later(std::move(page.keys)); });
              })
+        .def("keys_with_json",
+             [](any_query const& q, std::string const& after, std::size_t limit) {
+                 auto const start = [&](auto& all, auto done) {
+                     all.keys().after(after).limit(limit).with_objects().read(std::move(done));
+                 };
+                 return operation(q, start, [](key_page page) {
+                     return later(std::tuple(std::move(page.keys), std::move(page.objects), page.has_more));
+                 });
+             })
         .def("count", [](any_query const& q, std::string const& prefix) {
             return operation(q, [&](auto& all, auto done) { all.keys().prefix(prefix).count(std::move(done)); });
         });
+    bind_class<held<iterated_query>>(m, "Iteration").def("next", next_objects);
     bind_class<held<followed_query>>(m, "QueryWatch").def("next", [](held<followed_query> const& w) {
         return operation(
             w, [](followed_query const& f, auto done) { f.rows.next(f.last, std::move(done)); },

@@ -65,6 +65,34 @@ TEST(gateway_finding, selects_by_one_field_and_orders_by_another) {
     EXPECT_EQ(g.get("/v1/main/sale?where.user=ada&where.total=many").status(), 400);
 }
 
+TEST(gateway_finding, takes_lists_and_bounds_and_counts) {
+    running g;
+    g.run(sell(g));
+    auto const first =
+        g.get("/v1/main/sale?any.user=ada&any.user=bob&below.total=4&order=total&limit=2&total=false").json();
+    EXPECT_EQ(serialize(first.at("rows")), R"([{"key":"bob/1","value":1},{"key":"ada/2","value":2}])");
+    EXPECT_TRUE(first.at("total").is_null());
+    EXPECT_EQ(serialize(g.get(std::string(first.at("next").as_string())).json().at("rows")),
+              R"([{"key":"ada/1","value":3}])");
+    EXPECT_EQ(part(g, "any.user=bob&any.user=eve", "rows"), R"([{"key":"bob/1","value":null}])");
+    EXPECT_EQ(part(g, "where.user=ada&from.total=3&count", "count"), "2");
+    EXPECT_EQ(part(g, "count_by=user&limit=1", "counts"), R"([{"value":"ada","count":3}])");
+    EXPECT_TRUE(g.get("/v1/main/sale?count_by=total").has("`scan`"));
+    EXPECT_EQ(part(g, "where.total=4&scan", "rows"), R"([{"key":"ada/ &","value":4}])");
+    for (auto const* wrong :
+         {"null.user", "scan", "scan&order=none", "count_by=user&order=user", "count_by=user&watch"})
+        EXPECT_EQ(g.get(std::string("/v1/main/sale?") + wrong).status(), 400) << wrong;
+}
+
+TEST(gateway_finding, counts_no_hidden_row) {
+    running g;
+    g.run(sell(g));
+    g.run(restrict_to_bob(g));
+    EXPECT_EQ(part(g, "any.user=ada&any.user=bob&count", "count"), "1");
+    for (auto const* all_seeing : {"count_by=user", "order=total&scan"})
+        EXPECT_EQ(g.get(std::string("/v1/main/sale?") + all_seeing).status(), 403) << all_seeing;
+}
+
 dunlin::awaitable<void> fail_job(dunlin::queued_job) {
     throw std::runtime_error("no mail");
     co_return;

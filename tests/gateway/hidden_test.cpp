@@ -51,9 +51,9 @@ struct bank {
         for (auto* const all : {&of_client, &of_owner}) {
             auto const one = all->emplace_back(std::make_shared<web::router>(n.body(), options));
             one->serve_shards(one);
-            one->add(web::served_index{&dunlin::struct_of<account>(), {sum}, "i"});
-            one->add(web::served_index{&dunlin::struct_of<account>(), {team}, "s"});
-            one->add(web::served_index{&dunlin::struct_of<account>(), {team, sum}, "si"});
+            one->add(web::served_index{&dunlin::struct_of<account>(), {sum}});
+            one->add(web::served_index{&dunlin::struct_of<account>(), {team}});
+            one->add(web::served_index{&dunlin::struct_of<account>(), {team, sum}});
         }
         of_client.back()->authorize([this](auto&, dunlin::access a) { return allows(std::move(a)); });
         co_return;

@@ -27,7 +27,7 @@ struct plain_index { // a slow but simple reference implementation
         if (r.descending) std::reverse(all.begin(), all.end());
         return all;
     }
-    void expect_same(object_index const& x, index_range r) const {
+    void expect_same(object_index& x, index_range r) const {
         auto all = range(r);
         auto page = x.page(r);
         EXPECT_EQ(page.total, all.size());
@@ -36,13 +36,19 @@ struct plain_index { // a slow but simple reference implementation
         std::vector<index_row> some(all.begin() + std::ptrdiff_t(first),
                                     all.begin() + std::ptrdiff_t(std::min(all.size(), first + r.limit)));
         EXPECT_EQ(page.rows, some);
-        auto [from, to] = x.window(r);
-        EXPECT_EQ(to - from, some.size());
-        for (auto& shown : some) EXPECT_TRUE(from <= *x.place(shown.key) && *x.place(shown.key) < to);
-        for (std::size_t k = 0; k < all.size(); ++k) EXPECT_EQ(x.rank(all[k].key, r), k);
+        auto const passed = x.select(r);
+        EXPECT_EQ(std::tie(passed.rows, passed.first, passed.total), std::tie(page.rows, page.first, page.total));
+        auto const rank = [&](std::string const& key) {
+            auto of_key = r;
+            of_key.result = dunlin::index_result::rank;
+            of_key.after = index_row{key, {}};
+            auto const found = x.page(of_key);
+            return found.rows.empty() ? std::nullopt : std::optional(found.first);
+        };
+        for (std::size_t k = 0; k < all.size(); ++k) EXPECT_EQ(rank(all[k].key), k);
         for (auto& [key, one] : rows) {
             bool in = std::any_of(all.begin(), all.end(), [&](auto& a) { return a.key == key; });
-            EXPECT_EQ(x.rank(key, r).has_value(), in);
+            EXPECT_EQ(rank(key).has_value(), in);
             EXPECT_EQ(x.is_held(key), one.held);
         }
     }
@@ -84,7 +90,7 @@ class compared_index {
         auto value = any_value();
         auto ends = chance_.happens(0.3) ? now_ + 1 + std::int64_t(chance_.below(9)) : dunlin::never_ms;
         bool held = chance_.happens(0.5);
-        EXPECT_EQ(index_.put(key, value, ends, !held, held),
+        EXPECT_EQ(index_.put(key, {{value}, {}, ends, !held}, held),
                   found == plain_.rows.end() || found->second.value != value);
         plain_.rows[key] = {value, ends, held};
     }

@@ -17,11 +17,11 @@ DUNLIN_OBJECT_AS("ranked runner", ranked_runner, laps)
 struct kept_indexes : testing::Test {
     std::optional<keys> answer; // the keys in the answer to the last query
     boost::system::error_code error;
-    std::uint64_t version = 0;
+    index_page last;
     real::space s{{.file = true, .adjust = [](space_setup& setup) { setup.memory_bytes = 200'000; }}};
     real::space peer{{.node = 2}};
     indexes& all = s->features().indexes;
-    field_index& by_laps = all.of(s.type<ranked_runner>(), {laps()});
+    field_index& by_laps = all.of(s.type<ranked_runner>(), {{laps()}});
     index_range const first_two{{}, {}, false, 0, 2};
 
     static indexed_field laps() {
@@ -35,13 +35,12 @@ struct kept_indexes : testing::Test {
         at.settle();
         return made;
     }
-    /// Queries the two runners with the fewest laps. If `since` is not 0, the answer comes only when the result differs
-    /// from the result that had this version.
-    void ask(std::uint64_t since = 0) {
+    /// Queries the two runners with the fewest laps. With `since`, the answer comes only when the result differs.
+    void ask(std::optional<index_page> const& since = {}) {
         answer.reset();
         all.read(by_laps, first_two, since, [this](boost::system::error_code ec, index_page page) {
             error = ec;
-            version = page.version;
+            last = page;
             answer.emplace();
             for (auto& row : page.rows) answer->push_back(row.key);
         });
@@ -71,7 +70,7 @@ TEST_F(kept_indexes, read_all_objects_once_and_again_when_they_are_outdated) {
 TEST_F(kept_indexes, wake_a_watch_only_if_its_rows_have_changed) {
     for (auto key : {"ann", "bob", "cyd", "dan"}) run(s, key, 5);
     ask();
-    ask(version);
+    ask(last);
     run(s, "dan", 1);
     EXPECT_FALSE(answer);
     run(s, "dan", -4);
@@ -93,18 +92,19 @@ TEST_F(kept_indexes, answer_only_when_changed_cold_objects_are_loaded) {
     EXPECT_EQ(s->context().counts.loads, loads + 1);
 }
 
-TEST_F(kept_indexes, refuse_a_query_and_free_their_rows_beyond_their_memory) {
+TEST_F(kept_indexes, answer_from_the_file_and_free_their_rows_beyond_their_memory) {
+    std::string const tail(400, 'x');
     for (int n = 0; n < 300; ++n)
-        s.change<ranked_runner>(std::to_string(n) + std::string(400, 'x'), [](auto& r) { r.laps += 1; });
+        s.change<ranked_runner>(std::to_string(n) + tail, [&](auto& r) { r.laps += 300 - n; });
     ask();
-    EXPECT_EQ(error, node_errc::memory_full);
+    EXPECT_EQ(answer, (keys{"299" + tail, "298" + tail}));
     EXPECT_EQ(all.bytes(), 0u);
 }
 
 TEST_F(kept_indexes, answer_waiting_queries_at_a_stop) {
     run(s, "ann", 1);
     ask();
-    ask(version);
+    ask(last);
     s->stop();
     s.settle();
     EXPECT_EQ(error, node_errc::stopped);

@@ -137,14 +137,12 @@ TEST(keys_in_order, and_counts_do_not_read_all_objects) {
     auto const reads = [&] { return c.disk(0).counts.reads; };
     auto const before = reads();
     EXPECT_EQ(page_of(c, keys_at(c, 0).prefix("p123")).keys.size(), 11u);
-    auto const for_page = reads() - before;
     EXPECT_EQ(count_of(c, keys_at(c, 0)), 3000u);
-    EXPECT_LT(5 * for_page, reads() - before);
+    EXPECT_LT(reads() - before, 50u);
     cancel(c, 0, "p5");
     c.advance(1s);
-    auto const counted = reads();
     EXPECT_EQ(count_of(c, keys_at(c, 0)), 2999u);
-    EXPECT_EQ(reads(), counted);
+    EXPECT_LT(reads() - before, 100u);
 }
 
 TEST(where, finds_the_objects_with_a_value_and_follows_changes_of_peers) {

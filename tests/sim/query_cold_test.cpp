@@ -235,9 +235,9 @@ TEST(query, is_answered_while_others_go_on_changing_what_is_cold) {
     }
 }
 
-TEST(query, that_needs_too_much_memory_says_so_and_the_node_goes_on) {
-    cluster c(1, seed(615), [](std::size_t, dunlin::options& o) { o.memory(64 << 10); });
-    fill(c, 0, 400, true);
+TEST(query, that_needs_too_much_memory_without_a_file_says_so_and_the_node_goes_on) {
+    cluster c(1, seed(615), [](std::size_t, dunlin::options& o) { o.memory(64 << 10).data(""); });
+    fill(c, 0, 400);
     for (int k = 0; k < 2; ++k)
         EXPECT_EQ(c.run(0,
                         [](dunlin::node& n) -> awaitable<boost::system::error_code> {

@@ -42,7 +42,8 @@ TEST(heavy_seeds, reach_every_rare_path) {
     auto missed = [] {
         std::string names;
         for (auto m = path_mark::first; m; m = m->next)
-            if (!m->count) names += std::string(m->name) + "\n";
+            // index_histories_test.cpp reaches those of the indexes
+            if (!m->count && !std::string_view(m->name).starts_with("index:")) names += std::string(m->name) + "\n";
         return names;
     };
     ASSERT_NE(missed(), "");

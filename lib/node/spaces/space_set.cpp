@@ -429,6 +429,17 @@ awaitable<void> space_set::end_changes() {
     co_await ask<bool>(end_one);
 }
 
+/// The log has all changes already, so it is safe to give up.
+awaitable<void> space_set::finish_checkpoints() {
+    constexpr std::chrono::seconds patience{10};
+    auto const finish = [](space_body& s) { return s.checkpoints().finish_in_steps(); };
+    for (auto const end = node_.now() + patience; node_.now() < end;) {
+        bool const are_done = co_await all_are(finish);
+        if (are_done) break;
+        co_await node_.tasks.sleep(std::chrono::milliseconds(10));
+    }
+}
+
 /// Waits until the spaces on other executors have stopped. drop() stops the others at once.
 awaitable<void> space_set::stop() {
     auto const stop_one = [here = node_.executor](space_body& s) {

@@ -102,6 +102,8 @@ public:
     awaitable<void> start(file_content& found);
     awaitable<void> leave_silent();
     awaitable<void> end_changes();
+    /// Writes the objects that end_changes() has left, so that the next start need not replay their entries.
+    awaitable<void> finish_checkpoints();
     awaitable<void> stop();
     void drop();
 

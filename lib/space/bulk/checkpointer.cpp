@@ -12,7 +12,7 @@ bool checkpointer::is_due() const {
     auto wanted = std::min(setup.log_above_checkpoint(),
                            std::max<std::size_t>(setup.thresholds.log_bytes_least, 4 * objects_.cache().bytes()));
     return stage_ == stage::unfinished || log_.written_bytes() - log_bytes_before_ > wanted ||
-           objects_.saver().has_many_new() || has_erased_much() ||
+           objects_.saver().has_many_new() || objects_.saver().has_many_indexed() || has_erased_much() ||
            (log_.written_bytes() > log_bytes_before_ && file_->wants_checkpoint());
 }
 
@@ -89,15 +89,30 @@ bool checkpointer::has_written_all() const {
 
 void checkpointer::finish() {
     constexpr std::size_t bytes_max = 4 << 20;
-    if (!is_possible() || turns_.in_atomic() || file_->half_full() || !objects_.deltas().are_few()) return;
+    if (!is_possible() || turns_.in_atomic()) return;
+    is_left_to_steps_ = file_->half_full() || !objects_.deltas().are_few();
+    if (is_left_to_steps_) return;
     // A checkpoint does not cover the entries that still waited for their commit when it ended.
     bool is_covered = log_.all_saved() && log_.entries().last_row() <= log_.checkpoint_row();
     if (stage_ == stage::idle && log_.written_bytes() == log_bytes_before_ && is_covered) return;
     auto& saver = objects_.saver();
     bool are_few = saver.unsaved().are_at_most(context_.setup.thresholds.checkpoint_at_stop_objects, bytes_max);
+    is_left_to_steps_ = true;
     if (rare_path<"checkpoint: too much has changed for one at a stop">(!are_few)) return;
     saver.save_all(~std::uint64_t(0));
-    if (objects_.deltas().save_all()) log_.checkpoint_at_end();
+    is_left_to_steps_ = !objects_.deltas().save_all();
+    if (!is_left_to_steps_) log_.checkpoint_at_end();
+}
+
+bool checkpointer::finish_in_steps() {
+    if (!is_left_to_steps_ || !is_possible() || file_->state() != store_state::open) return true;
+    if (!has_written_all()) {
+        begin();
+        return false;
+    }
+    log_.checkpoint_at_end();
+    is_left_to_steps_ = false;
+    return true;
 }
 
 } // namespace dunlin

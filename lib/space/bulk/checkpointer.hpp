@@ -39,6 +39,8 @@ public:
     bool has_written_all() const;
     /// Called when the node stops. Writes the changed objects if they are few, so that the next start replays nothing.
     void finish();
+    /// Writes them in steps if they were too many for finish(). Call it until it returns true.
+    bool finish_in_steps();
 
 private:
     /// `unfinished`: the last checkpoint has left objects, because the queue of the store had no room.
@@ -53,6 +55,7 @@ private:
     stage stage_ = stage::idle;
     std::size_t log_bytes_before_ = 0; // space_log::written_bytes() when the last checkpoint began
     std::size_t erased_bytes_ = 0;     // since then
+    bool is_left_to_steps_ = false;    // by finish()
 
     bool has_erased_much() const;
     object* next_to_save(std::uint64_t until, bool oldest_first);

@@ -19,6 +19,10 @@ void object_lister::list(object_type& type, key_range range, std::size_t limit, 
     begin({0, &type, -1, limit, std::move(range)}, std::move(done));
 }
 
+void object_lister::open(object_type& type, std::int64_t after, std::size_t limit, page_taker done) {
+    begin({0, &type, after, limit, {}, true}, std::move(done));
+}
+
 void object_lister::begin(request r, page_taker done) {
     thread_check::scope inside(context_.threads());
     auto& executor = context_.setup.executor;
@@ -44,16 +48,40 @@ void object_lister::read(request const& r) {
     objects_.make_room();
     auto query = pages_.rows_for(r.type, r.after, r.limit);
     query.by_key = r.by_key;
-    objects_.rows().read_page(std::move(query), [this, r](auto ec, list_page const& rows) {
+    auto const arrived = [this, r](auto ec, list_page const& rows) {
         if (ec) return fail(r, ec);
         context_.state.is_rebuilding() ? read(r) : complete(r, rows);
-    });
+    };
+    objects_.rows().read_page(std::move(query), arrived, true);
 }
 
 void object_lister::complete(request const& r, list_page const& rows) {
     turns_.seal();
-    auto page =
-        r.by_key ? pages_.objects(*r.type, *r.by_key, r.limit, rows) : pages_.objects(r.type, r.after, r.limit, rows);
+    if (r.opens) return open_page(r, rows);
+    answer(r, r.by_key ? pages_.objects(*r.type, *r.by_key, r.limit, rows)
+                       : pages_.objects(r.type, r.after, r.limit, rows));
+}
+
+void object_lister::open_page(request const& r, list_page const& rows) {
+    std::vector<object*> pinned;
+    auto const take = [&](std::string const& key, std::uint64_t hash, object_state const& row) {
+        auto* o = objects_.find(*r.type, key);
+        if (!o && (o = objects_.take_row(*r.type, key, hash, row))) o->is_passing = true;
+        if (o) objects_.pin(*pinned.emplace_back(o));
+        return o;
+    };
+    for (auto const& row : rows.items)
+        if (row.object.is == row_presence::present) take(row.key, row.hash, row.object);
+    auto page = pages_.objects(r.type, r.after, r.limit, rows);
+    // Only the objects without a row are still copies, which the page owns.
+    for (auto& o : page.objects)
+        if (o.use_count()) o = {std::shared_ptr<object>(), take(o->key, o->hash, {})};
+    page.whole = std::erase(page.objects, nullptr) == 0 && page.whole;
+    answer(r, page);
+    for (auto* const o : pinned) objects_.unpin(*o);
+}
+
+void object_lister::answer(request const& r, objects_page const& page) {
     for (auto& name : page.damaged) objects_.set_unknown(*name.type, name.key);
     if (page.has_nameless) gossip_.want_state();
     auto ec = page.whole ? boost::system::error_code() : node_errc::object_unknown;

@@ -27,6 +27,8 @@ public:
     using page_taker = std::function<void(boost::system::error_code, objects_page const&)>;
     /// Like list(), but in the order of the keys.
     void list(object_type& type, key_range range, std::size_t limit, page_taker done);
+    /// Like the first list(), but brings the cold objects into memory, so that `done` can pin them.
+    void open(object_type& type, std::int64_t after, std::size_t limit, page_taker done);
     /// Like list(), but for a peer: returns the states of the objects as bytes.
     void list_states(std::int64_t after, std::size_t limit, std::function<void(state_page&&)> then);
     /// Answers the calls of list() that still wait.
@@ -39,6 +41,7 @@ private:
         std::int64_t after;
         std::size_t limit;
         std::optional<key_range> by_key;
+        bool opens = false;
     };
     space_context& context_;
     space_file const& file_;
@@ -52,6 +55,8 @@ private:
     void begin(request r, page_taker done);
     void read(request const& r);
     void complete(request const& r, list_page const& rows);
+    void answer(request const& r, objects_page const& page);
+    void open_page(request const& r, list_page const& rows);
     void fail(request const& r, boost::system::error_code why);
 };
 

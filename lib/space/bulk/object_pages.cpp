@@ -79,11 +79,7 @@ objects_page object_pages::objects(object_type& type, key_range const& range, st
     };
     auto const least = range.least();
     for (auto it = type.by_key->lower_bound(least); it != type.by_key->end() && add((*it)->key);) ++it;
-    for (auto const* waiting : {&cold_.received, &cold_.replayed})
-        waiting->each_after(-1, [&](std::uint64_t, pending_deltas::place const& where) {
-            if (where.type == type.number) add(where.key);
-            return true;
-        });
+    for (auto const* waiting : {&cold_.received, &cold_.replayed}) waiting->each_key(type.number, least, add);
     page.end = rows.end;
     for (std::size_t taken = 0; auto const& [key, row] : found) {
         if (taken++ == limit || (!rows.end && key > last_row)) {
@@ -110,6 +106,7 @@ void object_pages::add_resident(object& o, objects_page& to) const {
 /// soon after the first `limit` of them.
 std::vector<type_and_key> object_pages::without_row(object_type* type, std::int64_t after, std::size_t limit,
                                                     std::int64_t last, list_page const& rows) const {
+    if (!cold_.received.size() && !cold_.replayed.size()) return {};
     std::set<std::pair<std::uint32_t, std::string_view>> seen;
     for (auto& row : rows.items) seen.insert({row.type, row.key});
     std::vector<type_and_key> found;

@@ -40,7 +40,7 @@ public:
     /// Returns the objects with hashes above `after`, of one type, or of all types if `type` is null. Erased objects
     /// are included. `rows` is the result of the query from rows_for().
     objects_page objects(object_type* type, std::int64_t after, std::size_t limit, list_page const& rows) const;
-    /// The same in the order of the keys. Its cost also grows with the number of objects that have pending deltas.
+    /// The same in the order of the keys.
     objects_page objects(object_type& type, key_range const& range, std::size_t limit, list_page const& rows) const;
     state_page states(std::int64_t after, std::size_t limit, list_page const& rows) const;
 

@@ -84,6 +84,8 @@ public:
     virtual bool keeps(object&) { return false; }
     /// The object is about to leave memory.
     virtual void object_evicted(object&) {}
+    /// The row of an object whose type has indexes is about to be written. A feature adds the object's terms.
+    virtual void add_terms(object const&, row_terms&) {}
     /// A row was queued for the file. `ends_ms` is its first deadline, or 0.
     virtual void row_queued(std::int64_t /*ends_ms*/) {}
     /// The store has answered the write of an object, so its queue is shorter.

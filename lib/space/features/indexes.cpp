@@ -1,124 +1,183 @@
-// Keeps the indexes up to date when objects change. indexes_queries.cpp answers the queries.
-#include "../../../crdt/type/shown_value.hpp"
+// Keeps the indexes up to date when objects change. indexes_stored.cpp uses the file, and indexes_queries.cpp answers.
+#include "../../../crdt/type/index_values.hpp"
+#include "../../../net/system/rare_path.hpp"
 #include "../../error.hpp"
-#include "../core/object/deadlines.hpp"
 #include "indexed_type.hpp"
 #include <algorithm>
 
 namespace dunlin {
 
+field_index::field_index(space_parts const& parts, indexed_type& type, index_shape fields,
+                         std::function<void()> progressed)
+    : of(type), shape(std::move(fields)), builder(parts, type.type, shape, std::move(progressed)),
+      stored(parts, type.type, shape, builder, type.version) {
+    for (auto const* some : {&shape.fields, &shape.filters})
+        for (auto const& field : *some) members |= struct_ops::bit(field.number);
+}
+
 indexes::indexes(space_parts const& parts)
-    : context_(parts.context), objects_(parts.objects), turns_(parts.turns), lister_(parts.lister),
-      bytes_max_(context_.setup.memory_bytes / 2), timer_(context_.make_timer()), timer_at_ms_(never_ms) {}
+    : space_(parts), context_(parts.context), objects_(parts.objects), bytes_max_(context_.setup.memory_bytes / 2),
+      timer_(context_.make_timer()), timer_at_ms_(never_ms) {}
 indexes::~indexes() = default;
 
-field_index& indexes::of(object_type& type, indexed_fields const& fields) {
+field_index& indexes::of(object_type& type, index_shape const& shape) {
     if (!type.indexes) {
-        all_.push_back(std::unique_ptr<indexed_type>(new indexed_type{type, {}}));
+        all_.push_back(std::unique_ptr<indexed_type>(
+            new indexed_type{type, {}, load_queue(context_.setup.thresholds.index_loads)}));
         type.indexes = all_.back().get();
     }
-    for (auto& x : type.indexes->all)
-        if (std::ranges::equal(x->fields, fields, {}, &indexed_field::offset, &indexed_field::offset)) return *x;
-    std::uint64_t members = 0;
-    for (auto const& field : fields) members |= struct_ops::bit(field.number);
-    type.indexes->all.push_back(std::unique_ptr<field_index>(new field_index{*type.indexes, fields, members}));
-    return *type.indexes->all.back();
+    auto const is_storable = [](index_shape const& s) {
+        return std::ranges::all_of(s.fields, &indexed_field::is_storable) &&
+               std::ranges::all_of(s.filters, &indexed_field::is_storable);
+    };
+    auto& all = type.indexes->all;
+    for (auto& x : all)
+        if (is_same_index(x->shape, shape) && is_storable(x->shape) == is_storable(shape)) return *x;
+    auto const progressed = [this, &all, at = all.size()] { answer_soon(*all[at]); };
+    return *all.emplace_back(std::make_unique<field_index>(space_, *type.indexes, shape, progressed));
 }
+
+bool indexes::exists(field_index const& x) { return x.wanted || x.builder.is_kept(); }
+
+index_shape const& indexes::shape_of(field_index const& x) { return x.shape; }
 
 field_index* indexes::find(object_type const& type, std::string_view field) const {
     if (type.indexes)
-        for (auto& x : type.indexes->all)
-            if (x->fields.size() == 1 && type.ops->at_offset(x->fields[0].offset).name == field) return x.get();
+        for (auto& x : type.indexes->all) {
+            auto const& [fields, filters, is_counted] = x->shape;
+            if (fields.size() == 1 && filters.empty() && !is_counted && !has_elements(*fields[0].type) &&
+                type.ops->at_offset(fields[0].offset).name == field)
+                return x.get();
+        }
     return nullptr;
 }
 
-// ---- rows
+// ---- changes
 
-void indexes::count(std::size_t grown) {
-    bytes_ += grown;
-    objects_.count_feature_bytes(grown);
-}
-
-/// Calls f to change a row, and records which positions have changed, for the waiting queries. If a row is added or
-/// removed, the positions of all later rows change too.
-template <class Change> void indexes::change_row(field_index& x, bytes_view key, Change f) {
-    auto place = [&] { return x.waiting.empty() ? field_index::all : x.rows.place(key).value_or(field_index::all); };
-    auto before = x.rows.bytes(), from = place();
-    bool moved = f(x.rows);
-    count(x.rows.bytes() - before);
-    if (!moved) return;
-    ++x.version;
-    moved_ = true;
-    auto to = place();
-    x.moved_from = std::min({x.moved_from, from, to});
-    x.moved_to = std::max({x.moved_to, from, to});
-}
-
-void indexes::clear(field_index& x) {
-    auto before = x.rows.bytes();
-    x.rows.clear();
-    count(x.rows.bytes() - before);
-    x.all_moved();
-}
-
-/// Writes the current value of the object to the index, or removes its row if the object does not exist any more.
-bool indexes::put(field_index& x, object const& o) {
-    if (!o.shows()) {
-        if (o.live()) x.hidden_ms = std::max(x.hidden_ms, std::min(o.fields().deadline_ms(o.value()), o.now_ms()));
-        return x.rows.erase(o.key);
-    }
-    encoder value(std::move(scratch_));
-    bool held = false;
-    for (auto const& one : x.fields) {
-        auto const* const field = static_cast<char const*>(o.value()) + one.offset;
-        held = held || one.type->live(field);
-        auto const put_to = [&](encoder& out) {
-            one.put ? one.put(field, out) : put_shown_value(*one.type, field, out);
-        };
-        if (&one == &x.fields.back()) {
-            put_to(value);
-        } else {
-            encoder part;
-            put_to(part);
-            value.bytes(part.view());
+void indexes::changed(object const& o, std::uint64_t members) {
+    if (o.made_by != o.type->ops) return;
+    for (auto& x : o.type->indexes->all) {
+        x->stored.changed(o);
+        if (x->newer) x->newer->emplace(o.key);
+        if (x->is == field_index::none) {
+            if (x->is_watched) read_terms(x->shape, o, scratch_);
+            note_change(*x, o.key, scratch_);
+        } else if (x->is == field_index::reading || (members & x->members) || o.type->may_end ||
+                   !x->rows.is_held(o.key)) {
+            take(*x, o);
         }
     }
-    bool surely = held || !o.type->may_end_below;
-    auto ends = surely ? o.fields().deadline_ms(o.value()) : next_end_ms(o);
-    bool moved = x.rows.put(o.key, value.view(), ends, surely, held);
-    scratch_ = value.take();
+}
+
+void indexes::evicted(object const& o) {
+    for (auto& x : o.type->indexes->all) x->stored.evicted(o);
+}
+
+void indexes::add_terms(object const& o, row_terms& to) {
+    if (o.made_by != o.type->ops) return;
+    to.version = ++o.type->indexes->version;
+    for (auto& x : o.type->indexes->all)
+        if (x->builder.is_kept())
+            read_terms(x->shape, o, to.by_definition.emplace_back(x->builder.definition_hash(), object_terms()).second);
+}
+
+/// Watches look at the recent changes, and read their page again only if one of them may matter.
+void indexes::note_change(field_index& x, bytes_view key, object_terms const& terms) {
+    constexpr std::size_t recent_max = 64, values_max = 64;
+    moved_ = moved_ || !x.waiting.empty();
+    if (!x.is_watched) {
+        // The change is not looked at, but a later watch must notice when its object expires.
+        if (x.of.type.may_end) x.next_end_ms = std::numeric_limits<std::int64_t>::min();
+        return x.all_moved();
+    }
+    x.next_end_ms = std::min(x.next_end_ms, terms.ends_ms);
+    if (terms.values.size() > values_max) return x.all_moved();
+    ++x.version;
+    x.recent.push_back({std::string(key), terms});
+    if (x.recent.size() > recent_max) x.recent.pop_front();
+}
+
+// ---- the copy in memory
+
+template <class Change> bool indexes::change_rows(field_index& x, Change f) {
+    auto const before = x.rows.bytes();
+    bool const moved = f(x.rows);
+    bytes_ += x.rows.bytes() - before;
+    objects_.count_feature_bytes(x.rows.bytes() - before);
     return moved;
 }
 
-void indexes::take(field_index& x, object const& o) {
-    change_row(x, o.key, [&](object_index&) { return put(x, o); });
-    if (bytes_ > bytes_max_) give_up_memory(x);
+/// Returns true if a query may see a difference.
+bool indexes::put(field_index& x, bytes_view key, object_terms const& terms, bool held) {
+    bool const may_be_hidden = terms.ends_ms != never_ms || !terms.is_certain;
+    if (auto const now = may_be_hidden ? context_.now_ms() : 0;
+        may_be_hidden && (terms.ends_ms <= now || terms.values.empty())) {
+        x.hidden_ms = std::max(x.hidden_ms, std::min(terms.ends_ms, now));
+        return change_rows(x, [&](object_index& rows) { return rows.erase(key); });
+    }
+    return change_rows(x, [&](object_index& rows) { return rows.put(key, terms, held); });
 }
 
-/// Drops one index, because the memory limit is exceeded. Prefers one that only counts, because a count can do without
-/// it. Then it prefers one that is still being built, because the complete ones are in use. Otherwise it drops `x`.
+void indexes::take(field_index& x, object const& o) {
+    read_terms(x.shape, o, scratch_);
+    bool const held = std::ranges::any_of(x.shape.fields, [&](indexed_field const& one) {
+        return one.type->live(static_cast<char const*>(o.value()) + one.offset);
+    });
+    auto const size = x.rows.size();
+    // While the copy is not whole, watches read the file, where any change may matter.
+    if (put(x, o.key, scratch_, held) || x.is != field_index::whole) note_change(x, o.key, scratch_);
+    if (bytes_ > bytes_max_) return give_up_memory(x);
+    if (x.rows.size() <= size || x.stays || x.rows.size() / 2 <= rows_paid_for(x)) return;
+    if (rare_path<"index: it outgrows its copy in memory">(x.builder.is_built())) discard(x);
+}
+
+void indexes::discard(field_index& x) {
+    x.is = field_index::none;
+    ++x.round;
+    x.newer.reset();
+    change_rows(x, [](object_index& rows) {
+        rows.clear();
+        return true;
+    });
+    x.all_moved();
+    moved_ = true;
+}
+
+/// Discards one copy, because the memory limit is exceeded. Prefers one that only counts, because a count can do
+/// without it. Then it prefers one that the file can replace, and then one that is still being read. Otherwise it takes
+/// `x`.
 void indexes::give_up_memory(field_index& x) {
     auto const need_of = [](field_index const& i) {
-        return i.fields.empty() && i.rows.size() ? 0 : i.is == field_index::reading ? 1 : 2;
+        if (!i.rows.size()) return 4;
+        return i.shape.fields.empty() ? 0 : i.builder.is_built() && !i.stays ? 1 : i.is == field_index::reading ? 2 : 3;
     };
     auto victim = &x;
     for (auto& t : all_)
         for (auto& other : t->all)
             if (need_of(*other) < need_of(*victim)) victim = other.get();
-    victim->is = field_index::none;
-    ++victim->round;
-    clear(*victim);
-    refuse(*victim, context_.memory_full(), true);
+    victim->too_many_rows = victim->rows.size();
+    victim->is_large = true;
+    victim->work = 0;
+    discard(*victim);
+    may_use_file(*victim) ? answer_soon(*victim) : refuse(*victim, context_.memory_full(), true);
 }
 
 /// Removes the rows of expired objects. If an object may still exist after the time in its row, its row is computed
 /// again.
 void indexes::look_at_ends(field_index& x) {
-    if (x.is == field_index::none) return;
     auto now = context_.now_ms();
-    // If the clock was set back, objects that were left out as expired exist again. The index must then be rebuilt.
+    if (now < x.asked_ms && x.of.type.may_end) { // the patches of uncertain objects are from a later time
+        x.stored.begin_anew();
+        x.asked_ms = x.next_end_ms = now;
+    }
+    if (now >= x.next_end_ms && x.is != field_index::whole) {
+        x.next_end_ms = never_ms;
+        x.all_moved();
+    }
+    if (x.is == field_index::none) return;
+    // If the clock was set back, objects that were left out as expired exist again.
     if (now < x.hidden_ms) {
-        if (x.is == field_index::whole) begin(x);
+        if (x.is == field_index::whole) discard(x);
         return;
     }
     for (auto& [ends_ms, name] : x.rows.expired(now)) {
@@ -128,72 +187,87 @@ void indexes::look_at_ends(field_index& x) {
             take(x, *o);
         else if (x.rows.ends_surely(key)) {
             x.hidden_ms = std::max(x.hidden_ms, ends_ms);
-            change_row(x, key, [&](object_index& rows) { return rows.erase(key); });
+            put(x, key, {}, false);
+            note_change(x, key, {});
         } else { // the object may still exist: load it to find out
-            change_row(x, key, [&](object_index& rows) {
+            change_rows(x, [&](object_index& rows) {
                 rows.forget_end(key);
                 return false;
             });
             load(x.of, key);
         }
+        if (x.is == field_index::none) return;
     }
 }
 
-void indexes::changed(object const& o) {
-    if (o.made_by != o.type->ops) return;
-    for (auto& x : o.type->indexes->all)
-        if (x->is != field_index::none) take(*x, o);
-}
-
-// ---- reading all objects of a type
-
-/// Starts to build the index by reading all objects of its type. The read of the first page is posted, because the
-/// caller may be in the middle of a change.
-void indexes::begin(field_index& x) {
+void indexes::begin_reading(field_index& x) {
+    discard(x);
     x.is = field_index::reading;
     x.lacks = false;
+    x.listed = 0;
     x.hidden_ms = std::numeric_limits<std::int64_t>::min();
-    ++x.round;
-    clear(x);
-    context_.post([this, &x, round = x.round] {
-        if (x.round == round) read_on(x, -1);
-    });
 }
 
-void indexes::read_on(field_index& x, std::int64_t after) {
-    auto arrived = [this, &x, round = x.round](auto ec, auto const& objects, std::int64_t last, bool end) {
-        if (!context_.is_stopped() && x.round == round) page_arrived(x, ec, objects, last, end);
-    };
-    // while_alive is needed because stop() may make the page arrive after the space was destroyed.
-    lister_.list(&x.of.type, after, page_objects, while_alive(context_.life(), arrived));
-}
-
-/// Adds a page of objects to the index that is being built. An object may have changed since the page was read from the
-/// file, but the index does not miss that change: either the page has the object from memory, or the object is already
-/// queued for loading.
-void indexes::page_arrived(field_index& x, boost::system::error_code ec,
-                           std::vector<std::shared_ptr<object>> const& objects, std::int64_t last, bool end) {
-    auto const round = x.round;
-    for (auto& o : objects)
-        if (x.round == round) take(x, *o);
-    if (x.round != round) return;
-    x.lacks = x.lacks || ec == node_errc::object_unknown;
-    if (ec && (ec != node_errc::object_unknown || context_.state.is(rows_stage::mismatched))) {
-        x.is = field_index::none;
-        refuse(x, ec, false);
-        return wake();
-    }
-    if (!end)
-        return context_.post([this, &x, round, last] {
-            if (x.round == round) read_on(x, last);
-        });
+void indexes::end_reading(field_index& x) {
     x.is = field_index::whole;
+    x.newer.reset();
     x.all_moved();
     answer(x);
 }
 
+// ---- reading all objects of a type
+
+/// The read of the first page is posted, because the caller may be in the middle of a change.
+void indexes::list_objects(field_index& x) {
+    begin_reading(x);
+    list_after(x, -1);
+}
+
+void indexes::list_after(field_index& x, std::int64_t after) {
+    auto arrived = [this, &x, round = x.round](auto ec, auto const& objects, std::int64_t last, bool end) {
+        if (!context_.is_stopped() && x.round == round) page_arrived(x, ec, objects, last, end);
+    };
+    context_.post([this, &x, round = x.round, after, arrived] {
+        if (x.round != round) return;
+        // while_alive is needed because stop() may make the page arrive after the space was destroyed.
+        space_.lister.list(&x.of.type, after, context_.setup.thresholds.index_page_objects,
+                           while_alive(context_.life(), arrived));
+    });
+}
+
+/// Adds a page of objects to the copy in memory. An object may have changed since the page was read from the file, but
+/// the index does not miss that change: either the page has the object from memory, or the object is already queued for
+/// loading. A small type is read like this while the file builds its index, so that its query waits for no sync.
+void indexes::page_arrived(field_index& x, error_code ec, std::vector<std::shared_ptr<object>> const& objects,
+                           std::int64_t last, bool end) {
+    auto const round = x.round;
+    for (auto& o : objects)
+        if (x.round == round) take(x, *o);
+    if (x.round != round) return answer_soon(x);
+    x.lacks = x.lacks || ec == node_errc::object_unknown;
+    if (ec && (ec != node_errc::object_unknown || context_.state.is(rows_stage::mismatched))) {
+        discard(x);
+        return stall(x, ec);
+    }
+    if (end) return end_reading(x);
+    x.listed += objects.size();
+    if (x.listed <= small_rows() || !may_use_file(x)) return list_after(x, last);
+    x.is_large = true;
+    discard(x);
+    answer_soon(x);
+}
+
+// ---- changes without entries
+
 void indexes::rows_replaced() {
     for (auto& t : all_) outdated(*t);
+    take_stored();
+}
+
+void indexes::type_declared(object_type& type) {
+    if (type.indexes)
+        for (auto& x : type.indexes->all) x->stored.begin_anew(); // the objects have new addresses
+    take_stored();
 }
 
 void indexes::outdated(object_type& type) {
@@ -203,12 +277,12 @@ void indexes::outdated(object_type& type) {
 void indexes::outdated(indexed_type& t) {
     t.loads.clear();
     for (auto& x : t.all) {
-        x->is = field_index::none;
-        ++x->round;
-        clear(*x);
+        discard(*x);
+        x->stored.begin_anew();
+        x->is_stalled = false;
     }
-    moved_ = true;
     hold_no_more();
+    if (std::ranges::any_of(t.all, [](auto const& x) { return x->builder.is_kept(); })) load_pending(t);
 }
 
 void indexes::object_unknown(object_type& type) {
@@ -224,28 +298,47 @@ void indexes::object_unknown(object_type& type) {
 
 // ---- objects that are not in memory
 
+/// Only a copy in memory can show that a delta changes no term.
 void indexes::cold_object_changed(object_type& type, std::string_view key, object_change const& change) {
     if (!type.indexes || change.cause != change_cause::entry) return;
-    auto& t = *type.indexes;
-    bool wanted = false;
-    for (auto& x : t.all)
-        wanted = wanted || (x->is != field_index::none &&
-                            (type.may_end || (change.members & x->members) || !x->rows.is_held(key)));
-    if (wanted) load(t, key);
+    auto const may_move = [&](auto const& x) {
+        return (x->is != field_index::none || x->builder.is_kept()) &&
+               (type.may_end || (change.members & x->members) || !x->rows.is_held(key));
+    };
+    if (std::ranges::any_of(type.indexes->all, may_move)) load(*type.indexes, key);
 }
 
 /// Loads an object, unless it is already queued or being loaded. One load is enough: the object then has all changes
-/// that waited for it.
+/// that waited for it. If the loads fall far behind, the deltas of most objects are in their rows, which are stale.
 void indexes::load(indexed_type& t, bytes_view key) {
     if (t.loads.contains(key)) return;
-    if (t.loads.size() >= waiting_max) return outdated(t);
     t.loads.add(key);
+    auto const& cold = objects_.cold();
+    auto const most = context_.setup.thresholds.index_waiting_loads + cold.received.size() + cold.replayed.size();
+    if (rare_path<"index: too many objects wait for a load">(t.loads.size() > most)) return outdated(t);
+    load_more(t);
+}
+
+/// Loads the objects whose rows lack deltas, but are not stale.
+void indexes::load_pending(indexed_type& t) {
+    if (context_.ended()) return;
+    auto const add = [&](std::string const& key) {
+        if (!t.loads.contains(key)) t.loads.add(key);
+    };
+    for (auto const* waiting : {&objects_.cold().received, &objects_.cold().replayed})
+        waiting->each_after(-1, [&](auto, pending_deltas::place const& where) {
+            if (where.type == t.type.number) add(where.key);
+            return true;
+        });
+    objects_.rows().each_object([&](type_and_key const& name) {
+        if (name.type == &t.type) add(name.key);
+    });
     load_more(t);
 }
 
 void indexes::load_more(indexed_type& t) {
     while (auto next = t.loads.start()) {
-        auto arrived = [this, &t, l = *next](boost::system::error_code ec, object* o) {
+        auto arrived = [this, &t, l = *next](error_code ec, object* o) {
             loaded(t, l, ec, o);
             if (o) objects_.unpin(*o);
         };
@@ -253,7 +346,8 @@ void indexes::load_more(indexed_type& t) {
     }
 }
 
-void indexes::loaded(indexed_type& t, load_queue::load const& l, boost::system::error_code ec, object* o) {
+void indexes::loaded(indexed_type& t, load_queue::load const& l, error_code ec, object* o) {
+    if (o && o->in_turn) space_.turns.try_seal();
     if (o) changed(*o);
     if (!t.loads.is_under_way(l) || context_.is_stopped()) return;
     if (ec && ec != node_errc::object_unknown) {

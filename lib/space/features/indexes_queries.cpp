@@ -7,45 +7,47 @@
 
 namespace dunlin {
 
-bool indexes::is_exact(field_index const& x) const {
-    if (context_.state.is(run_stage::shut_out)) return false;
-    return x.is == field_index::whole && x.of.loads.empty() && !context_.state.is_rebuilding();
-}
-
 index_page indexes::page_now(field_index& x, index_range const& range) {
     auto p = x.rows.page(range);
     p.exact = !x.lacks;
     p.version = x.version;
+    x.work += query_work;
     return p;
 }
 
-/// The first step of each query: ends the running turn, begins to build the index if it is missing, and drops expired
-/// rows. Waits for no load.
+/// The first step of a query that cannot wait: ends the running turn, and drops expired rows.
 void indexes::look(field_index& x) {
-    thread_check::scope inside(context_.threads());
-    turns_.try_seal();
-    if (x.is == field_index::none && x.wanted && !context_.is_stopped()) begin(x);
+    space_.turns.try_seal();
     look_at_ends(x);
     notify_soon();
 }
 
-std::optional<index_page> indexes::page(field_index& x, index_range const& range) {
-    look(x);
-    return is_exact(x) ? std::optional(page_now(x, range)) : std::nullopt;
-}
-
-std::optional<std::size_t> indexes::rank(field_index& x, bytes_view key, index_range const& range) {
-    look(x);
-    return is_exact(x) && !x.lacks ? x.rows.rank(key, range) : std::nullopt;
-}
-
-void indexes::read(field_index& x, index_range const& range, std::uint64_t version, page_handler handler) {
+std::optional<index_page> indexes::page_at_once(field_index& x, index_range const& range) {
     thread_check::scope inside(context_.threads());
-    turns_.try_seal();
-    auto q =
-        std::make_shared<index_question>(index_question{range, version, x.of.loads.last_number(), std::move(handler)});
-    q->looks_anyway = version != x.version;
-    q->window = x.rows.window(range);
+    look(x);
+    bool const is_exact = x.is == field_index::whole && x.of.loads.empty() && !context_.state.is_rebuilding() &&
+                          !context_.state.is(run_stage::shut_out);
+    return is_exact ? std::optional(page_now(x, range)) : std::nullopt;
+}
+
+std::optional<index_page> indexes::page(field_index& x, index_range const& range) {
+    x.stays = true;
+    if (auto found = page_at_once(x, range)) return found;
+    thread_check::scope inside(context_.threads());
+    if (x.is == field_index::whole || !x.wanted || context_.ended() || context_.state.is_rebuilding())
+        return std::nullopt;
+    x.is_stalled = false;
+    if (!is_file_ready(x) || !x.of.loads.empty() || !fits(x) || !x.stored.prepare()) return std::nullopt;
+    copy_and_wait(x);
+    return page_at_once(x, range);
+}
+
+void indexes::read(field_index& x, index_range const& range, std::optional<index_page> last, page_handler handler) {
+    thread_check::scope inside(context_.threads());
+    space_.turns.try_seal();
+    x.is_watched = x.is_watched || last;
+    auto q = std::make_shared<index_question>(
+        index_question{range, std::move(last), x.of.loads.last_number(), std::move(handler)});
     auto slot = boost::asio::get_associated_cancellation_slot(q->handler);
     if (slot.is_connected())
         slot.assign(
@@ -62,53 +64,81 @@ void indexes::read(field_index& x, index_range const& range, std::uint64_t versi
     x.waiting.push_back(std::move(q));
     x.wanted = true;
     if (auto why = context_.ended()) return refuse(x, why, true);
-    if (x.is == field_index::none) begin(x);
+    x.is_stalled = false;
     x.of.loads.resume();
     load_more(x.of);
     answer(x);
 }
 
-/// True if the rows in the range of the question may have changed: a row moved within the range, or the range now
-/// selects other positions. The positions change when rows are added or removed in the range or before it.
-bool indexes::has_news(field_index& x, index_question& q) {
-    if (!q.version) return true;
-    if (q.version == x.version) return false;
-    auto now = x.rows.window(q.range);
-    bool is = q.looks_anyway || now != q.window || (x.moved_from <= now.second && x.moved_to >= now.first);
-    q.version = x.version;
-    q.window = now;
-    return is;
+/// True if the rows of the question may differ from those that it has.
+bool indexes::has_news(field_index const& x, index_question& q) {
+    if (!q.last) return true;
+    auto const missed = x.version - q.last->version;
+    if (missed > x.recent.size()) return true;
+    for (auto it = x.recent.end() - std::ptrdiff_t(missed); it != x.recent.end(); ++it)
+        if (may_change_page(q.range, *q.last, it->key, it->terms)) return true;
+    q.last->version = x.version;
+    return false;
 }
 
-void indexes::answer(field_index& x) {
-    if (x.is != field_index::whole || context_.state.is_rebuilding() || x.waiting.empty()) return;
+/// The file is asked only between turns, because its patches are read from the objects.
+void indexes::answer(field_index& x, bool is_between_turns) {
+    if (x.waiting.empty() || context_.state.is_rebuilding()) return;
     look_at_ends(x);
-    if (x.is != field_index::whole) return;
+    auto const is_due = [&](auto const& q) { return !q->is_at_file && has_news(x, *q); };
+    if (x.is != field_index::whole && (std::ranges::none_of(x.waiting, is_due) || !is_file_ready(x))) return wake();
     auto& loads = x.of.loads;
     if (!loads.empty()) {
         for (auto& q : x.waiting) hold_ = hold_ || (!loads.stalled() && loads.is_done_through(q->until));
         return;
     }
-    std::erase_if(x.waiting, [&](std::shared_ptr<index_question> const& q) {
-        if (!has_news(x, *q)) return false;
-        boost::asio::post(context_.setup.executor, [q, p = page_now(x, q->range)]() mutable {
-            if (q->given_up) return std::move(q->handler)(boost::asio::error::operation_aborted, index_page());
-            std::move(q->handler)(boost::system::error_code(), std::move(p));
-        });
-        return true;
-    });
-    x.moved_from = field_index::all;
-    x.moved_to = 0;
+    if (x.is == field_index::whole)
+        std::erase_if(x.waiting, [&](auto const& q) { return is_due(q) && deliver(q, page_now(x, q->range)); });
+    else if (!is_between_turns || !x.stored.prepare())
+        answer_soon(x);
+    else
+        for (auto const& q : x.waiting)
+            if (is_due(q)) ask_file(x, q);
     wake();
 }
 
-void indexes::refuse(field_index& x, boost::system::error_code ec, bool who_watches) {
+void indexes::answer_soon(field_index& x) {
+    if (x.waiting.empty() || std::exchange(x.is_posted, true)) return;
+    context_.post([this, &x] {
+        thread_check::scope const inside(context_.threads());
+        space_.turns.try_seal();
+        x.is_posted = false;
+        answer(x, true);
+    });
+}
+
+/// Returns false if the question goes on waiting, because it has these rows already.
+bool indexes::deliver(std::shared_ptr<index_question> const& q, index_page page) {
+    if (auto& last = q->last;
+        last && page.rows == last->rows && page.first == last->first && page.exact == last->exact) {
+        last->version = page.version;
+        return false;
+    }
+    boost::asio::post(context_.setup.executor, [q, page = std::move(page)]() mutable {
+        if (q->given_up) return std::move(q->handler)(boost::asio::error::operation_aborted, index_page());
+        std::move(q->handler)(boost::system::error_code(), std::move(page));
+    });
+    return true;
+}
+
+void indexes::refuse(field_index& x, error_code ec, bool who_watches) {
     std::erase_if(x.waiting, [&](std::shared_ptr<index_question> const& q) {
-        if (q->version && !who_watches) return false;
+        if (q->last && !who_watches) return false;
         boost::asio::post(context_.setup.executor,
                           [q, ec = owned_error(ec)] { std::move(q->handler)(ec, index_page()); });
         return true;
     });
+}
+
+void indexes::stall(field_index& x, error_code ec) {
+    x.is_stalled = true;
+    refuse(x, ec, ec == node_errc::memory_full);
+    wake();
 }
 
 void indexes::stopped() {
@@ -121,7 +151,7 @@ void indexes::stopped() {
 void indexes::notify() {
     if (!std::exchange(moved_, false) || context_.is_stopped()) return;
     for (auto& t : all_)
-        for (auto& x : t->all) x->is == field_index::none && !x->waiting.empty() ? begin(*x) : answer(*x);
+        for (auto& x : t->all) answer(*x);
 }
 
 /// Posts notify(), because the caller may be in the middle of a change.
@@ -131,25 +161,27 @@ void indexes::notify_soon() {
 
 /// Sets the timer to the earliest deadline in the indexes that have waiting queries. An object that expires leaves its
 /// index without an entry, so only this timer makes these queries notice. The timer also repeats reads that have
-/// failed.
+/// failed, and lets a query notice that a full disk holds up its builder.
 void indexes::wake() {
     auto first = never_ms;
     for (auto& t : all_)
         for (auto& x : t->all) {
             if (x->waiting.empty()) continue;
-            first = std::min(first, x->rows.first_end_ms());
-            if (x->is == field_index::none || t->loads.stalled())
+            bool const is_whole = x->is == field_index::whole;
+            first = std::min(first, is_whole ? x->rows.first_end_ms() : x->next_end_ms);
+            if (t->loads.stalled() || (!is_whole && (x->is_stalled || x->awaits_builder)))
                 first = std::min<std::int64_t>({first, timer_at_ms_, context_.now_ms() + 1'000});
         }
     if (first == timer_at_ms_) return;
     timer_at_ms_ = first;
     if (first == never_ms) return timer_->cancel();
     // The timer runs for a minute at most, because the wall clock may be set meanwhile.
-    auto in = std::clamp<std::int64_t>(first - context_.now_ms(), 1, 60'000);
-    timer_->expires_after(std::chrono::milliseconds(in), [this] {
+    auto const now = context_.now_ms();
+    timer_->expires_after(std::chrono::milliseconds(std::clamp(first, now + 1, now + 60'000) - now), [this] {
         timer_at_ms_ = never_ms;
         moved_ = true;
         for (auto& t : all_) {
+            for (auto& x : t->all) x->is_stalled = false;
             t->loads.resume();
             load_more(*t);
         }

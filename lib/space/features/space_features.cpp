@@ -100,6 +100,9 @@ bool space_features::keeps(object& o) {
 void space_features::object_evicted(object& o) {
     each([&](auto& f) { f.object_evicted(o); });
 }
+void space_features::add_terms(object const& o, row_terms& to) {
+    each([&](auto& f) { f.add_terms(o, to); });
+}
 void space_features::row_queued(std::int64_t ends_ms) {
     each([&](auto& f) { f.row_queued(ends_ms); });
 }

@@ -72,6 +72,7 @@ public:
     void object_unknown(object_type& type) override;
     bool keeps(object& o) override;
     void object_evicted(object& o) override;
+    void add_terms(object const& o, row_terms& to) override;
     void row_queued(std::int64_t ends_ms) override;
     void row_saved() override;
     void peer_up(peer_number p, node_id const& node) override;

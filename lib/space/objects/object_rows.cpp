@@ -1,4 +1,5 @@
 #include "object_rows.hpp"
+#include "../../../net/explain.hpp"
 #include "../context/space_texts.hpp"
 
 namespace dunlin {
@@ -74,21 +75,26 @@ void object_rows::when_written(std::function<void()> then) {
 
 // ---- reading
 
-void object_rows::read_page(list_query query, page_reader then) {
+void object_rows::read_page(list_query query, page_reader then, bool gives_up) {
     begin_page();
-    read_after_writes(query, then);
-}
-
-void object_rows::read_after_writes(list_query query, page_reader const& then) {
-    if (has_objects() && !file_.error()) return wait([this, query, then] { read_after_writes(query, then); });
-    query.space = file_.readable_number();
-    list(query, [this, then](auto ec, list_page&& rows) {
+    // End the page only after `then` has run, because `then` needs the pending deltas to be still in memory.
+    auto const answer = [this, then = std::move(then)](boost::system::error_code ec, list_page&& rows) {
         then(ec, std::move(rows));
-        // End the page only after `then` has run, because `then` needs the pending deltas to be still in memory.
         end_page();
         moved();
         calls_.may_append();
-    });
+    };
+    read_after_writes(std::move(query), answer, gives_up);
+}
+
+void object_rows::read_after_writes(list_query query, page_reader const& then, bool gives_up) {
+    if (has_objects() && !file_.error()) {
+        if (gives_up && file_->state() == store_state::disk_full)
+            return context_.post([this, then] { then(explained(store_errc::disk_full, context_.setup.file), {}); });
+        return wait([=, this] { read_after_writes(query, then, gives_up); });
+    }
+    query.space = file_.readable_number();
+    list(query, then);
 }
 
 void object_rows::list(list_query query, page_reader then) { file_->list(query, file_.answer(std::move(then))); }

@@ -46,7 +46,8 @@ public:
 
     // ---- reading
     /// Reads the next rows of the space. No pending delta is written to a row until `then` has returned.
-    void read_page(list_query query, page_reader then);
+    /// If it `gives_up`, it fails with disk_full instead of waiting for rows that a full disk holds up.
+    void read_page(list_query query, page_reader then, bool gives_up = false);
     /// Reads the next rows of any space of the file, without waiting for queued writes.
     void list(list_query query, page_reader then);
     /// Loads the rows of these objects, in this order. If a row cannot be loaded, `then` is not called.
@@ -69,7 +70,7 @@ private:
     void write_is_answered();
     void cold_write_failed(type_and_key const& name, write_result const& r);
     void cold_row_is_written(type_and_key const& name);
-    void read_after_writes(list_query query, page_reader const& then);
+    void read_after_writes(list_query query, page_reader const& then, bool gives_up);
     void erase_page(std::uint32_t space, std::uint64_t erasing, std::function<void(bool ok)> const& then);
 };
 

@@ -32,6 +32,7 @@ void object_saver::enlist(object& o) {
     unsaved_.add(o);
     if (!o.was_changed) new_bytes_ += o.counted_bytes;
     o.was_changed = true;
+    if (o.type->indexes) ++indexed_;
 }
 
 bool object_saver::has_many_new() const {
@@ -64,7 +65,7 @@ object_saver::row_write object_saver::write_of(object& o, std::unique_ptr<std::s
     if (deltas && !o.live()) deltas.reset(); // the row would keep the erased content
     if (rare_path<"save: deltas are appended to a large object">(bool(deltas))) {
         auto ends_ms = first_deadline_ms(o);
-        return {delta_write{codec_.name_of(o), std::move(*deltas), 0, ends_ms}, ends_ms};
+        return {delta_write{codec_.name_of(o), std::move(*deltas), 0, ends_ms, terms_of(o)}, ends_ms};
     }
     trimmer_.fold(o);
     auto state = codec_.encode(o);
@@ -74,10 +75,16 @@ object_saver::row_write object_saver::write_of(object& o, std::unique_ptr<std::s
 
 /// The write that replaces the row with this state, or deletes the row if the state is empty.
 object_saver::row_write object_saver::replacing(object const& o, std::string state) const {
-    if (state.empty()) return {erase_write{codec_.name_of(o)}, 0};
+    if (state.empty()) return {erase_write{codec_.name_of(o), terms_of(o)}, 0};
     let_pack(o, state, codec_.thresholds());
     auto ends_ms = first_deadline_ms(o);
-    return {state_write{codec_.name_of(o), std::move(state), ends_ms}, ends_ms};
+    return {state_write{codec_.name_of(o), std::move(state), ends_ms, terms_of(o)}, ends_ms};
+}
+
+row_terms object_saver::terms_of(object const& o) const {
+    row_terms terms;
+    if (o.type->indexes) context_.observer().add_terms(o, terms);
+    return terms;
 }
 
 void object_saver::state_saved(type_and_key const& name, write_result const& r) {

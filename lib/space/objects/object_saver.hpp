@@ -33,7 +33,9 @@ public:
     unsaved_objects& unsaved() { return unsaved_; }
     /// True if many objects were changed for the first time since they came into memory, and no checkpoint has begun.
     bool has_many_new() const;
-    void checkpoint_begins() { new_bytes_ = 0; }
+    /// The same for objects of types with indexes. After a crash, the first query must load all of them.
+    bool has_many_indexed() const { return indexed_ > context_.setup.thresholds.index_unsaved_objects; }
+    void checkpoint_begins() { new_bytes_ = indexed_ = 0; }
 
     // ---- writes
     /// Writes a dirty object that is in memory.
@@ -54,6 +56,7 @@ private:
     object_trimmer& trimmer_;
     unsaved_objects unsaved_;
     std::size_t new_bytes_ = 0; // the size of the objects that has_many_new() counts
+    std::size_t indexed_ = 0;
 
     struct row_write {
         store_write write;
@@ -63,6 +66,7 @@ private:
     void enlist(object& o);
     row_write write_of(object& o, std::unique_ptr<std::string> deltas);
     row_write replacing(object const& o, std::string state) const;
+    row_terms terms_of(object const& o) const;
     void state_saved(type_and_key const& name, write_result const& r);
 };
 

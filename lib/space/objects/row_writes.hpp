@@ -34,6 +34,9 @@ public:
     /// Forgets the writes of all objects. Called when the file was opened again.
     void clear() { objects_.clear(); }
     bool has_objects() const { return !objects_.empty(); }
+    template <class F> void each_object(F f) const {
+        for (auto const& one : objects_) f(one.first);
+    }
 
     // ---- rows of a state that is received, and rows that are deleted
     void begin() { ++others_; }

@@ -55,6 +55,16 @@ void space_objects::unpin(object& o) {
     if (context_.is_stopped()) return cache_.release(o);
     if (!file_.exists() && !o.watches && o.fields().vacant(o.value())) return cache_.forget(o);
     cache_.release(o);
+    if (o.is_passing) return pass_on(o);
+    make_room();
+}
+
+/// So an iteration over all objects does not push out those that are in use.
+void space_objects::pass_on(object& o) {
+    o.is_passing = false;
+    if (context_.state.allows(activity::evict) && o.saving.is(save_state::stage::clean) &&
+        !context_.observer().keeps(o))
+        return cache_.forget(o);
     make_room();
 }
 
@@ -136,13 +146,19 @@ void space_objects::loaded(object_type& type, object_name const& name, error_cod
     // The start reads the reserved objects in any case. take_reserved() decides whether they can be trusted.
     if (state.is(rows_stage::mismatched) && state.is(start_stage::done))
         return end_load(type, key, node_errc::object_unknown, nullptr);
-    auto o = row.is == row_presence::damaged ? nullptr : &cache_.make(type, key, name.hash);
+    auto* const o = take_row(type, key, name.hash, row);
+    end_load(type, key, o ? error_code() : node_errc::object_unknown, o);
+}
+
+object* space_objects::take_row(object_type& type, std::string const& key, std::uint64_t hash,
+                                object_state const& row) {
+    auto o = row.is == row_presence::damaged ? nullptr : &cache_.make(type, key, hash);
     std::optional<std::uint64_t> since;
     auto const pending_before = cold_.received.bytes() + cold_.replayed.bytes();
     if (!o || !cold_.complete(*o, row, since)) {
         if (o) cache_.forget(*o);
         set_unknown(type, key);
-        return end_load(type, key, node_errc::object_unknown, nullptr);
+        return nullptr;
     }
     cache_.measure(*o);
     if (since) saver_.changed(*o, *since);
@@ -154,7 +170,7 @@ void space_objects::loaded(object_type& type, object_name const& name, error_cod
         context_.observer().object_erased(*o, row.state.size() + row.deltas.size() + pending);
     }
     context_.observer().object_loaded(*o);
-    end_load(type, key, {}, o);
+    return o;
 }
 
 void space_objects::end_load(object_type& type, std::string const& key, error_code ec, object* o) {
@@ -294,6 +310,7 @@ void space_objects::disk_is_full() {
     if (context_.is_stopped()) return;
     auto waiting = rows_.give_up_loading([this](type_and_key const& name) { return cache_.is_awaited(name); });
     for (auto& name : waiting) end_load(*name.type, name.key, store_errc::disk_full, nullptr);
+    rows_.moved();
 }
 
 void space_objects::resume() {

@@ -34,6 +34,8 @@ public:
     /// Loads an object for a feature, calls f with it, and unpins it. Unlike open(), this works when the program holds
     /// all memory, because the object can be evicted right away. An unknown object is null, but no failure.
     void visit(object_type& type, std::string const& key, std::function<void(object*, bool has_failed)> f);
+    /// Brings a cold object into memory, from a row that was just read. Returns null if the object is unknown.
+    object* take_row(object_type& type, std::string const& key, std::uint64_t hash, object_state const& row);
     void pin(object& o) {
         context_.threads().look();
         cache_.pin(o);
@@ -67,7 +69,7 @@ public:
     bool is_unknown(object const& o) const { return cold_.is_unknown(o); }
     /// Called when the row of the object cannot be read. Raises an alarm, and asks peers for a state.
     void set_unknown(object_type& type, std::string const& key);
-    /// Called when the disk is full. Fails each open() that is waiting for a write to its object's row.
+    /// Called when the disk is full. Fails each open() and each listing that waits for the write of a row.
     void disk_is_full();
     /// Keeps `f` until resume(). Call it while the state is_rebuilding().
     void after_rebuilding(std::function<void()> f) { after_rebuilding_.push_back(std::move(f)); }
@@ -119,6 +121,7 @@ private:
     void loaded(object_type& type, object_name const& name, error_code ec, object_state&& row);
     void end_load(object_type& type, std::string const& key, error_code ec, object* o);
     void fold_row(type_and_key const& name);
+    void pass_on(object& o);
     void report_memory();
     bool evict_some(std::size_t bytes_max);
 };

@@ -113,12 +113,13 @@ awaitable<bool> scene::asks(tcp::socket& s) {
         request("PATCH", small + "?copies=2&deadline=20", add) + request("PATCH", small, add, key) +
         request("PATCH", small, add, key) + request("GET", "/v1/main/thing/none") + request("GET", "/v1/main/thing") +
         request("GET", "/v1/main") + request("GET", "/v1/main/thing?order=n") + request("GET", "/rest") +
-        request("GET", "/v1/main/thing?order=n&objects&limit=1") +
-        request("GET", "/v1/main/thing?prefix=s&objects&resume=x") + request("GET", "/v1/main/thing?count") +
-        request("GET", "/v1/main/thing?fields") + request("GET", "/v1/main/thing?usage") +
-        request("GET", "/v1/side/thing/small") + request("GET", "/v1", {}, "Connection: close\r\n");
+        request("GET", "/v1/main/thing?order=n&objects&limit=1") + request("GET", "/v1/main/thing?order=n&count") +
+        request("GET", "/v1/main/thing?count_by=n") + request("GET", "/v1/main/thing?prefix=s&objects&resume=x") +
+        request("GET", "/v1/main/thing?count") + request("GET", "/v1/main/thing?fields") +
+        request("GET", "/v1/main/thing?usage") + request("GET", "/v1/side/thing/small") +
+        request("GET", "/v1", {}, "Connection: close\r\n");
     co_await send(s, all);
-    bool answered = co_await read(s, "HTTP/1.1 ", 21);
+    bool answered = co_await read(s, "HTTP/1.1 ", 23);
     char byte[1];
     for (boost::system::error_code ec; !ec;) {
         auto [failed, n] = co_await s.async_read_some(asio::buffer(byte), asio::as_tuple(asio::use_awaitable));

@@ -1,10 +1,10 @@
 #include "index.hpp"
 #include "../../../../crdt/type/table.hpp"
-#include "../../../../crdt/type/type_ops.hpp"
 #include <boost/multi_index/hashed_index.hpp>
 #include <boost/multi_index/identity.hpp>
 #include <boost/multi_index/ranked_index.hpp>
 #include <boost/multi_index_container.hpp>
+#include <map>
 #include <set>
 
 namespace dunlin {
@@ -17,23 +17,11 @@ struct object_index::rows {
         std::int64_t ends_ms;
         bool surely, held;
     };
-    struct place_in_order { // a search key that sorts before all rows with `value`, or after them if `behind`
-        bytes_view value;
-        bool behind;
-    };
     struct by_value {
         using is_transparent = void;
-        bool operator()(placed_row const& a, placed_row const& b) const {
+        bool operator()(auto const& a, auto const& b) const {
             auto order = a.value.compare(b.value);
-            return order ? order < 0 : a.key < b.key;
-        }
-        bool operator()(placed_row const& a, place_in_order const& b) const {
-            auto order = bytes_view(a.value).compare(b.value);
-            return order ? order < 0 : b.behind;
-        }
-        bool operator()(place_in_order const& a, placed_row const& b) const {
-            auto order = a.value.compare(b.value);
-            return order ? order < 0 : !a.behind;
+            return order ? order < 0 : a.key.compare(b.key) < 0;
         }
     };
     struct hash_of_key {
@@ -47,44 +35,37 @@ struct object_index::rows {
     };
     using all_rows =
         mi::multi_index_container<placed_row,
-                                  mi::indexed_by<mi::hashed_unique<mi::identity<placed_row>, hash_of_key, same_key>,
+                                  mi::indexed_by<mi::hashed_non_unique<mi::identity<placed_row>, hash_of_key, same_key>,
                                                  mi::ranked_unique<mi::identity<placed_row>, by_value>>>;
 
+    static constexpr std::size_t node_bytes = 96;
     static std::size_t bytes_of(bytes_view text) { return text.size() > 15 ? text.size() + 17 : 0; }
     static std::size_t bytes_of(placed_row const& r) {
-        auto ends = r.ends_ms == never_ms ? 0 : 96 + bytes_of(r.key);
-        return sizeof(placed_row) + 80 + bytes_of(r.key) + bytes_of(r.value) + ends;
+        auto ends = r.ends_ms == never_ms ? 0 : node_bytes + bytes_of(r.key);
+        return row_bytes + bytes_of(r.key) + bytes_of(r.value) + ends;
+    }
+    static std::size_t bytes_of(bytes_view key, bytes_view filtered) {
+        return node_bytes + bytes_of(key) + bytes_of(filtered);
     }
 
     all_rows all;
-    std::set<std::pair<std::int64_t, std::string>> ends; // (ends_ms, key) of the rows that have an ends_ms
+    std::set<std::pair<std::int64_t, std::string>> ends; // (ends_ms, key) of the objects that have an ends_ms
+    std::map<std::string, std::string, std::less<>> filtered;
 
     auto const& ranked() const { return all.get<1>(); }
     auto find(bytes_view key) const { return all.find(key, hash_of_key(), same_key()); }
-    /// The least bytes that come after all that begin with `prefix`. Empty if there are none.
-    static std::string behind_all_with(std::string prefix) {
-        while (prefix.ends_with('\xFF')) prefix.pop_back();
-        if (!prefix.empty()) prefix.back() = char(std::uint8_t(prefix.back()) + 1);
-        return prefix;
-    }
-    /// The ranks of the first row in the range and of the row behind its last one.
-    std::pair<std::size_t, std::size_t> between(index_range const& r) const {
-        auto& order = ranked();
-        auto const rank_of = [&](std::string const& value, bool behind) {
-            return order.lower_bound_rank(place_in_order{value, behind});
-        };
-        auto const next_group = behind_all_with(r.group);
-        auto low = rank_of(r.group + r.from.value_or(""), false);
-        auto high = r.to                 ? rank_of(r.group + *r.to, true)
-                    : next_group.empty() ? order.size()
-                                         : rank_of(next_group, false);
-        return {low, std::max(low, high)};
+    auto of(bytes_view key) const { return all.equal_range(key, hash_of_key(), same_key()); }
+    /// The ranks of the first row in the span and of the row behind its last one.
+    std::pair<std::size_t, std::size_t> between(term_span const& span) const {
+        if (span.is_all()) return {0, all.size()};
+        auto const low = ranked().lower_bound_rank(span.least);
+        return {low, std::max(low, span.below ? ranked().lower_bound_rank(*span.below) : all.size())};
     }
     /// How many rows of the range come before its page. `low` and `high` are from between().
     std::size_t before_page(index_range const& r, std::size_t low, std::size_t high) const {
         std::size_t passed = 0;
         if (r.after) {
-            placed_row const last{r.group + r.after->value, r.after->key, never_ms, false, false};
+            index_row const last{r.after->key, r.group + r.after->value};
             passed = r.descending ? high - std::clamp(ranked().lower_bound_rank(last), low, high)
                                   : std::clamp(ranked().upper_bound_rank(last), low, high) - low;
         }
@@ -95,39 +76,54 @@ struct object_index::rows {
 object_index::object_index() : rows_(std::make_unique<rows>()) {}
 object_index::~object_index() = default;
 
-bool object_index::put(bytes_view key, bytes_view value, std::int64_t ends_ms, bool surely, bool held) {
-    auto it = rows_->find(key);
-    bool fresh = it == rows_->all.end();
-    if (fresh) it = rows_->all.insert({std::string(value), std::string(key), never_ms, surely, held}).first;
-    bool moves = it->value != value;
-    if (!fresh && !moves && it->ends_ms == ends_ms && it->surely == surely && it->held == held) return false;
-    if (it->ends_ms != ends_ms) {
-        rows_->ends.erase({it->ends_ms, it->key});
-        if (ends_ms != never_ms) rows_->ends.emplace(ends_ms, key);
-    }
-    if (!fresh) bytes_ -= rows::bytes_of(*it);
+/// The usual change, which allocates nothing. Returns false if it is another one.
+bool object_index::move_only_row(bytes_view key, object_terms const& terms, bool held, bool& moves) {
+    if (terms.values.size() != 1 || !terms.filtered.empty()) return false;
+    auto const [it, end] = rows_->of(key);
+    if (it == end || std::next(it) != end || it->ends_ms != terms.ends_ms) return false;
+    moves = it->value != terms.values[0];
+    if (!moves && it->surely == terms.is_certain && it->held == held) return true;
+    bytes_ -= rows::bytes_of(*it);
     rows_->all.modify(it, [&](rows::placed_row& r) {
-        if (moves) r.value.assign(value);
-        r.ends_ms = ends_ms;
-        r.surely = surely;
+        if (moves) r.value.assign(terms.values[0]);
+        r.surely = terms.is_certain;
         r.held = held;
     });
     bytes_ += rows::bytes_of(*it);
-    return fresh || moves;
+    return true;
+}
+
+bool object_index::put(bytes_view key, object_terms const& terms, bool held) {
+    if (bool moves = false; move_only_row(key, terms, held, moves)) return moves;
+    auto const old = terms_of(key);
+    if (old == terms && is_held(key) == held) return false;
+    erase(key);
+    for (auto const& value : terms.values)
+        bytes_ +=
+            rows::bytes_of(*rows_->all.insert({value, std::string(key), terms.ends_ms, terms.is_certain, held}).first);
+    if (!terms.values.empty() && terms.ends_ms != never_ms) rows_->ends.emplace(terms.ends_ms, key);
+    if (!terms.filtered.empty()) {
+        rows_->filtered.emplace(key, terms.filtered);
+        bytes_ += rows::bytes_of(key, terms.filtered);
+    }
+    return old.values != terms.values || old.filtered != terms.filtered;
 }
 
 bool object_index::erase(bytes_view key) {
-    auto it = rows_->find(key);
-    if (it == rows_->all.end()) return false;
-    bytes_ -= rows::bytes_of(*it);
-    rows_->ends.erase({it->ends_ms, it->key});
-    rows_->all.erase(it);
+    auto const [first, end] = rows_->of(key);
+    if (first == end) return false;
+    rows_->ends.erase({first->ends_ms, first->key});
+    if (auto const it = rows_->filtered.find(key); it != rows_->filtered.end()) {
+        bytes_ -= rows::bytes_of(key, it->second);
+        rows_->filtered.erase(it);
+    }
+    for (auto it = first; it != end; ++it) bytes_ -= rows::bytes_of(*it);
+    rows_->all.erase(first, end);
     return true;
 }
 
 void object_index::clear() {
-    rows_->all.clear();
-    rows_->ends.clear();
+    rows_ = std::make_unique<rows>();
     bytes_ = 0;
 }
 
@@ -140,8 +136,9 @@ std::vector<std::pair<std::int64_t, std::string>> object_index::expired(std::int
 std::int64_t object_index::first_end_ms() const { return rows_->ends.empty() ? never_ms : rows_->ends.begin()->first; }
 
 void object_index::forget_end(bytes_view key) {
-    auto it = rows_->find(key);
-    if (it != rows_->all.end()) put(key, std::string(it->value), never_ms, it->surely, it->held);
+    auto terms = terms_of(key);
+    terms.ends_ms = never_ms;
+    put(key, terms, is_held(key));
 }
 
 bool object_index::ends_surely(bytes_view key) const {
@@ -149,25 +146,16 @@ bool object_index::ends_surely(bytes_view key) const {
     return it != rows_->all.end() && it->surely;
 }
 
-std::optional<std::size_t> object_index::place(bytes_view key) const {
-    auto it = rows_->find(key);
-    return it == rows_->all.end() ? std::nullopt : std::optional(rows_->ranked().rank(rows_->all.project<1>(it)));
-}
-
-std::pair<std::size_t, std::size_t> object_index::window(index_range const& range) const {
-    auto [low, high] = rows_->between(range);
-    auto first = rows_->before_page(range, low, high), n = std::min(range.limit, high - low - first);
-    return range.descending ? std::pair(high - first - n, high - first) : std::pair(low + first, low + first + n);
-}
-
 bool object_index::is_held(bytes_view key) const {
     auto it = rows_->find(key);
     return it != rows_->all.end() && it->held;
 }
+
 std::size_t object_index::size() const { return rows_->all.size(); }
 
-index_page object_index::page(index_range const& range) const {
-    auto [low, high] = rows_->between(range);
+index_page object_index::page(index_range const& range) {
+    if (!range.is_contiguous() || range.result != index_result::rows) return select(range);
+    auto [low, high] = rows_->between(span_of(range, range.group));
     index_page p;
     p.total = high - low;
     p.first = rows_->before_page(range, low, high);
@@ -185,11 +173,37 @@ index_page object_index::page(index_range const& range) const {
     return p;
 }
 
-std::optional<std::size_t> object_index::rank(bytes_view key, index_range const& range) const {
-    auto at = place(key);
-    auto [low, high] = rows_->between(range);
-    if (!at || *at < low || *at >= high) return std::nullopt;
-    return range.descending ? high - 1 - *at : *at - low;
+void object_index::each(term_span const& span, bool descending, term_visitor const& f) {
+    auto const& order = rows_->ranked();
+    auto first = order.lower_bound(span.least), end = span.below ? order.lower_bound(*span.below) : order.end();
+    while (first != end)
+        if (auto const& row = descending ? *--end : *first++; !f(row.value, row.key)) return;
+}
+
+void object_index::each_count(term_span const& span, count_visitor const& f) {
+    auto const& order = rows_->ranked();
+    for (auto [at, end] = rows_->between(span); at < end;) {
+        auto const& value = order.nth(at)->value;
+        auto const next = order.lower_bound_rank(index_row{{}, value + '\0'});
+        if (!f(value, next - std::exchange(at, next))) return;
+    }
+}
+
+std::optional<std::size_t> object_index::size_of(term_span const& span) {
+    auto const [low, high] = rows_->between(span);
+    return high - low;
+}
+
+object_terms object_index::terms_of(bytes_view key) {
+    object_terms found;
+    for (auto [it, end] = rows_->of(key); it != end; ++it) {
+        found.values.push_back(it->value);
+        found.ends_ms = it->ends_ms;
+        found.is_certain = it->surely;
+    }
+    std::ranges::sort(found.values);
+    if (auto const it = rows_->filtered.find(key); it != rows_->filtered.end()) found.filtered = it->second;
+    return found;
 }
 
 } // namespace dunlin

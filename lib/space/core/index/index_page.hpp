@@ -1,9 +1,10 @@
-// Index page: what a query (query.hpp) asks of an index, and the rows that it gets.
+// Index page: how a query (query.hpp) names an index, and how it gets its rows.
 //
 // Programs include this header through dunlin.hpp. So it does not include the indexes or the object cache, which take
 // long to compile.
 #pragma once
 #include "../../../../crdt/type/type_ops.hpp"
+#include "../../../index/index_range.hpp"
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/system/error_code.hpp>
 #include <optional>
@@ -12,7 +13,7 @@
 
 namespace dunlin {
 
-/// The index on one field, and the queries that wait for it (indexed_type.hpp).
+/// One index, and the queries that wait for it (indexed_type.hpp).
 struct field_index;
 
 /// An indexed field of a struct, and the function that encodes its value.
@@ -20,33 +21,18 @@ struct indexed_field {
     std::size_t offset;
     unsigned number;
     type_ops const* type;
-    void (*put)(void const* field, encoder& out); // null: see put_shown_value()
+    void (*put)(void const* field, encoder& out); // null: see add_index_values()
+    bool is_storable = true;                      // false: only `put` knows the value
 };
 
 /// The fields of an index. The rows are sorted by the last one, within each group that has equal values in the others.
 /// An index without fields only counts the objects.
 using indexed_fields = std::vector<indexed_field>;
 
-struct index_row {
-    std::string key, value;
-    friend bool operator==(index_row const&, index_row const&) = default;
-};
-
-/// Selects rows of an index, and their order.
-struct index_range {
-    std::optional<std::string> from, to; // the least and the greatest value, both included
-    bool descending = false;
-    std::size_t skip = 0, limit = 100;
-    std::optional<index_row> after{}; // `skip` counts from the place behind this row, which need not exist
-    /// The values of all fields but the last, each with its length. The values above, and those of a page, lack them.
-    std::string group{};
-};
-
-struct index_page {
-    std::vector<index_row> rows;
-    std::size_t first = 0, total = 0; // the place of the first row in the range, and how many rows the range has
-    bool exact = true;                // false: some objects are unknown, because their rows in the file are damaged
-    std::uint64_t version = 0;
+struct index_shape {
+    indexed_fields fields{};
+    indexed_fields filters{}; // their values are kept for each object, so that a query can test them
+    bool is_counted = false;  // the file keeps only the number of objects for each value
 };
 
 using page_handler = boost::asio::any_completion_handler<void(boost::system::error_code, index_page)>;

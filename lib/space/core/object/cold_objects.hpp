@@ -35,6 +35,10 @@ public:
 
     // ---- unknown objects
     bool has_unknown() const { return !unknown_.empty(); }
+    bool has_unknown(object_type& type) const {
+        auto const first = unknown_.lower_bound({&type, {}});
+        return first != unknown_.end() && first->first.type == &type;
+    }
     bool is_unknown(type_and_key const& name) const { return has_unknown() && unknown_.contains(name); }
     bool is_unknown(object const& o) const { return has_unknown() && unknown_.contains({o.type, o.key}); }
     /// Marks the object as unknown, because its row cannot be read. `needs` has all entries that may have changed the

@@ -114,7 +114,8 @@ public:
     bool was_changed : 1 = false; // was changed since the object came into memory
     /// True if the program erased the object after begin_anew() had emptied it. The emptying is then not undone.
     bool past_kept : 1 = false;
-    bool is_swept : 1 = false; // the changes of this turn are those of the expiry sweeper
+    bool is_swept : 1 = false;   // the changes of this turn are those of the expiry sweeper
+    bool is_passing : 1 = false; // an iteration has loaded it, so it need not stay after its use
 
     static object* make(object_host& h, object_type& t, std::string_view key);
     /// The same, for a caller that has computed object_hash() already.

@@ -44,8 +44,9 @@ void pending_deltas::add(std::uint32_t type, bytes_view key, bytes_view bytes, s
     for (; at != in.end() && at->hash <= hash; ++at)
         if (at->hash == hash && at->of->where.type == type && at->of->where.key == key)
             return void(at->of->held.records.append(bytes));
-    in.insert(at,
-              item{hash, std::make_unique<content>(content{{type, std::string(key)}, {std::string(bytes), position}})});
+    at = in.insert(
+        at, item{hash, std::make_unique<content>(content{{type, std::string(key)}, {std::string(bytes), position}})});
+    if (by_key_) by_key_->insert(&at->of->where);
     order_.emplace_back(position, hash);
     bytes_ += overhead + key.size();
     if (++size_ > parts_.size() * part_items) grow();
@@ -65,10 +66,20 @@ pending_deltas::waiting pending_deltas::take(std::uint32_t type, bytes_view key)
     auto& in = parts_[part_of(i->hash)];
     auto at = in.begin() + (i - in.data());
     auto taken = std::move(at->of->held);
+    if (by_key_) by_key_->erase(&at->of->where);
     in.erase(at);
     --size_;
     bytes_ -= overhead + key.size() + taken.records.size();
     return taken;
+}
+
+void pending_deltas::each_key(std::uint32_t type, bytes_view least,
+                              std::function<bool(std::string const&)> const& f) const {
+    if (!size_) return;
+    if (!by_key_)
+        each_after(-1, [&all = by_key_.emplace()](auto, place const& where) { return all.insert(&where).second; });
+    place const first{type, std::string(least)};
+    for (auto it = by_key_->lower_bound(&first); it != by_key_->end() && (*it)->type == type && f((*it)->key);) ++it;
 }
 
 void pending_deltas::clear() { *this = pending_deltas(std::move(name_of_)); }

@@ -14,13 +14,16 @@
 // replayed record if the stored state already includes that log row. So replayed records must never be appended to a
 // row.
 //
-// Objects are kept here in the order of their hashes, so that a page of a listing finds them quickly.
+// Objects are kept here in the order of their hashes, so that a page of a listing finds them quickly. From the first
+// call of each_key() on, they are in the order of their keys too.
 // Size    Each object takes about 160 bytes, plus its records. The space limits the size by writing records to rows.
 #pragma once
 #include "../../../../crdt/type/ops_context.hpp"
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -35,7 +38,7 @@ public:
     struct place {
         std::uint32_t type;
         std::string key;
-        bool operator==(place const&) const = default;
+        auto operator<=>(place const&) const = default;
     };
 
     struct record {
@@ -67,6 +70,8 @@ public:
             for (auto& i : parts_[p])
                 if (std::int64_t(i.hash) > after && !f(i.hash, i.of->where)) return;
     }
+    /// Calls f(key) for the objects of a type in the order of their keys, from `least` on, until f returns false.
+    void each_key(std::uint32_t type, bytes_view least, std::function<bool(std::string const&)> const& f) const;
 
     /// Calls f for each record. False if f returned false or the bytes are not records.
     static bool read(bytes_view records, std::function<bool(record const&)> const& f);
@@ -87,7 +92,12 @@ private:
     static constexpr std::size_t overhead = 160;
     static constexpr std::size_t part_items = 16; // the limit for the average number of items in a part
 
+    struct place_less {
+        bool operator()(place const* a, place const* b) const { return *a < *b; }
+    };
+
     type_names name_of_;
+    mutable std::optional<std::set<place const*, place_less>> by_key_;
     mutable std::vector<std::string> names_;           // type names by number, filled on demand
     std::vector<items> parts_ = std::vector<items>(1); // indexed by the upper hash bits; the size is a power of two
     unsigned part_bits_ = 0;

@@ -1,0 +1,260 @@
+"""Compares queries and indexed writes with plain SQLite. Run it with `./run bench queries`.
+
+Both sides get the same players, each with a name, an indexed city and an indexed score. Each group of questions runs
+in a new process, after a clean stop unless its name says otherwise. Times are the CPU time of that process, with all
+its threads. The files are in the cache of the system.
+"""
+
+import argparse
+import json
+import os
+import random
+import signal
+import sqlite3
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+CITIES = 1000
+SAVED_EVERY = 1000
+WARM_OBJECTS = 10_000
+WARM_WRITES = 1_000_000
+COLD_OBJECTS = 3000
+
+
+def key_of(k: int) -> str:
+    return f"p{k:08}"
+
+
+def players(count: int) -> Iterator[tuple[str, str, str, int]]:
+    return ((key_of(k), f"player number {k}", f"city{k % CITIES}", k * 7919 % 100_000_007 + 1) for k in range(count))
+
+
+class Dunlin:
+    def __init__(self, folder: Path) -> None:
+        import dunlin  # the other side must not pay for it
+
+        class Player(dunlin.Object, name="player"):
+            name: str
+            city: dunlin.Indexed[str]
+            score: dunlin.Indexed[dunlin.Counter]
+
+        self.cls = Player
+        self.node = dunlin.Node(data=str(folder / "node"))
+        self.node.declare(Player)
+        self.all = self.node.all(Player)
+
+    def fill(self, count: int) -> None:
+        for k, (key, name, city, score) in enumerate(players(count), 1):
+            player = self.node.open(self.cls, key)
+            player.name, player.city = name, city
+            player.score += score
+            if k % SAVED_EVERY == 0:
+                self.save()
+
+    def index(self) -> None:
+        self.count(), self.where("city1"), self.top()
+
+    def count(self) -> int:
+        return self.all.count()
+
+    def where(self, city: str) -> list[str]:
+        return [row.key for row in self.all.where(city=city).limit(100).rows()]
+
+    def top(self) -> list[str]:
+        return [row.key for row in self.all.order_by("score", descending=True).limit(10).rows()]
+
+    def read_all(self) -> int:
+        return sum(len(player.name) for player in self.all.objects())
+
+    def read(self, key: str) -> str:
+        return self.node.open(self.cls, key).name
+
+    def write(self, key: str, points: int) -> None:
+        self.node.open(self.cls, key).score += points
+
+    def save(self) -> None:
+        self.node.receipt().saved()
+
+    def stop(self) -> None:
+        self.node.stop()
+
+
+class Sqlite:
+    def __init__(self, folder: Path) -> None:
+        self.db = sqlite3.connect(folder / "plain.db")
+        self.db.executescript(
+            "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL; PRAGMA synchronous=FULL; PRAGMA cache_size=-16384"
+        )
+
+    def column(self, sql: str, *values: object) -> list[Any]:
+        return [row[0] for row in self.db.execute(sql, values)]
+
+    def fill(self, count: int) -> None:
+        self.db.execute("CREATE TABLE player(key TEXT PRIMARY KEY, name, city, score) WITHOUT ROWID")
+        self.db.executemany("INSERT INTO player VALUES(?,?,?,?)", players(count))
+        self.save()
+
+    def index(self) -> None:
+        self.db.executescript("CREATE INDEX by_city ON player(city); CREATE INDEX by_score ON player(score)")
+
+    def count(self) -> int:
+        return int(self.column("SELECT count(*) FROM player")[0])
+
+    def where(self, city: str) -> list[str]:
+        return self.column("SELECT key FROM player WHERE city = ? ORDER BY key LIMIT 100", city)
+
+    def top(self) -> list[str]:
+        return self.column("SELECT key FROM player ORDER BY score DESC, key DESC LIMIT 10")
+
+    def read_all(self) -> int:
+        return sum(len(row[1]) for row in self.db.execute("SELECT * FROM player"))
+
+    def read(self, key: str) -> str:
+        return str(self.column("SELECT name FROM player WHERE key = ?", key)[0])
+
+    def write(self, key: str, points: int) -> None:
+        self.db.execute("UPDATE player SET score = score + ? WHERE key = ?", (points, key))
+
+    def save(self) -> None:
+        self.db.commit()
+
+    def stop(self) -> None:
+        self.db.close()
+
+
+Side = Dunlin | Sqlite
+Timed = Callable[[str, Callable[[], object]], None]
+
+
+def rest() -> None:
+    """Waits for the work in the background, so that no question is charged with it."""
+    before = -1.0
+    while time.process_time() - before > 0.002:
+        before = time.process_time()
+        time.sleep(0.25)
+
+
+def write_all(db: Side, keys: list[str]) -> None:
+    points = random.Random(2)
+    for k, key in enumerate(keys, 1):
+        db.write(key, points.randrange(1, 10_000_000))
+        if k % SAVED_EVERY == 0:
+            db.save()
+
+
+def prepare(db: Side, count: int, timed: Timed) -> None:
+    timed("write all objects", lambda: db.fill(count))
+    timed("build two indexes and the count", db.index)
+
+
+def first_answer(db: Side, _: int, timed: Timed) -> None:
+    timed("from the start to the first answer", db.top)
+
+
+def first_queries(db: Side, _: int, timed: Timed) -> None:
+    db.read(key_of(0))
+    rest()
+    timed("first count", db.count)
+    timed("first where", lambda: db.where("city7"))
+    timed("first top ten", db.top)
+
+
+def read_all(db: Side, _: int, timed: Timed) -> None:
+    timed("read all objects", db.read_all)
+
+
+def write_and_stop(db: Side, keys: list[str]) -> None:
+    write_all(db, keys)
+    db.stop()
+
+
+def cold(db: Side, count: int, timed: Timed) -> None:
+    keys = [key_of(k) for k in random.Random(1).sample(range(count), 2 * COLD_OBJECTS)]
+    db.top()
+    rest()
+    timed(f"{COLD_OBJECTS:,} cold reads", lambda: [db.read(key) for key in keys[::2]])
+    timed(f"{COLD_OBJECTS:,} cold writes, and the stop", lambda: write_and_stop(db, keys[1::2]))
+
+
+def warm(db: Side, count: int, timed: Timed) -> None:
+    draw = random.Random(3)
+    keys = [key_of(k) for k in draw.sample(range(count), WARM_OBJECTS)]
+    write_all(db, keys)
+    db.top()
+    rest()
+    chosen = draw.choices(keys, k=WARM_WRITES)
+    timed(f"{WARM_WRITES:,} warm writes, and the stop", lambda: write_and_stop(db, chosen))
+
+
+def killed(db: Side, count: int, _: Timed) -> None:
+    """It ends just before a checkpoint of dunlin is due."""
+    write_all(db, [key_of(k) for k in random.Random(4).sample(range(count), min(count, 49_000))])
+    os.kill(os.getpid(), signal.SIGKILL)
+
+
+def after_kill(db: Side, _: int, timed: Timed) -> None:
+    timed("the same after kill -9", db.top)
+
+
+GROUPS = {f.__name__: f for f in (prepare, first_answer, killed, after_kill, first_queries, read_all, cold, warm)}
+
+
+def child(side: str, group: str, folder: Path, count: int) -> None:
+    db: Side = Dunlin(folder) if side == "dunlin" else Sqlite(folder)
+
+    def timed(label: str, ask: Callable[[], object]) -> None:
+        before = time.process_time()
+        answer = ask()
+        ms = (time.process_time() - before) * 1000
+        status = Path("/proc/self/status").read_text().split()
+        print(json.dumps([label, ms, int(status[status.index("VmHWM:") + 1]) // 1024, answer]), flush=True)
+
+    GROUPS[group](db, count, timed)
+    db.stop()
+
+
+def run(side: str, group: str, folder: str, count: int) -> list[Any]:
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("DUNLIN_")}
+    command = [sys.executable, "-B", __file__, "--objects", str(count), "--child", side, group, folder]
+    done = subprocess.run(command, stdout=subprocess.PIPE, env=environment, check=group != "killed")
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def compare(count: int, rounds: int, groups: list[str]) -> None:
+    print(f"{count:,} objects. CPU time in ms, and peak memory in MB. Medians of {rounds} for what changes nothing.")
+    print(f"{'':42}{'dunlin':>11}{'SQLite':>11}{'ratio':>8}{'memory':>12}")
+    with tempfile.TemporaryDirectory() as folder:
+        for group in groups:
+            repeats = rounds if group in ("first_answer", "first_queries", "read_all") else 1
+            pairs = [(run("dunlin", group, folder, count), run("sqlite", group, folder, count)) for _ in range(repeats)]
+            for at, (label, _, ours_mb, answer) in enumerate(pairs[0][0]):
+                if answer != pairs[0][1][at][3]:
+                    sys.exit(f"{label}: the two sides have different answers")
+                ours, theirs = (statistics.median(pair[side][at][1] for pair in pairs) for side in (0, 1))
+                memory = f"{ours_mb} / {pairs[0][1][at][2]}"
+                print(f"{label:42}{ours:11.2f}{theirs:11.2f}{ours / theirs:8.2f}{memory:>12}", flush=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="./run bench queries", description=__doc__)
+    parser.add_argument("--objects", type=int, default=1_000_000, help="at least 10,000")
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--only", nargs="+", choices=list(GROUPS)[1:], default=list(GROUPS)[1:], metavar="GROUP")
+    parser.add_argument("--child", nargs=3, help=argparse.SUPPRESS)
+    wanted = parser.parse_args()
+    if wanted.objects < WARM_OBJECTS or wanted.rounds < 1:
+        parser.error("it needs at least 10,000 objects and one round")
+    if wanted.child:
+        child(wanted.child[0], wanted.child[1], Path(wanted.child[2]), wanted.objects)
+    else:
+        compare(wanted.objects, wanted.rounds, ["prepare", *wanted.only])
+
+
+if __name__ == "__main__":
+    main()

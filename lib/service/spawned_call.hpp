@@ -1,0 +1,25 @@
+// Spawned call: makes a call for any completion token of a coroutine. If the call is cancelled, it returns at once, and
+// the coroutine ends by itself.
+#pragma once
+#include "../../net/explain.hpp"
+#include "../call/awaited.hpp"
+#include "subscription.hpp"
+#include <boost/asio/co_spawn.hpp>
+
+namespace dunlin::service {
+
+template <class Result, class Make> call_start<Result> spawned_call(any_io_executor executor, Make make) {
+    return call_with_callback<Result>([executor = std::move(executor), make = std::move(make)](auto done) {
+        boost::asio::co_spawn(executor, make(), [done](std::exception_ptr const& thrown, Result value) {
+            boost::system::error_code failed;
+            try {
+                if (thrown) std::rethrow_exception(thrown);
+            } catch (boost::system::system_error const& e) {
+                failed = sharding::with_details(code_of(e), subject_of(e));
+            }
+            done(failed, std::move(value));
+        });
+    });
+}
+
+} // namespace dunlin::service

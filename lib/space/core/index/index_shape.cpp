@@ -1,0 +1,113 @@
+#include "index_shape.hpp"
+#include "../../../../crdt/type/index_values.hpp"
+#include "../object/deadlines.hpp"
+#include <algorithm>
+
+namespace dunlin {
+
+namespace {
+/// Calls f(is_filter, name, kind) for each field. Returns whether the index is counted.
+template <class F> bool each_defined_field(bytes_view definition, F f) {
+    decoder in(definition);
+    bool const is_counted = in.u8() != 0;
+    for (bool const is_filter : {false, true})
+        for (auto n = in.count(); n && in.ok(); --n) {
+            auto const name = in.bytes(), kind = in.bytes();
+            in.bytes();
+            f(is_filter, name, kind);
+        }
+    return is_counted;
+}
+
+void add_values_of(indexed_field const& field, object const& o, std::vector<std::string>& to) {
+    auto const* const at = static_cast<char const*>(o.value()) + field.offset;
+    if (!field.put) return add_index_values(*field.type, at, to);
+    encoder out;
+    field.put(at, out);
+    to.push_back(out.take());
+}
+
+/// Sets the end of the object. Returns false if it has no terms.
+bool read_life(object const& o, object_terms& into) {
+    if (!o.made_by->may_end() && !o.undeclared) return o.live();
+    auto const support = o.made_by->support_of(o.value(), o.type->may_end);
+    into.is_certain = support != struct_ops::support::timed;
+    if (support == struct_ops::support::none || (!into.is_certain && !o.shows())) return false;
+    into.ends_ms = into.is_certain ? o.made_by->deadline_ms(o.value()) : std::max(next_end_ms(o), o.now_ms() + 1);
+    return true;
+}
+} // namespace
+
+bool is_same_index(index_shape const& a, index_shape const& b) {
+    auto const offset = &indexed_field::offset;
+    return std::ranges::equal(a.fields, b.fields, {}, offset, offset) &&
+           std::ranges::equal(a.filters, b.filters, {}, offset, offset) && a.is_counted == b.is_counted;
+}
+
+std::string definition_of(index_shape const& shape, struct_ops const& type) {
+    encoder out;
+    out.u8(shape.is_counted);
+    for (auto const* fields : {&shape.fields, &shape.filters}) {
+        out.u(fields->size());
+        for (auto const& one : *fields) {
+            if (!one.is_storable) return {};
+            out.bytes(type.at_offset(one.offset).name);
+            out.bytes(one.type->kind());
+            out.bytes(rounding_of(*one.type));
+        }
+    }
+    return out.take();
+}
+
+std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type) {
+    index_shape found;
+    found.is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view kind) {
+        for (auto const& m : type.members())
+            if (m.name == name && m.type->kind() == kind && index_kind(*m.type))
+                (is_filter ? found.filters : found.fields).push_back({m.offset, m.number, m.type, nullptr});
+    });
+    return definition_of(found, type) == definition ? std::optional(std::move(found)) : std::nullopt;
+}
+
+std::string index_title(bytes_view definition) {
+    std::string names;
+    bool const is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view) {
+        names.append(is_filter ? "+" : names.empty() ? "" : ",").append(name);
+    });
+    return names.empty() ? "count" : is_counted ? "count:" + names : names;
+}
+
+void read_terms(index_shape const& shape, object const& o, object_terms& into) {
+    auto& values = into.values;
+    values.clear();
+    into.filtered.clear();
+    into.ends_ms = never_ms;
+    into.is_certain = true;
+    if (!read_life(o, into)) return;
+    shape.fields.empty() ? void(values.emplace_back()) : add_values_of(shape.fields.back(), o, values);
+    for (auto k = shape.fields.size(); k > 1; --k) {
+        std::vector<std::string> groups, longer;
+        add_values_of(shape.fields[k - 2], o, groups);
+        for (auto const& group : groups)
+            for (auto const& rest : values) {
+                encoder out;
+                out.bytes(group);
+                out.raw(rest);
+                longer.push_back(out.take());
+            }
+        values = std::move(longer);
+    }
+    if (values.size() > 1) std::ranges::sort(values);
+    if (values.empty()) return void(into = {});
+    for (auto const& field : shape.filters) {
+        std::vector<std::string> found;
+        add_values_of(field, o, found);
+        std::ranges::sort(found);
+        encoder out;
+        out.u(found.size());
+        for (auto const& value : found) out.bytes(value);
+        into.filtered += out.view();
+    }
+}
+
+} // namespace dunlin

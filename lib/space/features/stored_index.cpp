@@ -1,0 +1,65 @@
+#include "stored_index.hpp"
+#include "../../../net/system/rare_path.hpp"
+#include "../core/object/hash_order.hpp"
+
+namespace dunlin {
+
+void stored_index::begin_anew() {
+    is_following_ = false;
+    is_first_ = true;
+    unsent_ = {};
+}
+
+bool stored_index::prepare() {
+    if (!std::exchange(is_following_, true))
+        for (auto const* const o : type_.by_hash->all())
+            if (!o->saving.is(save_state::stage::clean)) unsent_.insert(o);
+    return std::ranges::none_of(unsent_, &object::in_turn);
+}
+
+index_read stored_index::request(question wants) {
+    auto const& context = space_.context;
+    index_read made{builder_.id(), std::move(wants), type_.name, context.now_ms()};
+    made.replaces_patches = std::exchange(is_first_, false);
+    made.doubtful_bytes_max = context.setup.memory_bytes / 2;
+    made.patches.reserve(unsent_.size());
+    for (auto const* const o : std::exchange(unsent_, {})) {
+        bool const is_final = !o->saving.is_dirty() && o->saving.queued_writes() <= 1;
+        made.patches.push_back({o->hash, o->key, is_final ? 0 : version_, {}});
+        read_terms(shape_, *o, made.patches.back().terms);
+    }
+    rare_path<"index: a request brings patches">(!made.patches.empty());
+    // This is the order of the file. It also makes a simulation independent of addresses.
+    std::ranges::sort(made.patches, {}, [](index_patch const& p) { return std::tie(p.hash, p.key); });
+    return made;
+}
+
+void stored_index::ask(question wants, answer_handler done) {
+    space_.file->read_index(request(std::move(wants)), space_.file.answer(std::move(done)));
+}
+
+std::optional<index_answer> stored_index::ask_and_wait(question wants) {
+    return space_.file->read_index_now(request(std::move(wants)));
+}
+
+/// Each patch is sent at once, because its object may be evicted right after the load. If it gets lost, the store asks
+/// for it again.
+void stored_index::resolve(std::vector<std::string> const& keys, std::function<void(bool)> done) {
+    rare_path<"index: doubtful objects are loaded">();
+    loads_ = keys.size();
+    auto const are_loaded = std::make_shared<bool>(true);
+    for (auto const& key : keys)
+        space_.objects.visit(type_, key, [this, key, done, are_loaded](object* o, bool has_failed) {
+            *are_loaded = *are_loaded && !has_failed;
+            space_.turns.try_seal();
+            if (o) changed(*o);
+            if (!has_failed && builder_.may_read() && is_following_ && prepare()) {
+                auto patches = request({});
+                if (!o) patches.patches.push_back({object_hash(type_.name, key), key, 0, {}});
+                space_.file->read_index(std::move(patches), [](auto, auto const&) {});
+            }
+            if (--loads_ == 0) done(*are_loaded);
+        });
+}
+
+} // namespace dunlin

@@ -1,0 +1,312 @@
+// How an index of the file is read together with its patches. store_indexes.cpp writes it.
+#include "store_file.hpp"
+#include "store_indexes.hpp"
+#include <algorithm>
+
+namespace dunlin {
+
+/// One request. Nothing is written meanwhile, so it sees the index at one moment.
+class store_indexes::reader final : public term_source {
+public:
+    using status = index_answer::status;
+
+    reader(store_indexes& all, index& in, index_read& request) : all_(all), sql_(*all.sql_), in_(in), asked_(request) {}
+
+    index_answer answer() {
+        if (auto const* const page = std::get_if<index_read::stale_page>(&asked_.wants))
+            list_stale(*page);
+        else if (std::holds_alternative<index_read::audit>(asked_.wants))
+            audit();
+        else if (take_patches() && asked_.wants.index() != 0 && resolve())
+            query();
+        if (is_damaged_) answer_.is = status::damaged;
+        return std::move(answer_);
+    }
+
+    void each(term_span const& span, bool descending, term_visitor const& f) override {
+        auto const visit = [&](bytes_view value, bytes_view key, std::int64_t const* number, auto const* patched) {
+            auto const ends_ms = patched ? patched->ends_ms : *number ^ never_ms;
+            return !ends_ms || *ends_ms <= asked_.now_ms || f(value, key);
+        };
+        auto const [first, last] = differences_in(span);
+        if (descending)
+            merge(span, true, std::make_reverse_iterator(last), std::make_reverse_iterator(first), visit);
+        else
+            merge(span, false, first, last, visit);
+    }
+
+    /// The key of a stored count is empty, so it comes before the patched terms with its value.
+    void each_count(term_span const& span, count_visitor const& f) override {
+        if (in_.info.layout != index_layout::counts) return term_source::each_count(span, f);
+        std::string value;
+        std::int64_t count = 0;
+        auto const pass_on = [&] {
+            if (auto const it = expired().find(value); count && it != expired().end()) count -= it->second;
+            return count <= 0 || f(value, std::size_t(std::exchange(count, 0)));
+        };
+        bool goes_on = true;
+        auto const visit = [&](bytes_view next, bytes_view, std::int64_t const* number, auto const* patched) {
+            if (next != value) {
+                goes_on = pass_on();
+                value = next;
+                count = 0;
+            }
+            count += patched ? int(patched->ends_ms.has_value()) - int(patched->is_stored) : *number;
+            return goes_on;
+        };
+        auto const [first, last] = differences_in(span);
+        merge(span, false, first, last, visit);
+        if (goes_on) pass_on();
+    }
+
+    std::optional<std::size_t> size_of(term_span const& span) override {
+        if (!span.is_all()) return std::nullopt;
+        auto size = std::int64_t(in_.info.terms) + in_.patches->growth();
+        for (auto const& [value, count] : expired()) size -= count;
+        return std::size_t(size);
+    }
+
+    object_terms terms_of(bytes_view key) override {
+        constexpr std::size_t rows_for_a_search = 10;
+        answer_.work += rows_for_a_search;
+        index_patches::name const of{object_hash(asked_.type_name, key), key};
+        auto const patch = in_.patches->all().find(of);
+        auto terms =
+            patch == in_.patches->all().end() ? sound(all_.get(in_, of.first, key)).terms : patch->second.terms;
+        return terms.ends_ms <= asked_.now_ms ? object_terms() : terms;
+    }
+
+private:
+    using differences = index_patches::differences;
+
+    store_indexes& all_;
+    statements& sql_;
+    index& in_;
+    index_read& asked_;
+    index_answer answer_;
+    bool is_damaged_ = false;
+    std::optional<std::map<std::string, std::int64_t>> expired_;
+
+    stored_terms sound(std::optional<stored_terms> found) {
+        is_damaged_ = is_damaged_ || !found;
+        return found ? std::move(*found) : stored_terms();
+    }
+
+    /// Calls f(hash, row) until it returns false.
+    template <class F> void each_object(store_statement& rows, std::int64_t parameter, F f) {
+        use q(rows);
+        q.bind(1, in_.ix).bind(2, parameter);
+        while (!is_damaged_ && all_.step(q) == SQLITE_ROW && f(std::uint64_t(q.integer(0)), q)) ++answer_.work;
+    }
+
+    /// The same for a page, which does not end between equal hashes. f says whether the row counts. Returns the last
+    /// hash that the page covers.
+    template <class F> std::int64_t each_of_page(store_statement& rows, std::int64_t after, std::size_t limit, F f) {
+        auto last = std::int64_t(hash_max);
+        std::size_t taken = 0;
+        each_object(rows, after, [&](std::uint64_t hash, use& row) {
+            is_damaged_ = std::int64_t(hash) < after;
+            if (taken >= limit && std::int64_t(hash) != after) {
+                last = after;
+                return false;
+            }
+            after = std::int64_t(hash);
+            taken += f(hash, row) ? 1 : 0;
+            return true;
+        });
+        return last;
+    }
+
+    // ---- patches
+
+    bool take_patches() {
+        if (asked_.replaces_patches) in_.patches = std::make_unique<index_patches>();
+        if (!in_.patches) answer_.is = status::needs_patches;
+        if (!in_.patches) return false;
+        for (auto& one : asked_.patches) {
+            auto stored = sound(all_.get(in_, one.hash, one.key));
+            in_.patches->put(std::move(one), std::move(stored));
+        }
+        return true;
+    }
+
+    /// Returns true if all doubtful objects have patches that still hold.
+    bool resolve() {
+        constexpr std::size_t keys_max = 64;
+        auto& patches = *in_.patches;
+        if (patches.lacking.empty() && patches.searched_to < std::int64_t(hash_max))
+            patches.searched_to =
+                each_of_page(sql_.objects_doubtful, patches.searched_to, keys_max, [&](auto hash, use& row) {
+                    index_patches::name const of{hash, row.blob(1)};
+                    return !patches.all().contains(of) && patches.lacking.insert(of).second;
+                });
+        auto& keys = answer_.keys;
+        for (auto it = patches.lacking.begin(); it != patches.lacking.end() && keys.size() < keys_max; ++it) {
+            // No patch would ever come under a wrong name.
+            is_damaged_ = is_damaged_ || it->first != object_hash(asked_.type_name, it->second);
+            keys.push_back(it->second);
+        }
+        for (auto const& [ends_ms, of] : patches.by_end()) {
+            if (ends_ms > asked_.now_ms || keys.size() >= keys_max) break;
+            if (!patches.all().at(of).terms.is_certain) keys.push_back(of.second);
+        }
+        if (keys.empty()) return true;
+        answer_.is = patches.doubtful_bytes() > asked_.doubtful_bytes_max ? status::too_many : status::needs_objects;
+        if (answer_.is == status::too_many) in_.patches.reset();
+        return false;
+    }
+
+    /// For each value, the number of its terms that have expired.
+    std::map<std::string, std::int64_t> const& expired() {
+        if (expired_) return *expired_;
+        auto const add = [&sums = expired_.emplace()](object_terms const& terms) {
+            for (auto const& value : terms.values) ++sums[value];
+        };
+        auto const& patches = *in_.patches;
+        each_object(sql_.objects_due, asked_.now_ms, [&](std::uint64_t hash, use& row) {
+            if (!patches.all().contains({hash, std::string(row.blob(1))})) add(sound(terms_in(in_.ix, row)).terms);
+            return true;
+        });
+        for (auto const& [ends_ms, of] : patches.by_end()) {
+            if (ends_ms > asked_.now_ms) break;
+            add(patches.all().at(of).terms);
+        }
+        return *expired_;
+    }
+
+    // ---- terms
+
+    std::pair<differences::const_iterator, differences::const_iterator> differences_in(term_span const& span) const {
+        auto const& all = in_.patches->terms();
+        return {all.lower_bound(span.least), span.below ? all.lower_bound(*span.below) : all.end()};
+    }
+
+    /// Calls f(value, key, number) for the stored terms. Returns false if f has.
+    template <class F> bool each_stored(term_span const& span, bool descending, F f) {
+        auto const* const start = descending ? (span.below ? &*span.below : nullptr) : &span.least;
+        use q(!start ? sql_.terms_from_last : descending ? sql_.terms_down : sql_.terms_up);
+        q.bind(1, in_.ix);
+        if (start) q.bind(2, start->value).bind(3, start->key);
+        while (!is_damaged_ && all_.step(q) == SQLITE_ROW) {
+            ++answer_.work;
+            auto const value = q.blob(0), key = q.blob(1);
+            auto const number = q.integer(2);
+            is_damaged_ = q.integer(3) != term_sum(in_.ix, value, key, number);
+            if (is_damaged_ || !span.contains(value, key)) break;
+            if (!f(value, key, number)) return false;
+        }
+        return true;
+    }
+
+    /// Calls f(value, key, stored number, difference) for the terms of the file and of the patches. A term of both
+    /// comes once, as a difference.
+    template <class It, class F> void merge(term_span const& span, bool descending, It next, It end, F f) {
+        auto const pass_next = [&] {
+            auto const& [term, patched] = *next++;
+            return f(term.value, term.key, nullptr, &patched);
+        };
+        bool const goes_on = each_stored(span, descending, [&](bytes_view value, bytes_view key, std::int64_t number) {
+            while (next != end) {
+                auto const order =
+                    std::pair<bytes_view, bytes_view>(next->first.value, next->first.key) <=> std::pair(value, key);
+                if (order == 0) return pass_next();
+                if ((order > 0) != descending) break;
+                if (!pass_next()) return false;
+            }
+            return f(value, key, &number, static_cast<index_patches::difference const*>(nullptr));
+        });
+        while (goes_on && next != end && pass_next()) {}
+    }
+
+    // ---- what can be asked
+
+    void query() {
+        if (auto const* const range = std::get_if<index_range>(&asked_.wants))
+            answer_.page = select(*range);
+        else
+            list_terms(std::get<index_read::terms_page>(asked_.wants));
+        answer_.page.exact = !all_.file_.has_quarantined(in_.info.id.space, in_.info.id.type);
+        if (use q(sql_.first_end); all_.step(q.bind(1, in_.ix).bind(2, asked_.now_ms)) == SQLITE_ROW)
+            answer_.next_end_ms = q.integer(0);
+        auto const& ends = in_.patches->by_end();
+        if (auto const it = ends.lower_bound({asked_.now_ms + 1, {}}); it != ends.end())
+            answer_.next_end_ms = std::min(answer_.next_end_ms, it->first);
+    }
+
+    void list_terms(index_read::terms_page const& page) {
+        auto const& patches = in_.patches->all();
+        answer_.last = each_of_page(sql_.objects_after, page.after, page.objects_max, [&](auto hash, use& row) {
+            std::string key(row.blob(1));
+            if (!patches.contains({hash, key}))
+                answer_.terms.push_back({hash, std::move(key), 0, sound(terms_in(in_.ix, row)).terms});
+            return true;
+        });
+        for (auto it = patches.lower_bound({std::uint64_t(page.after + 1), {}});
+             it != patches.end() && std::int64_t(it->first.first) <= answer_.last; ++it)
+            answer_.terms.push_back({it->first.first, it->first.second, 0, it->second.terms});
+    }
+
+    void list_stale(index_read::stale_page const& page) {
+        constexpr std::size_t bytes_max = 1 << 20;
+        auto const id = in_.info.id;
+        std::vector<index_patches::name> names;
+        answer_.last = each_of_page(sql_.objects_doubtful, page.after, page.objects_max, [&](auto hash, use& row) {
+            if (stored_terms::stage(row.integer(2)) == stored_terms::stage::stale)
+                names.emplace_back(hash, row.blob(1));
+            return true;
+        });
+        // A load that finds damage may drop the index. So nothing of it is used from here on.
+        auto& rows = answer_.stale;
+        for (auto const& [hash, key] : names) {
+            if (rows.bytes > bytes_max && hash != rows.items.back().hash) {
+                answer_.last = std::int64_t(rows.items.back().hash);
+                return;
+            }
+            if (all_.file_.broken()) return;
+            auto const& row =
+                rows.items.emplace_back(list_item{id.type, hash, key, all_.file_.load(id.space, id.type, hash, key)});
+            rows.bytes += row.object.state.size() + row.object.deltas.size();
+        }
+    }
+
+    /// Both tables must give the same sum of the hashes of all terms.
+    void audit() {
+        all_.file_.takes_long = true;
+        auto const layout = in_.info.layout;
+        auto const hash_of_term = [&](bytes_view value, bytes_view key, std::int64_t ends_ms) {
+            lasting_hash hash;
+            hash.bytes(value);
+            return layout == index_layout::terms ? hash.bytes(key).number(ends_ms).value() : hash.value();
+        };
+        std::uint64_t terms = 0, sum = 0;
+        each_object(sql_.objects_after, -1, [&](std::uint64_t hash, use& row) {
+            auto const stored = sound(terms_in(in_.ix, row));
+            terms += stored.terms.values.size();
+            for (auto const& value : stored.terms.values) sum += hash_of_term(value, row.blob(1), stored.terms.ends_ms);
+            if (!stored.is_doubtful() && !all_.sum_of_row(in_.info.id, hash, row.blob(1))) is_damaged_ = true;
+            return true;
+        });
+        index_row previous;
+        each_stored({}, false, [&](bytes_view value, bytes_view key, std::int64_t number) {
+            sum -= hash_of_term(value, key, number ^ never_ms) *
+                   (layout == index_layout::terms ? 1 : std::uint64_t(number));
+            index_row term{std::string(key), std::string(value)};
+            is_damaged_ = index_order{false}(term, previous);
+            previous = std::move(term);
+            return true;
+        });
+        is_damaged_ = is_damaged_ || terms != in_.info.terms || (sum != 0 && layout != index_layout::total);
+    }
+};
+
+index_answer store_indexes::read(index_read request) {
+    auto const it = indexes_.find(request.index);
+    if (it == indexes_.end() || !it->second.info.is_built()) return {index_answer::status::missing};
+    if (it->second.is_damaged) return {index_answer::status::damaged};
+    auto answer = reader(*this, it->second, request).answer();
+    if (answer.is == index_answer::status::damaged && indexes_.contains(request.index))
+        indexes_.at(request.index).is_damaged = true;
+    return answer;
+}
+
+} // namespace dunlin

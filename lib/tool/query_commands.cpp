@@ -1,0 +1,112 @@
+// Query commands: run a query for the tool, and check or drop the indexes of this node (commands.hpp).
+#include "../../crdt/json/json_text.hpp"
+#include "../../crdt/json/parse_json.hpp"
+#include "../../net/explain.hpp"
+#include "../call/change_token.hpp"
+#include "../call/run_on.hpp"
+#include "../node/node_body.hpp"
+#include "../service/query_words.hpp"
+#include "commands.hpp"
+#include <boost/json/value_to.hpp>
+
+namespace dunlin::tooling {
+
+namespace {
+/// `asked` has `conditions`, a list of pairs, and the options of `dunlin query` without their dashes.
+query_plan plan_of_tool(struct_ops const& type, boost::json::object const& asked) {
+    auto const words = boost::json::value_to<std::vector<service::query_word>>(asked.at("conditions"));
+    std::vector<std::string> fields;
+    fields.reserve(words.size());
+    for (auto const& one : words) fields.emplace_back(service::field_in_condition(one.first).value_or(""));
+    auto all = service::read_conditions(type, words, fields);
+    all.origin = asked.contains("scan") ? row_origin::scan : row_origin::existing_index;
+    auto const field = [&](char const* name) { return indexed_field_named(type, asked.at(name).as_string()); };
+    auto plan = asked.contains("count-by") ? all.plan_counts(field("count-by"))
+                : asked.contains("order")  ? all.plan_order(field("order"), false)
+                                           : all.plan();
+    plan.range.descending = asked.contains("descending");
+    plan.range.limit = std::min<std::size_t>(asked.at("limit").to_number<std::size_t>(), 10'000);
+    plan.range.wants_total = false;
+    if (asked.contains("after")) {
+        auto const bytes = checked_bytes(asked.at("after").as_string(), type.name()).value_or("");
+        decoder in(bytes);
+        std::string key(in.bytes());
+        plan.set_after(std::move(key), std::string(in.bytes()));
+    }
+    return plan;
+}
+
+std::string rows_for_tool(query_body const& what, struct_ops const& type, index_page const& page) {
+    std::string out = R"({"rows":[)";
+    for (std::size_t k = 0; k < page.rows.size(); ++k) {
+        out += k ? R"(,{"key":)" : R"({"key":)";
+        out += json_text(boost::json::value(json_name(page.rows[k].key))) + R"(,"value":)" +
+               service::value_json(what.plan(), page.rows[k]);
+        out += what.with_json ? R"(,"object":)" + page.objects[k] + '}' : "}";
+    }
+    if (!page.has_more() || page.rows.empty()) return out + R"(],"next":null})";
+    encoder last;
+    last.bytes(page.rows.back().key);
+    last.bytes(page.rows.back().value);
+    return out + R"(],"next":")" + checked_text(last.take(), type.name()) + R"("})";
+}
+
+awaitable<std::string> run_query_of_tool(query_scope in, std::string name, boost::json::object asked) {
+    using boost::asio::use_awaitable;
+    using boost::system::error_code;
+    auto const* const type = service::declared_type(in, name);
+    if (!type) throw refusal("the program of this node has not declared the type '" + printable(name) + "'");
+    query_body what(in, *type, plan_of_tool(*type, asked));
+    what.with_json = asked.contains("objects");
+    if (asked.contains("count")) {
+        auto const count = co_await wait_for<void(error_code, std::size_t)>(use_awaitable, what.counting());
+        co_return std::to_string(count);
+    }
+    auto const page = co_await wait_for<void(error_code, index_page)>(use_awaitable, what.reading_exactly());
+    co_return asked.contains("count-by") ? service::counts_json(what.plan(), page) : rows_for_tool(what, *type, page);
+}
+} // namespace
+
+awaitable<std::string> query_objects(request const& r) {
+    auto const in = scope_named(r.node(), r.words[1]);
+    boost::system::error_code no_json;
+    auto asked = parse_json(r.words[3], no_json);
+    return run_on(in.executor(), run_query_of_tool(in, r.words[2], asked.as_object()));
+}
+
+awaitable<std::string> drop_index(request const& r) {
+    auto const is_sharded = bool(scope_named(r.node(), r.words[1]).shards());
+    auto const drop = [words = r.words, is_sharded](space_body& s) {
+        auto const name = is_sharded && s.context().setup.is_shard ? s.name().substr(0, s.name().rfind('#')) : s.name();
+        return name == words[1] && s.features().indexes.drop(words[2], words[3]) > 0;
+    };
+    auto const dropped = co_await r.node().spaces.each(drop);
+    if (std::ranges::none_of(dropped, [](auto const& one) { return one.second; }))
+        throw refusal("the type '" + printable(r.words[2]) + "' has no index '" + printable(r.words[3]) +
+                      "' in this space of this node; `dunlin indexes` lists them");
+    boost::system::error_code unsaved;
+    if (r.node().context.has_file()) unsaved = co_await r.node().file.written(std::chrono::seconds(30));
+    if (unsaved) throw refusal("the index is dropped when the node can save again (" + unsaved.message() + ")");
+    co_return R"({"dropped":true})";
+}
+
+awaitable<std::string> check_indexes(request const& r) {
+    auto const look = [begins = r.asks_to_begin()](space_body& s) {
+        if (begins) s.features().indexes.check();
+        return s.features().indexes.checks();
+    };
+    auto const found = co_await r.node().spaces.each(look);
+    index_checks sum;
+    boost::json::array damaged;
+    for (auto const& [space, one] : found) {
+        sum.running += one.running;
+        sum.sound += one.sound;
+        sum.unchecked += one.unchecked;
+        for (auto const& [type, title] : one.damaged)
+            damaged.push_back(boost::json::object{{"space", space}, {"type", type}, {"index", title}});
+    }
+    co_return json_text(boost::json::object{
+        {"running", sum.running}, {"sound", sum.sound}, {"unchecked", sum.unchecked}, {"damaged", std::move(damaged)}});
+}
+
+} // namespace dunlin::tooling
