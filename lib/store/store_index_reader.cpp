@@ -15,8 +15,8 @@ public:
     index_answer answer() {
         if (auto const* const page = std::get_if<index_read::stale_page>(&asked_.wants))
             list_stale(*page);
-        else if (std::holds_alternative<index_read::audit>(asked_.wants))
-            audit();
+        else if (auto const* const step = std::get_if<index_read::audit>(&asked_.wants))
+            audit(*step);
         else if (take_patches() && asked_.wants.index() != 0 && resolve())
             query();
         if (is_damaged_) answer_.is = status::damaged;
@@ -269,33 +269,32 @@ private:
         }
     }
 
-    /// Both tables must give the same sum of the hashes of all terms.
-    void audit() {
-        all_.file_.takes_long = true;
-        auto const layout = in_.info.layout;
-        auto const hash_of_term = [&](bytes_view value, bytes_view key, std::int64_t ends_ms) {
-            lasting_hash hash;
-            hash.bytes(value);
-            return layout == index_layout::terms ? hash.bytes(key).number(ends_ms).value() : hash.value();
-        };
-        std::uint64_t terms = 0, sum = 0;
-        each_object(sql_.objects_after, -1, [&](std::uint64_t hash, use& row) {
-            auto const stored = sound(terms_in(in_.ix, row));
-            terms += stored.terms.values.size();
-            for (auto const& value : stored.terms.values) sum += hash_of_term(value, row.blob(1), stored.terms.ends_ms);
-            if (!stored.is_doubtful() && !all_.sum_of_row(in_.info.id, hash, row.blob(1))) is_damaged_ = true;
-            return true;
-        });
-        index_row previous;
-        each_stored({}, false, [&](bytes_view value, bytes_view key, std::int64_t number) {
-            sum -= hash_of_term(value, key, number ^ never_ms) *
-                   (layout == index_layout::terms ? 1 : std::uint64_t(number));
+    void audit(index_read::audit const& step) {
+        if (step.begins || !in_.audit) in_.audit = std::make_unique<index_audit>(in_.info.layout);
+        auto& sums = *in_.audit;
+        answer_.is = status::unfinished;
+        if (sums.objects_to < std::int64_t(hash_max)) {
+            sums.objects_to =
+                each_of_page(sql_.objects_after, sums.objects_to, step.rows_max, [&](auto hash, use& row) {
+                    auto const stored = sound(terms_in(in_.ix, row));
+                    sums.read_object(row.blob(1), stored.terms);
+                    if (!stored.is_doubtful() && !all_.sum_of_row(in_.info.id, hash, row.blob(1))) is_damaged_ = true;
+                    return true;
+                });
+            return;
+        }
+        bool const is_at_end = each_stored({sums.next_term}, false, [&](auto value, auto key, std::int64_t number) {
             index_row term{std::string(key), std::string(value)};
-            is_damaged_ = index_order{false}(term, previous);
-            previous = std::move(term);
+            is_damaged_ = index_order{false}(term, sums.next_term);
+            sums.next_term = std::move(term);
+            if (answer_.work > step.rows_max) return false;
+            sums.read_term(value, key, number);
             return true;
         });
-        is_damaged_ = is_damaged_ || terms != in_.info.terms || (sum != 0 && layout != index_layout::total);
+        if (!is_at_end) return;
+        is_damaged_ = is_damaged_ || !sums.is_sound(in_.info.terms);
+        answer_.is = status::done;
+        in_.audit.reset();
     }
 };
 

@@ -295,6 +295,7 @@ bool store_indexes::put(index& in, std::uint64_t hash, std::string const& key, s
     if (in.patches) saved_.push_back({in.info.id, {hash, key}, now, version});
     if (*old == now) return true;
     is_changed_ = in.is_changed = true;
+    if (in.audit) in.audit->written(hash, key, old->terms, now.terms);
     in.info.terms += now.terms.values.size() - old->terms.values.size();
     in.info.stale_marks += rare_path<"index: a row becomes stale">(now.is == stored_terms::stage::stale);
     bool const keeps_common = now.terms.ends_ms == old->terms.ends_ms || in.info.layout != index_layout::terms;

@@ -13,6 +13,7 @@
 // connection has no triggers.
 // Threads  Only the thread that uses the store_file. Private to lib/store/.
 #pragma once
+#include "index_audit.hpp"
 #include "index_patches.hpp"
 #include "store_connection.hpp"
 
@@ -69,6 +70,7 @@ private:
         bool is_changed = false; // by the running transaction
         bool is_damaged = false; // a read has found that, and may have made patches from damaged terms
         std::unique_ptr<index_patches> patches{};
+        std::unique_ptr<index_audit> audit{}; // after a rollback, it begins anew
     };
     struct term_change {
         std::string value, key;

@@ -213,7 +213,10 @@ struct index_read {
         std::int64_t after;
         std::size_t objects_max;
     };
-    struct audit {}; // compares the tables of the index with each other, and looks for objects without a row
+    struct audit { // compares the tables of the index with each other, and looks for objects without a row
+        bool begins;
+        std::size_t rows_max; // of this step
+    };
 
     index_id index;
     std::variant<std::monostate, index_range, terms_page, stale_page, audit> wants{};
@@ -226,6 +229,7 @@ struct index_read {
 struct index_answer {
     enum class status : std::uint8_t {
         done,
+        unfinished,    // the audit needs another step
         missing,       // there is no such index, or it is not built
         damaged,       // a checksum is wrong, or the audit has failed
         needs_patches, // the store has none; send all with replaces_patches

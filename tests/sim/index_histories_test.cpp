@@ -164,7 +164,7 @@ class index_history {
 public:
     explicit index_history(std::uint64_t of_seed)
         : draw_(of_seed, "indexes"), expires_(draw_.happens(0.6)), type_(post_type(expires_)),
-          objects_(20 + int(draw_.below(200))), c_(3, of_seed, options_for(draw_.below(3)), false) {
+          objects_(20 + int(draw_.below(200))), sizes_(draw_.below(3)), c_(3, of_seed, options_for(sizes_), false) {
         auto t = clusters::draw_thresholds(draw_);
         t.index_memory_rows = draw_.happens(0.7) ? draw_.below(20) : 1000;
         t.index_page_objects = 1 + draw_.below(30);
@@ -210,6 +210,7 @@ private:
     bool expires_;
     dynamic_type type_;
     int objects_;
+    std::uint64_t sizes_; // chooses the memory of the nodes
     std::vector<question> shapes_;
     std::array<watched, 3> watches_{};
     std::array<bool, 3> was_damaged_{};
@@ -453,6 +454,10 @@ private:
 
     void check_indexes(std::size_t i) {
         indexes_at(i).check();
+        for (int k = 0; k < 20 && indexes_at(i).checks().running; ++k) {
+            write(i, 8);
+            c_.advance(2ms);
+        }
         for (int k = 0; k < 600 && indexes_at(i).checks().running; ++k) c_.advance(100ms);
         auto const found = indexes_at(i).checks();
         EXPECT_EQ(found.running, 0u);
@@ -512,6 +517,16 @@ private:
         EXPECT_TRUE(q.limit > 20 || std::ranges::equal(a.iterated, right.rows, {}, {}, &dunlin::index_row::key));
     }
 
+    /// 48 KiB hold the patches of only about 60 objects that exist through expiring elements (docs/limits.md).
+    std::optional<answers> answers_within_memory(std::size_t i, question const& q, std::string const& key) {
+        try {
+            return c_.run(i, [&](dunlin::node& n) { return ask(n, q, key); });
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != dunlin::node_errc::memory_full || !expires_ || i == 2 || (sizes_ + i) % 3 != 0) throw;
+            return std::nullopt;
+        }
+    }
+
     /// The query comes first, so that the scan cannot mend anything. Both are repeated if the objects may have changed.
     void compare(std::size_t i, bool with_watch = true) {
         for (int tries = 0; tries < 50; ++tries) {
@@ -521,10 +536,11 @@ private:
             c_.node(i).seal();
             auto const moment = [&] { return std::pair(c_.vector(i), c_.clock(i).wall_now() / beat); };
             auto const before = moment();
-            auto const found = c_.run(i, [&](dunlin::node& n) { return ask(n, q, key); });
+            auto const found = answers_within_memory(i, q, key);
+            if (!found) return;
             auto const all = c_.run(i, [&](dunlin::node& n) { return scan(n); });
             if (moment() != before) continue;
-            expect_right(q, key, found, all);
+            expect_right(q, key, *found, all);
             auto const& [asks, last] = watches_[i];
             auto const is_told = [&, &asks = asks, &last = last] {
                 return !last || shown(*last, false) == shown(asks.right_page(all), false);

@@ -163,21 +163,23 @@ void index_builder::write_run() {
         if (!info_ || (pass_ == pass::build && info_->built_to != read_to_)) return end();
         if (rare_path<"index: a pass has several runs">(read_to_ < std::int64_t(hash_max)))
             return begin(pass_, read_to_);
-        pass_ == pass::check ? audit() : end();
+        pass_ == pass::check ? audit(true) : end();
     };
     if (pass_ == pass::build) run_.built_to = read_to_;
     if (pass_ != pass::build && run_.rows.empty()) return written({});
     space_.file.write(std::exchange(run_, {}), in_this_pass(written));
 }
 
-void index_builder::audit() {
+void index_builder::audit(bool begins) {
     auto const found = [this](boost::system::error_code ec, index_answer const& answer) {
-        if (ec) return fail(ec);
+        if (ec || !may_write()) return fail(ec);
+        if (answer.is == index_answer::status::unfinished) return audit(false);
         if (answer.is == index_answer::status::damaged) replace();
         if (answer.is == index_answer::status::done) verdict_ = verdict::sound;
         end();
     };
-    space_.file->read_index({id(), index_read::audit()}, space_.file.answer(in_this_pass(found)));
+    index_read::audit const step{begins, 2 * space_.context.setup.thresholds.index_page_objects};
+    space_.file->read_index({id(), step}, space_.file.answer(in_this_pass(found)));
 }
 
 void index_builder::fail(boost::system::error_code why) {

@@ -69,7 +69,7 @@ private:
     void read_page();
     void take(list_page const& rows, std::int64_t last);
     void write_run();
-    void audit();
+    void audit(bool begins);
     void found_damage();
     void fail(boost::system::error_code why);
     void end();

@@ -27,8 +27,7 @@ struct field_index {
     // ---- in the file
     index_builder builder;
     stored_index stored;
-    std::int64_t asked_ms = std::numeric_limits<std::int64_t>::min(); // the clock at the last request
-    std::int64_t next_end_ms = never_ms;                              // then its answers may change by themselves
+    std::int64_t next_end_ms = never_ms; // then its answers may change by themselves
     bool is_posted = false;
 
     // ---- in memory

@@ -159,16 +159,16 @@ void indexes::give_up_memory(field_index& x) {
     victim->is_large = true;
     victim->work = 0;
     discard(*victim);
-    may_use_file(*victim) ? answer_soon(*victim) : refuse(*victim, context_.memory_full(), true);
+    may_use_file(*victim) ? answer_soon(*victim) : refuse(*victim, why_it_has_no_room(*victim), true);
 }
 
 /// Removes the rows of expired objects. If an object may still exist after the time in its row, its row is computed
 /// again.
 void indexes::look_at_ends(field_index& x) {
     auto now = context_.now_ms();
-    if (now < x.asked_ms && x.of.type.may_end) { // the patches of uncertain objects are from a later time
+    if (now < x.stored.patched_ms() && x.of.type.may_end) { // the patches of uncertain objects are from a later time
         x.stored.begin_anew();
-        x.asked_ms = x.next_end_ms = now;
+        x.next_end_ms = now;
     }
     if (now >= x.next_end_ms && x.is != field_index::whole) {
         x.next_end_ms = never_ms;

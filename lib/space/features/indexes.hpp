@@ -139,6 +139,8 @@ private:
     void look_at_file();
     void store(field_index& x);
     bool may_use_file(field_index const& x) const;
+    static bool is_one_too_many(field_index const& x);
+    boost::system::error_code why_it_has_no_room(field_index const& x) const;
     bool is_file_ready(field_index& x);
     std::size_t small_rows() const;
     std::size_t rows_paid_for(field_index const& x) const;

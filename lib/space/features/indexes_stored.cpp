@@ -37,8 +37,21 @@ void indexes::look_at_file() {
 bool indexes::may_use_file(field_index const& x) const {
     auto const& builder = x.builder;
     if (builder.is_built()) return builder.may_read();
+    return builder.may_write() && !is_one_too_many(x);
+}
+
+bool indexes::is_one_too_many(field_index const& x) {
     auto const kept = std::ranges::count_if(x.of.all, [](auto const& other) { return other->builder.is_kept(); });
-    return builder.may_write() && (builder.is_kept() || std::size_t(kept) < stored_max);
+    return !x.builder.is_kept() && std::size_t(kept) >= stored_max;
+}
+
+boost::system::error_code indexes::why_it_has_no_room(field_index const& x) const {
+    if (!is_one_too_many(x)) return context_.memory_full();
+    return reworded(node_errc::memory_full,
+                    "the index '" + printable(index_title(x.builder.definition())) + "' of the type '" +
+                        printable(x.of.type.name) + "' does not fit into memory, and the file has its limit of " +
+                        std::to_string(stored_max) +
+                        " indexes for this type; remove one with `dunlin indexes drop`, or use a scan");
 }
 
 std::size_t indexes::drop(std::string const& type, std::string const& title) {
@@ -144,7 +157,6 @@ void indexes::ask_file(field_index& x, std::shared_ptr<index_question> const& q)
         copy_after(x, -1);
     }
     q->is_at_file = true;
-    x.asked_ms = context_.now_ms();
     x.stored.ask(q->range, [this, &x, q, version = x.version](error_code ec, index_answer&& answer) {
         thread_check::scope const inside(context_.threads());
         q->is_at_file = false;

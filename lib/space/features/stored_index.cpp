@@ -8,6 +8,7 @@ void stored_index::begin_anew() {
     is_following_ = false;
     is_first_ = true;
     unsent_ = {};
+    patched_ms_ = std::numeric_limits<std::int64_t>::min();
 }
 
 bool stored_index::prepare() {
@@ -20,6 +21,7 @@ bool stored_index::prepare() {
 index_read stored_index::request(question wants) {
     auto const& context = space_.context;
     index_read made{builder_.id(), std::move(wants), type_.name, context.now_ms()};
+    patched_ms_ = std::max(patched_ms_, made.now_ms);
     made.replaces_patches = std::exchange(is_first_, false);
     made.doubtful_bytes_max = context.setup.memory_bytes / 2;
     made.patches.reserve(unsent_.size());

@@ -25,6 +25,8 @@ public:
     void evicted(object const& o) { unsent_.erase(&o); }
     /// The next request replaces all patches. Call it if objects may have changed unnoticed.
     void begin_anew();
+    /// The latest time of the clock at which patches were made.
+    std::int64_t patched_ms() const { return patched_ms_; }
 
     /// Call it before each request. False if a changed object has changes of the running turn.
     bool prepare();
@@ -43,6 +45,7 @@ private:
     boost::unordered_flat_set<object const*> unsent_;
     bool is_following_ = false, is_first_ = true;
     std::size_t loads_ = 0;
+    std::int64_t patched_ms_ = std::numeric_limits<std::int64_t>::min();
 
     index_read request(question wants);
 };
