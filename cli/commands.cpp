@@ -81,7 +81,8 @@ std::vector<command> const& commands() {
           {"--objects", nullptr, "also the objects"},
           {"--count", nullptr, "prints only how many there are"},
           {"--count-by", "FIELD", "prints the most frequent values of this field"},
-          {"--scan", nullptr, "reads all objects, so it needs no index"}},
+          {"--scan", nullptr, "reads all objects, so it needs no index"},
+          {"--build", nullptr, "makes the index if it is missing; it stays until you drop it"}},
          "A condition is FIELD=VALUE, FIELD__in=A,B,C or FIELD__isnull. For bounds, use __gte, __gt, __lte and __lt.\n"
          "It uses an index that the program has made. Name the fields in the order that `dunlin indexes` shows.\n"
          "    dunlin query 127.0.0.1:7700 player city=Oslo --order score --descending --limit 10"},

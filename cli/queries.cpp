@@ -30,16 +30,18 @@ void add_condition(std::string const& word, boost::json::array& to) {
 
 boost::json::object query_in(call const& c) {
     if (c.words.size() == 2 && !c.has("--order") && !c.has("--count-by"))
-        throw wrong_arguments{"'query' needs a condition, --order or --count-by; `ls` and `count` take all objects"};
+        throw wrong_arguments{"'query' needs an address, a type, and then a condition, --order or --count-by; `ls` and "
+                              "`count` take all objects"};
     for (auto const* const counts : {"--count", "--count-by"})
         for (auto const* const other : {"--objects", "--descending", "--count"})
             if (c.has(counts) && c.has(other) && std::string_view(counts) != other)
                 throw wrong_arguments{std::string("give either ") + counts + " or " + other};
+    if (c.has("--scan") && c.has("--build")) throw wrong_arguments{"give either --scan or --build"};
     if (c.has("--count-by") && c.has("--order")) throw wrong_arguments{"give either --count-by or --order"};
     boost::json::object asked;
     auto& conditions = asked["conditions"].emplace_array();
     for (std::size_t k = 2; k < c.words.size(); ++k) add_condition(c.words[k], conditions);
-    for (std::string const name : {"order", "descending", "objects", "count", "count-by", "scan"})
+    for (std::string const name : {"order", "descending", "objects", "count", "count-by", "scan", "build"})
         if (c.has("--" + name)) asked[name] = c.option("--" + name);
     return asked;
 }
@@ -82,10 +84,10 @@ int query(call const& c) {
 }
 
 void print_indexes(boost::json::value const& all) {
-    table indexes({"SPACE", "TYPE", "INDEX", "ROWS", "BUILT"});
+    table indexes({"SPACE", "TYPE", "INDEX", "ROWS IN FILE", "BUILT"});
     for (auto const& one : all.as_array())
         indexes.add({plain_text(one.at("space")), plain_text(one.at("type")), plain_text(one.at("index")),
-                     plain_text(one.at("rows")), plain_text(one.at("percent_built")) + " %"});
+                     plain_text(one.at("rows_in_file")), plain_text(one.at("percent_built")) + " %"});
     indexes.print();
 }
 

@@ -56,16 +56,20 @@ std::optional<std::size_t> rank_in(index_page const& page) {
         reworded(node_errc::not_indexed,
                  "the type '" + printable(type.name()) + "' has no index '" +
                      printable(index_title(definition_of(shape, type))) +
-                     "' on this node, so the query would read all objects; ask for a scan to allow that"));
+                     "' on this node, so the query would read all objects; add --scan to allow that, or --build to "
+                     "make the index. `dunlin indexes` lists those that exist"));
 }
 } // namespace
 
 indexed_field indexed_field_named(struct_ops const& type, std::string_view name) {
     for (auto const& m : type.members())
         if (m.name == name && index_kind(*m.type)) return {m.offset, m.number, m.type, nullptr};
-    throw boost::system::system_error(
-        reworded(node_errc::not_indexed,
-                 "'" + printable(type.name()) + "' has no field '" + printable(name) + "' with an order"));
+    std::string others;
+    for (auto const& m : type.members())
+        if (index_kind(*m.type)) others += (others.empty() ? "; it has " : ", ") + printable(m.name);
+    throw boost::system::system_error(reworded(node_errc::not_indexed, "'" + printable(type.name()) +
+                                                                           "' has no field '" + printable(name) +
+                                                                           "' that a query can use" + others));
 }
 
 query_body::query_body(query_scope in, struct_ops const& type, query_plan plan)

@@ -92,7 +92,8 @@ struct ordered_list::wish {
                              : order  ? "ordered"
                                       : "selected") +
                  " by " + names +
-                 ": the program allows that with gateway::order_by(). Or add `scan`, which reads all objects.");
+                 ": the program allows that with gateway::order_by(), and `dunlin serve` with --index. Or add `scan`, "
+                 "which reads all objects.");
         return nullptr;
     }
 
@@ -151,7 +152,7 @@ ordered_list::ordered_list(query_scope const& in, struct_ops const& type, wish c
     bool const has_one_value = range.from.has_value();
     for (std::string const bound : {"from", "to"})
         if (auto const text = has_one_value ? std::nullopt : t.take(bound)) {
-            auto value = service::read_sortable(type, field_, bound, *text);
+            auto value = service::read_sortable(type, field_, *text);
             bound == "to" ? what_.plan().set_greatest(std::move(value)) : void(range.from = std::move(value));
             add_to_link(bound + "=" + percent_encoded(*text));
         }

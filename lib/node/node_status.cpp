@@ -27,7 +27,7 @@ boost::json::array indexes_json(node_body& node) {
         out.push_back(boost::json::object{{"space", std::get<0>(name)},
                                           {"type", std::get<1>(name)},
                                           {"index", std::get<2>(name)},
-                                          {"rows", one.rows},
+                                          {"rows_in_file", one.rows},
                                           {"percent_built", int(100 * one.built / double(one.copies))}});
     return out;
 }

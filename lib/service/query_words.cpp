@@ -31,15 +31,17 @@ struct_ops const* declared_type(query_scope const& in, std::string const& name) 
     return type && type->known ? type->ops : nullptr;
 }
 
-std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view parameter,
-                          std::string_view text) {
+std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view text) {
     auto const& ops = *indexed_field_named(type, field).type;
     bool const is_optional = index_kind(ops) == 'a';
     auto const declared = is_optional ? declared_value_of(type, std::string(field)) : std::nullopt;
     char const kind = !is_optional ? index_kind(ops) : declared ? declared->inner : optional_kind(ops);
     std::string problem;
     auto value = kind ? value_from_key(kind, text, problem) : std::nullopt;
-    if (!value) throw_bad_call("'" + printable(parameter) + "' is a value of the field, not " + printable(text));
+    if (!value)
+        throw_bad_call(
+            "the field '" + printable(field) + "' cannot have the value '" + printable(text) + "'" +
+            (is_optional ? "; to find objects without a value, use null.FIELD, or FIELD__isnull in the tool" : ""));
     return (is_optional ? std::string{'\x01', kind} : std::string()) + sortable_value(kind, std::move(*value));
 }
 
@@ -63,7 +65,7 @@ conditions read_conditions(struct_ops const& type, std::vector<query_word> words
             all.add_equal(field, std::string(1, '\0'));
             continue;
         }
-        auto value = read_sortable(type, name, parameter, text);
+        auto value = read_sortable(type, name, text);
         if (word == "where") {
             all.add_equal(field, std::move(value));
         } else if (word == "any") {

@@ -19,9 +19,7 @@ struct_ops const* declared_type(query_scope const& in, std::string const& name);
 /// Sorts the conditions by the fields in `first`, so that the order of the words does not make another index.
 conditions read_conditions(struct_ops const& type, std::vector<query_word> words,
                            std::vector<std::string> const& first);
-/// `parameter` is for the message of an error.
-std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view parameter,
-                          std::string_view text);
+std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view text);
 
 /// The value of a row, or null if the plan has no values.
 std::string value_json(query_plan const& plan, index_row const& row);

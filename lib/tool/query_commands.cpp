@@ -19,7 +19,9 @@ query_plan plan_of_tool(struct_ops const& type, boost::json::object const& asked
     fields.reserve(words.size());
     for (auto const& one : words) fields.emplace_back(service::field_in_condition(one.first).value_or(""));
     auto all = service::read_conditions(type, words, fields);
-    all.origin = asked.contains("scan") ? row_origin::scan : row_origin::existing_index;
+    all.origin = asked.contains("scan")    ? row_origin::scan
+                 : asked.contains("build") ? row_origin::index
+                                           : row_origin::existing_index;
     auto const field = [&](char const* name) { return indexed_field_named(type, asked.at(name).as_string()); };
     auto plan = asked.contains("count-by") ? all.plan_counts(field("count-by"))
                 : asked.contains("order")  ? all.plan_order(field("order"), false)

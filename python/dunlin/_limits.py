@@ -10,6 +10,8 @@ LIST_LIMIT = 1000
 
 
 def checked(count: int, name: str) -> int:
+    if not hasattr(count, "__index__"):
+        raise TypeError(f"{name} is {count!r}, and must be an int")
     if count < 0:
         raise ValueError(f"{name} is {count}, and must be 0 or more")
     return min(count, 1 << 60)

@@ -4,7 +4,7 @@ import json
 import sys
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
-from typing import Any, Generic, NamedTuple, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeAlias, TypeVar
 
 from . import _native
 from ._errors import error
@@ -41,6 +41,12 @@ class Rows(list[Row]):
     has_more: bool
     """True if the limit has left out rows behind the last one."""
 
+    if not TYPE_CHECKING:  # which would take any name for an attribute
+
+        def __getattr__(self, name: str) -> NoReturn:
+            why = "; the query has without_total(), so use has_more" if name in ("first", "total") else ""
+            raise AttributeError(f"these rows have no {name!r}{why}")
+
 
 class Counted(NamedTuple):
     value: Any
@@ -54,6 +60,7 @@ class Source(Generic[T]):
     cls: type[T]
     space: Callable[[], Steps[_native.Space]] | None  # None: the space is sharded
     scans: bool = False
+    has_total: bool = True
     limit: int | None = None
     codec: Codec | None = None  # of the values of its rows
     has_order: bool = False  # a change can move an object to a later row
@@ -122,20 +129,27 @@ class _Selection(Generic[T]):
     def _with_condition(self, name: str, value: Any) -> "Query[T]":
         field, _, how = (name, "", "") if name in self._source.cls._forms or "__" not in name else name.rpartition("__")
         codec = self._codec_of(field)
+
+        def native(one: object) -> object:
+            try:
+                return codec.to_native(one)
+            except TypeError as e:
+                advice = f"; for one of several values, use {field}__in" if isinstance(one, list | set) else ""
+                raise TypeError(f"where({name}=...): {e}{advice}") from None
+
         if not how:
-            return self._then(lambda q: q.where(field, codec.kind, codec.to_native(value)), codec=codec, has_order=False)
+            return self._then(lambda q: q.where(field, codec.kind, native(value)), codec=codec, has_order=False)
         if how in _BOUNDS:
             if value is None:
                 raise TypeError(f"{name} is None, which is no bound; use where({field}=None), or leave it out")
             bound = _BOUNDS.index(how)
-            return self._then(
-                lambda q: q.where_within(field, codec.kind, bound, codec.to_native(value)), codec=codec, has_order=True
-            )
+            return self._then(lambda q: q.where_within(field, codec.kind, bound, native(value)), codec=codec, has_order=True)
         if how != "in":
-            raise TypeError(f"where() does not know '__{how}'; it has __in, __gte, __gt, __lte and __lt")
+            advice = f"use {field}=None" if how == "isnull" else "it has __in, __gte, __gt, __lte and __lt"
+            raise TypeError(f"where() does not know '__{how}'; {advice}")
         if isinstance(value, str | bytes) or not isinstance(value, Iterable):
             raise TypeError(f"{name} takes a list of values, and got {value!r}")
-        values = [codec.to_native(one) for one in value]
+        values = [native(one) for one in value]
         return self._then(lambda q: q.where_any(field, codec.kind, values), codec=None, has_order=False)
 
     def _codec_of(self, field: str) -> Codec:
@@ -143,9 +157,25 @@ class _Selection(Generic[T]):
         form = cls._forms.get(field)
         if form and form.codec and (self._source.scans or form.name.startswith("indexed<")):
             return form.codec
-        advice = "; declare it so, or read all objects with scan()" if form and form.codec else ""
+        if form and form.codec:
+            advice = "; declare it so, or read all objects with scan()"
+        elif str(field).startswith("-"):
+            advice = "; for the greatest value first, pass descending=True"
+        else:
+            usable = [n for n, f in cls._forms.items() if f.codec and (self._source.scans or f.name.startswith("indexed<"))]
+            advice = f"; it has {', '.join(usable)}" if usable else ""
         wanted = "with an order" if self._source.scans else "that is dunlin.Indexed"
         raise error("not_indexed", f"'{cls.__name__}' has no field {field!r} {wanted}{advice}")
+
+    if not TYPE_CHECKING:  # which would take any name for an attribute
+
+        def __getattr__(self, name: str) -> NoReturn:
+            advice = ""
+            if not name.startswith("_") and hasattr(Query, name):
+                advice = "; call where() or order_by() first"
+            elif not name.startswith("_") and hasattr(Objects, name):
+                advice = "; call it right after all(...)"
+            raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}{advice}")
 
     def _changed(self, change: _Change) -> _Make:
         def make() -> Steps[_native.Query]:
@@ -272,10 +302,15 @@ class Query(_Selection[T]):
     def at_most(self, value: object) -> "Query[T]":
         return self._then(lambda query: query.at_most(self._native_value(value)), has_order=True)
 
-    def after(self, row: Row) -> "Query[T]":
+    def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
+        """For the next page. Pass the last row of the page before."""
+        try:
+            key, value = (row.key, row.value) if hasattr(row, "key") else () if isinstance(row, str) else row
+        except (TypeError, ValueError):
+            raise TypeError(f"after() takes a row, which is a key and a value, and got {row!r}") from None
         if not self._source.codec:
-            return self._then(lambda query: query.after_key(row.key))
-        return self._then(lambda query: query.after(row.key, self._native_value(row.value)))
+            return self._then(lambda query: query.after_key(key))
+        return self._then(lambda query: query.after(key, self._native_value(value)))
 
     def skip(self, count: int) -> "Query[T]":
         count = checked(count, "skip")
@@ -287,8 +322,8 @@ class Query(_Selection[T]):
         return self._then(lambda query: query.limit(count), limit=count)
 
     def without_total(self) -> "Query[T]":
-        """Does not count the rows outside of the page. Then only `has_more` is of use, and not `first` and `total`."""
-        return self._then(lambda query: query.without_total())
+        """Does not count the rows outside of the page. They then have `has_more`, but not `first` and `total`."""
+        return self._then(lambda query: query.without_total(), has_total=False)
 
     def watch(self) -> Watch[Rows]:
         """Gives the present rows, and then the rows after each change."""
@@ -303,8 +338,9 @@ class Query(_Selection[T]):
 
     def _converted(self, page: _Page) -> Rows:
         rows = Rows(_row(self._source, key, value) for key, value in page[0])
-        rows.first, rows.total = page[1:3]
-        rows.has_more = rows.first + len(rows) < rows.total
+        rows.has_more = page[1] + len(rows) < page[2]
+        if self._source.has_total:
+            rows.first, rows.total = page[1:3]
         if self._source.limit is None and rows.has_more:
             warn_of_cut(len(rows), "call limit(), or loop over the query")
         return rows

@@ -6,7 +6,7 @@ from . import _native
 from ._life import Part
 from ._object import Object, type_of
 from ._origins import read_from
-from ._query import Objects, Source
+from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt
 from ._values import Duration, require, seconds
 from ._waiting import Steps, await_, twins, wait
@@ -63,6 +63,8 @@ class Space:
 
         With `saved`, a change is reported only when it is on disk.
         """
+        if isinstance(what, Query):
+            raise TypeError("watch() takes a class or an object; to watch a query, call its own watch()")
         if isinstance(what, Object):
             return Watch(_native.watch_object(what._field, saved), Change._make)
         return Watch(self._now().watch(type_of(what), saved), Change._make)

@@ -56,6 +56,8 @@ def test_conditions_select_and_count(posts):
     assert posts.count_by("tags") == [("by2", 1250), ("by3", 833)]
     page = posts.where(tags="by2").without_total().limit(5).rows()
     assert page.has_more and len(page) == 5
+    assert not hasattr(page, "total")
+    assert posts.order_by("likes").after(("p0007", 7)).limit(1).rows() == [("p0008", 8)]
 
 
 def test_a_field_without_an_index_needs_a_scan(posts):
@@ -69,6 +71,39 @@ def test_a_field_without_an_index_needs_a_scan(posts):
 def test_a_wrong_condition_is_refused_at_once(node, wrong):
     with pytest.raises(TypeError, match=next(iter(wrong)).partition("__")[2]):
         node.all(Post).where(**wrong)
+
+
+@pytest.mark.parametrize(
+    ("slip", "advice"),
+    [
+        (lambda posts: posts.where(tags=["a", "b"]).rows(), "tags__in"),
+        (lambda posts: posts.where(likes="5").rows(), "likes"),
+        (lambda posts: posts.where(autor="a"), "author, tags"),
+        (lambda posts: posts.where(published__isnull=True), "published=None"),
+        (lambda posts: posts.order_by("-likes"), "descending=True"),
+        (lambda posts: posts.order_by("likes").after("p1"), "a key and a value"),
+        (lambda posts: posts.order_by("likes").limit("3"), "limit"),
+        (lambda posts: posts.order_by("likes").scan(), "after all"),
+        (lambda posts: posts.rows(), "order_by"),
+    ],
+)
+def test_a_slip_gets_advice(node, slip, advice):
+    with pytest.raises((TypeError, AttributeError, dunlin.Error), match=advice):
+        slip(node.all(Post))
+
+
+def test_one_index_too_many_names_the_limit():
+    names = [f"f{k}" for k in range(33)]
+    wide = type("Wide", (dunlin.Object,), {"__annotations__": dict.fromkeys(names, dunlin.Indexed[int])})
+    with dunlin.Node(data="wide", memory=1 << 20) as node:
+        for k in range(4000):
+            node.open(wide, f"k{k}").f0 = 1
+            if k % 200 == 0:
+                node.receipt().saved()
+        for name in names[:32]:
+            assert len(node.all(wide).order_by(name).limit(1).rows()) == 1
+        with pytest.raises(dunlin.Error, match="'f32'.*limit of 32.*indexes drop"):
+            node.all(wide).order_by("f32").rows()
 
 
 def test_a_loop_gives_each_object_once_also_if_it_moves_them(posts, monkeypatch):
@@ -128,11 +163,12 @@ def test_the_tool_queries_lists_checks_and_drops(space):
         assert [row["object"]["n"] for row in query("year__in=2,3", "--scan", "--objects")] == [2, 3]
         assert query("year__isnull", "--scan") == [{"key": "i1", "value": None}]
         assert query("--count-by", "tags", "--scan", "--limit", "1") == [{"value": "t1", "count": 3}]
-        assert "not x" in query("n=x", status=1)
+        assert "'n' cannot have the value 'x'" in query("n=x", status=1)
         checked = server.run("verify", status=1)["indexes"]  # there is no peer
         assert checked["sound"] > 0 and not checked["damaged"]
         assert "no index 'm'" in server.run("indexes drop", "item", "m", "--space", space, status=1)
         server.run("indexes drop", "item", "n", "--space", space)
         assert server.run("indexes") == []
+        assert query("n__gte=4", "--build", "--count") == query("n__gte=4", "--count") == [2]
     finally:
         server.stop()
