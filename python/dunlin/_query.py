@@ -304,10 +304,12 @@ class Query(_Selection[T]):
 
     def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
         """For the next page. Pass the last row of the page before."""
-        try:
-            key, value = (row.key, row.value) if hasattr(row, "key") else () if isinstance(row, str) else row
-        except (TypeError, ValueError):
-            raise TypeError(f"after() takes a row, which is a key and a value, and got {row!r}") from None
+        given: Any = row
+        if hasattr(given, "key"):
+            given = given.key, given.value
+        if not isinstance(given, tuple | list) or len(given) != 2:
+            raise TypeError(f"after() takes a row, which is a key and a value, and got {row!r}")
+        key, value = given
         if not self._source.codec:
             return self._then(lambda query: query.after_key(key))
         return self._then(lambda query: query.after(key, self._native_value(value)))

@@ -171,7 +171,7 @@ def test_other_mistakes_have_fitting_errors(node, thing):
         Thing()
 
 
-@pytest.mark.parametrize("hint", [list[int], dict, Set, Set[Counter], Line, dunlin.Indexed[Set[int]], "Missing"])
+@pytest.mark.parametrize("hint", [list[int], dict, Set, Set[Counter], Line, dunlin.Indexed[dunlin.Map[str, int]], "Missing"])
 def test_a_wrong_declaration_is_named(hint):
     with pytest.raises(dunlin.BadType, match="'wrong' of 'Bad'|Missing"):
         type(dunlin.Object)("Bad", (dunlin.Object,), {"__annotations__": {"wrong": hint}})

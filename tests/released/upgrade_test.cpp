@@ -478,6 +478,21 @@ TEST_P(upgrade_with_services, calls_to_shards_go_both_ways) {
     }
 }
 
+TEST_P(upgrade_with_services, files_with_indexes_go_back_and_forth) {
+    for (auto const* name : {"a", "b", "c"}) add(name, today_);
+    add_at_all();
+    for (auto& m : members_)
+        EXPECT_TRUE(eventually([&] {
+            m.runs->ask("meters");
+            return run(built() / "dunlin", "indexes " + m.port.address()).find("level") != std::string::npos;
+        }));
+    for (auto const& program : {old_, today_}) {
+        for (auto& m : members_) restart(m, program);
+        for (auto& m : members_) expect_soon(m, "meters", all_meters());
+        add_at_all();
+    }
+}
+
 TEST_P(upgrade_with_services, both_tools_work_with_both_nodes) {
     add("a", old_);
     add("b", today_);
