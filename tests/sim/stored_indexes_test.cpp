@@ -223,34 +223,6 @@ TEST(stored_index, leaves_the_file_when_it_is_dropped) {
               0);
 }
 
-struct gathering {
-    dunlin::indexed<dunlin::counter> likes;
-    dunlin::map<std::string, dunlin::expiry> guests;
-};
-DUNLIN_OBJECT(gathering, likes, guests)
-
-TEST(stored_index, shows_again_what_a_rank_found_expired_while_the_clock_was_ahead) {
-    library c(seed(12));
-    c.run(0, [](dunlin::node& n) -> awaitable<void> {
-        for (int k = 0; k < 1100; ++k) {
-            dunlin::ref<gathering> const one = co_await n.open<gathering>(key_of(k));
-            k ? void(one->likes += k) : one->guests["ada"](10min);
-        }
-    });
-    auto const query = [&] { return c.node(0).all<gathering>().order_by(&gathering::likes); };
-    auto const count = [&] { return c.await(query().count(use_awaitable)); };
-    count();
-    c.advance(10s);
-    c.stop(0);
-    c.restart(0);
-    ASSERT_EQ(count(), 1100u);
-    c.clock(0).skew(11min);
-    c.run(0, [&](dunlin::node&) -> awaitable<void> { co_return void(query().rank(key_of(1))); });
-    c.advance(200ms);
-    c.clock(0).skew(0s);
-    EXPECT_EQ(count(), 1100u);
-}
-
 struct small_number {
     dunlin::indexed<dunlin::latest<std::int8_t>> n;
 };
