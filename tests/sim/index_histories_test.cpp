@@ -346,7 +346,12 @@ private:
         }
     }
     void write(std::size_t i, int count) {
-        c_.run(i, [&](dunlin::node& n) { return write_at(n, i, count); });
+        try {
+            c_.run(i, [&](dunlin::node& n) { return write_at(n, i, count); });
+        } catch (boost::system::system_error const& e) { // these writers never wait for the disk
+            if (e.code() != dunlin::node_errc::overloaded) throw;
+            c_.advance(1s);
+        }
     }
 
     // ---- what happens to a node
@@ -565,6 +570,9 @@ TEST(index_histories, equal_a_scan) { run_histories(seed(1), 6); }
 
 // In this history, a request that is no query sends patches while the clock is ahead.
 TEST(index_histories, show_again_what_was_expired_before_the_clock_went_back) { run_histories(1534, 1); }
+
+// In this one, the disk fills during the join of a whole state.
+TEST(index_histories, leave_no_query_waiting_on_a_full_disk) { run_histories(2682, 1); }
 
 TEST(heavy_index_histories, equal_a_scan_and_reach_every_rare_path) {
     run_histories(seed(100), 150);

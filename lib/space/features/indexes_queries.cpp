@@ -1,4 +1,5 @@
 // How the indexes answer queries, at once or when their rows have changed. indexes.cpp keeps the rows up to date.
+#include "../../../net/explain.hpp"
 #include "../../error.hpp"
 #include "indexed_type.hpp"
 #include <boost/asio/associated_cancellation_slot.hpp>
@@ -6,6 +7,15 @@
 #include <boost/asio/post.hpp>
 
 namespace dunlin {
+
+namespace {
+/// The join of a whole state cannot end while the disk is full.
+bool is_joining_in_file(space_parts const& space) {
+    auto const& state = space.context.state;
+    return state.is_rebuilding() && !state.is(rows_stage::matching) && state.is(start_stage::done) &&
+           state.is(file_stage::open) && space.file.exists();
+}
+} // namespace
 
 index_page indexes::page_now(field_index& x, index_range const& range) {
     auto p = x.rows.page(range);
@@ -83,7 +93,13 @@ bool indexes::has_news(field_index const& x, index_question& q) {
 
 /// The file is asked only between turns, because its patches are read from the objects.
 void indexes::answer(field_index& x, bool is_between_turns) {
-    if (x.waiting.empty() || context_.state.is_rebuilding()) return;
+    if (x.waiting.empty()) return;
+    if (context_.state.is_rebuilding()) {
+        if (!is_joining_in_file(space_)) return;
+        if (space_.file->state() == store_state::disk_full)
+            refuse(x, explained(store_errc::disk_full, context_.setup.file), false);
+        return wake();
+    }
     look_at_ends(x);
     auto const is_due = [&](auto const& q) { return !q->is_at_file && has_news(x, *q); };
     if (x.is != field_index::whole && (std::ranges::none_of(x.waiting, is_due) || !is_file_ready(x))) return wake();
@@ -161,7 +177,7 @@ void indexes::notify_soon() {
 
 /// Sets the timer to the earliest deadline in the indexes that have waiting queries. An object that expires leaves its
 /// index without an entry, so only this timer makes these queries notice. The timer also repeats reads that have
-/// failed, and lets a query notice that a full disk holds up its builder.
+/// failed, and lets a query notice that a full disk holds up its builder, or a join.
 void indexes::wake() {
     auto first = never_ms;
     for (auto& t : all_)
@@ -169,7 +185,7 @@ void indexes::wake() {
             if (x->waiting.empty()) continue;
             bool const is_whole = x->is == field_index::whole;
             first = std::min(first, is_whole ? x->rows.first_end_ms() : x->next_end_ms);
-            if (t->loads.stalled() || (!is_whole && (x->is_stalled || x->awaits_builder)))
+            if (t->loads.stalled() || is_joining_in_file(space_) || (!is_whole && (x->is_stalled || x->awaits_builder)))
                 first = std::min<std::int64_t>({first, timer_at_ms_, context_.now_ms() + 1'000});
         }
     if (first == timer_at_ms_) return;
