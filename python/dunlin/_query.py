@@ -3,14 +3,13 @@
 import json
 import sys
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
-from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeAlias, TypeVar
 
 from . import _native
 from ._errors import error
 from ._limits import checked, cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
-from ._object import Object
+from ._object import Object, type_of
 from ._origins import read_from
 from ._values import Codec, require
 from ._waiting import Steps, twins, wait
@@ -53,12 +52,12 @@ class Counted(NamedTuple):
     objects: int
 
 
-@dataclass(frozen=True)
-class Source(Generic[T]):
+class Source(NamedTuple, Generic[T]):
     """What a query knows besides its native part."""
 
     cls: type[T]
-    space: Callable[[], Steps[_native.Space]] | None  # None: the space is sharded
+    scope: Callable[[], Steps[_native.Space] | Steps[_native.Sharded]]
+    is_sharded: bool = False
     scans: bool = False
     has_total: bool = True
     limit: int | None = None
@@ -69,9 +68,11 @@ class Source(Generic[T]):
 class _Selection(Generic[T]):
     """Each method returns a new query. Nothing is read, and no node starts, until you ask for a result."""
 
-    def __init__(self, source: Source[T], make: _Make) -> None:
+    _made: tuple[object, _native.Query] | None = None  # and its scope, which each run of the node has anew
+
+    def __init__(self, source: Source[T], changes: tuple[_Change, ...] = ()) -> None:
         self._source = source
-        self._make = make
+        self._changes = changes
 
     def where(self, **conditions: object) -> "Query[T]":
         """Selects the objects whose indexed fields have these values. A Set must have the value as an element.
@@ -106,8 +107,7 @@ class _Selection(Generic[T]):
     def objects(self) -> Loop[T]:
         """For a loop over the objects themselves, which are read a page at a time. Use `json` in a sharded space."""
         source = self._source
-        get_space = source.space
-        if not get_space:
+        if source.is_sharded:
             raise error("bad_call", "the objects of a sharded space are on other nodes; use json(), or a shard function")
 
         def begin() -> Pages[T]:
@@ -117,7 +117,7 @@ class _Selection(Generic[T]):
             def read() -> Steps[list[T] | None]:
                 nonlocal iteration
                 iteration = iteration or (yield from self._make()).objects()
-                space = yield from get_space()
+                space = yield from source.scope()
                 fields: list[_native.Field] = yield iteration.next()
                 new = [field for field in fields if seen.is_new(field.key())] if seen else fields
                 return [read_from(space, source.cls._of(field)) for field in new] if fields else None
@@ -177,14 +177,18 @@ class _Selection(Generic[T]):
                 advice = "; call it right after all(...)"
             raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}{advice}")
 
-    def _changed(self, change: _Change) -> _Make:
-        def make() -> Steps[_native.Query]:
-            return change((yield from self._make()))
-
-        return make
+    def _make(self) -> Steps[_native.Query]:
+        scope = yield from self._source.scope()
+        made = self._made
+        if not made or made[0] is not scope:
+            query = scope.query(type_of(self._source.cls))
+            for change in self._changes:
+                query = change(query)
+            made = self._made = scope, query
+        return made[1]
 
     def _then(self, change: _Change, **news: Any) -> "Query[T]":
-        return Query(replace(self._source, **news), self._changed(change))
+        return Query(self._source._replace(**news) if news else self._source, (*self._changes, change))
 
 
 class Objects(_Selection[T]):
@@ -198,7 +202,7 @@ class Objects(_Selection[T]):
 
     def scan(self) -> "Objects[T]":
         """For a query that reads all objects for each page. Its fields need not be indexed, and it makes no index."""
-        return Objects(replace(self._source, scans=True), self._changed(lambda query: query.scan()))
+        return Objects(self._source._replace(scans=True), (_native.Query.scan,))
 
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:
         """For a loop over each key and its object, as the gateway shows it."""
@@ -256,7 +260,7 @@ class _Cursor:
 
     def rows(self) -> Steps[list[Row] | None]:
         found = yield from self._read()
-        return None if found is None else [_row(self._source, key, value) for key, value, _ in found]
+        return None if found is None else _rows(self._source.codec, [row[:2] for row in found])
 
     def objects(self) -> Steps[list[tuple[str, dict[str, Any]]] | None]:
         found = yield from self._read()
@@ -279,8 +283,11 @@ class _Cursor:
         return found
 
 
-def _row(source: Source[Any], key: str, value: object) -> Row:
-    return Row(key, source.codec.from_native(value) if source.codec else None)
+def _rows(codec: Codec | None, found: list[tuple[str, object]]) -> Rows:
+    if not codec:
+        return Rows([Row(key, None) for key, _ in found])
+    from_native = codec.from_native
+    return Rows([Row(key, from_native(value)) for key, value in found])
 
 
 class Query(_Selection[T]):
@@ -294,7 +301,7 @@ class Query(_Selection[T]):
 
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:
         """For a loop over each key and its object, as the gateway shows it."""
-        return Loop(lambda: _Cursor(self._source, self._changed(lambda query: query.with_json())).objects)
+        return Loop(lambda: _Cursor(self._source, self._then(_native.Query.with_json)._make).objects)
 
     def at_least(self, value: object) -> "Query[T]":
         return self._then(lambda query: query.at_least(self._native_value(value)), has_order=True)
@@ -339,7 +346,7 @@ class Query(_Selection[T]):
         return self._source.codec.to_native(value)
 
     def _converted(self, page: _Page) -> Rows:
-        rows = Rows(_row(self._source, key, value) for key, value in page[0])
+        rows = _rows(self._source.codec, page[0])
         rows.has_more = page[1] + len(rows) < page[2]
         if self._source.has_total:
             rows.first, rows.total = page[1:3]
@@ -359,7 +366,7 @@ class Query(_Selection[T]):
         """The place of an object, from 0. None if it is not among the rows, and in a sharded space."""
         require(key, str)
         query = yield from self._make()
-        rank: int | None = (yield query.rank(key)) if self._source.space else None
+        rank: int | None = (yield query.rank(key)) if not self._source.is_sharded else None
         return rank
 
     rows, arows = twins(_rows)

@@ -126,12 +126,8 @@ class Sharded:
         return cls
 
     def all(self, cls: type[T]) -> Objects[T]:
-        kind = type_of(cls)
-
-        def make() -> Steps[_native.Query]:
-            return (yield from self._part.get()).query(kind)
-
-        return Objects(Source(cls, None), make)
+        type_of(cls)  # refuses what is no class of objects
+        return Objects(Source(cls, self._part.get, is_sharded=True))
 
     def _shard_of(self, key: str) -> Steps[Space]:
         """A node that does not hold the shard fetches it first."""

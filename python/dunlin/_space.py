@@ -43,12 +43,8 @@ class Space:
         return cls
 
     def all(self, cls: type[T]) -> Objects[T]:
-        kind = type_of(cls)
-
-        def make() -> Steps[_native.Query]:
-            return (yield from self._get()).query(kind)
-
-        return Objects(Source(cls, self._get), make)
+        type_of(cls)  # refuses what is no class of objects
+        return Objects(Source(cls, self._get))
 
     def atomic(self) -> Atomic:
         """For a with statement. Open the objects before it, and do not wait or await inside."""

@@ -172,3 +172,15 @@ def test_the_tool_queries_lists_checks_and_drops(space):
         assert query("n__gte=4", "--build", "--count") == query("n__gte=4", "--count") == [2]
     finally:
         server.stop()
+
+
+def test_a_kept_query_follows_its_node_through_a_restart():
+    class Score(dunlin.Object):
+        points: dunlin.Indexed[int]
+
+    node = dunlin.Node()
+    best = node.all(Score).order_by("points", descending=True).limit(1)
+    for key in "ada", "bob":
+        with node:
+            node.open(Score, key).points = 7
+            assert best.rows() == best.rows() == [(key, 7)]
