@@ -118,6 +118,39 @@ TEST(stored_index, has_the_latest_changes_on_a_full_disk) {
     c.disk(0).clear_faults();
 }
 
+TEST(stored_index, leaves_no_read_waiting_for_a_join_that_a_full_disk_holds_up) {
+    cluster c(2, seed(11), [](auto, dunlin::options& o) { o.log_budget(32 << 10).memory(100 << 10); });
+    c.run(0, [](dunlin::node& n) { return write_essays(n, 300); });
+    ASSERT_SETTLES(c);
+    c.partition({0}, {1});
+    cut_log(c, 1);
+    c.heal();
+    auto const& state = c.node(0).space("main").body()->context().state;
+    for (int k = 0; k < 1'000'000 && !state.is(dunlin::rows_stage::joining); ++k) c.advance(50us);
+    ASSERT_TRUE(state.is(dunlin::rows_stage::joining));
+
+    int refused = 0;
+    auto const best = c.node(0).all<essay>().order_by(&essay::likes, dunlin::descending).limit(1);
+    auto const read_in_each_way = [&] {
+        auto const count = [&](boost::system::error_code ec, auto&&) {
+            refused += ec == dunlin::store_errc::disk_full;
+        };
+        c.node(0).open<essay>("p1", count);
+        c.node(0).all<essay>().keys().read(count);
+        c.node(0).all<essay>().scan().order_by(&essay::text).read(count);
+        best.read(count);
+        c.advance(3s);
+    };
+    c.disk(0).add(dunlin::sim::disk_fault(dunlin::sim::on_write, 1).for_good().no_room());
+    read_in_each_way();
+    EXPECT_EQ(refused, 4) << "those that began before the node knew";
+    read_in_each_way();
+    EXPECT_EQ(refused, 8);
+    c.disk(0).clear_faults();
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(keys_in(c.run(0, [&](dunlin::node&) { return best.read(use_awaitable); })), words{"p300"});
+}
+
 TEST(stored_index, goes_on_with_its_build_after_a_power_cut) {
     library c(seed(4));
     c.best().read([](auto, auto const&) {});

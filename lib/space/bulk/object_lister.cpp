@@ -1,4 +1,6 @@
 #include "object_lister.hpp"
+#include "../../../net/explain.hpp"
+#include "../context/stuck_join.hpp"
 
 namespace dunlin {
 
@@ -43,6 +45,8 @@ void object_lister::read(request const& r) {
     turns_.seal();
     if (file_.error()) return fail(r, file_.error());
     if (context_.state.is(rows_stage::mismatched)) return fail(r, node_errc::object_unknown);
+    if (is_join_stuck(context_.state, file_))
+        return context_.post([this, r] { fail(r, explained(store_errc::disk_full, context_.setup.file)); });
     if (context_.state.is_rebuilding()) return objects_.rows().wait([this, r] { read(r); });
     // Free memory now, because pending deltas cannot be written to rows while a page is being read.
     objects_.make_room();

@@ -1,21 +1,13 @@
 // How the indexes answer queries, at once or when their rows have changed. indexes.cpp keeps the rows up to date.
 #include "../../../net/explain.hpp"
 #include "../../error.hpp"
+#include "../context/stuck_join.hpp"
 #include "indexed_type.hpp"
 #include <boost/asio/associated_cancellation_slot.hpp>
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 
 namespace dunlin {
-
-namespace {
-/// The join of a whole state cannot end while the disk is full.
-bool is_joining_in_file(space_parts const& space) {
-    auto const& state = space.context.state;
-    return state.is_rebuilding() && !state.is(rows_stage::matching) && state.is(start_stage::done) &&
-           state.is(file_stage::open) && space.file.exists();
-}
-} // namespace
 
 index_page indexes::page_now(field_index& x, index_range const& range) {
     auto p = x.rows.page(range);
@@ -95,8 +87,8 @@ bool indexes::has_news(field_index const& x, index_question& q) {
 void indexes::answer(field_index& x, bool is_between_turns) {
     if (x.waiting.empty()) return;
     if (context_.state.is_rebuilding()) {
-        if (!is_joining_in_file(space_)) return;
-        if (space_.file->state() == store_state::disk_full)
+        if (!is_joining_in_file(context_.state)) return;
+        if (is_join_stuck(context_.state, space_.file))
             refuse(x, explained(store_errc::disk_full, context_.setup.file), false);
         return wake();
     }
@@ -185,7 +177,8 @@ void indexes::wake() {
             if (x->waiting.empty()) continue;
             bool const is_whole = x->is == field_index::whole;
             first = std::min(first, is_whole ? x->rows.first_end_ms() : x->next_end_ms);
-            if (t->loads.stalled() || is_joining_in_file(space_) || (!is_whole && (x->is_stalled || x->awaits_builder)))
+            if (t->loads.stalled() || is_joining_in_file(context_.state) ||
+                (!is_whole && (x->is_stalled || x->awaits_builder)))
                 first = std::min<std::int64_t>({first, timer_at_ms_, context_.now_ms() + 1'000});
         }
     if (first == timer_at_ms_) return;

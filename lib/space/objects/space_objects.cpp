@@ -3,6 +3,7 @@
 #include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../context/space_texts.hpp"
+#include "../context/stuck_join.hpp"
 #include "../core/object/hash_order.hpp"
 #include "../core/schema/schema.hpp"
 
@@ -79,6 +80,7 @@ void space_objects::open(object_type& type, std::string key, open_handler handle
     if (auto why = context_.ended()) return answer(why, nullptr);
     if (key.empty() || key.size() > key_bytes_max || !is_utf8(key))
         return answer(explained(node_errc::bad_name, object_text(type, key)), nullptr);
+    if (is_join_stuck(context_.state, file_)) return answer(explained(store_errc::disk_full, setup.file), nullptr);
     if (rare_path<"open: it waits for the end of a join">(context_.state.is_rebuilding())) {
         auto shared = std::make_shared<open_handler>(std::move(handler));
         return after_rebuilding([this, &type, key, shared] { open(type, key, std::move(*shared)); });
@@ -140,6 +142,7 @@ void space_objects::loaded(object_type& type, object_name const& name, error_cod
     thread_check::scope inside(context_.threads());
     auto& key = name.key;
     auto& state = context_.state;
+    if (is_join_stuck(state, file_)) return end_load(type, key, store_errc::disk_full, nullptr);
     if (state.is_rebuilding()) return after_rebuilding([this, &type, key] { load(type, key); });
     if (ec) return end_load(type, key, ec, nullptr);
     if (auto o = find(type, key)) return end_load(type, key, {}, o);
@@ -310,6 +313,7 @@ void space_objects::disk_is_full() {
     if (context_.is_stopped()) return;
     auto waiting = rows_.give_up_loading([this](type_and_key const& name) { return cache_.is_awaited(name); });
     for (auto& name : waiting) end_load(*name.type, name.key, store_errc::disk_full, nullptr);
+    for (auto& f : std::exchange(after_rebuilding_, {})) f(); // each call looks whether the join is stuck
     rows_.moved();
 }
 
