@@ -48,7 +48,7 @@ index_range range_for_rank(index_range range, std::string key) {
 }
 
 std::optional<std::size_t> rank_in(index_page const& page) {
-    return page.rows.empty() ? std::nullopt : std::optional(page.first);
+    return page.total ? std::optional(page.first) : std::nullopt;
 }
 
 [[noreturn]] void throw_missing_index(struct_ops const& type, index_shape const& shape) {

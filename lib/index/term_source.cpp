@@ -82,7 +82,6 @@ public:
         if (auto const row = selected_row(range_, key, from_.terms_of(key))) {
             page.first = count_before(row);
             page.total = page.first + 1;
-            page.rows.push_back(*row);
         }
         return page;
     }

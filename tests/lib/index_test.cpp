@@ -43,7 +43,8 @@ struct plain_index { // a slow but simple reference implementation
             of_key.result = dunlin::index_result::rank;
             of_key.after = index_row{key, {}};
             auto const found = x.page(of_key);
-            return found.rows.empty() ? std::nullopt : std::optional(found.first);
+            EXPECT_EQ(x.select(of_key).total, found.total);
+            return found.total ? std::optional(found.first) : std::nullopt;
         };
         for (std::size_t k = 0; k < all.size(); ++k) EXPECT_EQ(rank(all[k].key), k);
         for (auto& [key, one] : rows) {

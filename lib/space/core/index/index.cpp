@@ -61,6 +61,11 @@ struct object_index::rows {
         auto const low = ranked().lower_bound_rank(span.least);
         return {low, std::max(low, span.below ? ranked().lower_bound_rank(*span.below) : all.size())};
     }
+    /// Most rankings have no bounds, and need no span.
+    std::pair<std::size_t, std::size_t> between(index_range const& r) const {
+        if (r.group.empty() && !r.from && !r.to && !r.bounds.least && !r.bounds.below) return {0, all.size()};
+        return between(span_of(r, r.group));
+    }
     /// How many rows of the range come before its page. `low` and `high` are from between().
     std::size_t before_page(index_range const& r, std::size_t low, std::size_t high) const {
         std::size_t passed = 0;
@@ -70,6 +75,18 @@ struct object_index::rows {
                                   : std::clamp(ranked().upper_bound_rank(last), low, high) - low;
         }
         return passed + std::min(r.skip, high - low - passed);
+    }
+    /// The page of index_result::rank. It compares and copies no rows.
+    index_page place_in(index_range const& r, std::size_t low, std::size_t high) const {
+        for (auto [it, end] = of(r.after ? bytes_view(r.after->key) : bytes_view()); it != end; ++it) {
+            auto const rank = ranked().rank(all.project<1>(it));
+            if (rank < low || rank >= high) continue;
+            index_page p;
+            p.first = r.descending ? high - 1 - rank : rank - low;
+            p.total = p.first + 1;
+            return p;
+        }
+        return {};
     }
 };
 
@@ -154,8 +171,10 @@ bool object_index::is_held(bytes_view key) const {
 std::size_t object_index::size() const { return rows_->all.size(); }
 
 index_page object_index::page(index_range const& range) {
-    if (!range.is_contiguous() || range.result != index_result::rows) return select(range);
-    auto [low, high] = rows_->between(span_of(range, range.group));
+    bool const are_counts = range.result == index_result::counts || range.result == index_result::most_frequent;
+    if (!range.is_contiguous() || are_counts) return select(range);
+    auto [low, high] = rows_->between(range);
+    if (range.result == index_result::rank) return rows_->place_in(range, low, high);
     index_page p;
     p.total = high - low;
     p.first = rows_->before_page(range, low, high);
