@@ -29,7 +29,7 @@ struct value_test {
 
 enum class index_result : std::uint8_t {
     rows,
-    rank,         // the row of the key in `after`, if it is selected; `first` is its place
+    rank,         // no rows; `first` is the place of the key in `after`, and `total` is 0 if it has none
     counts,       // a row for each value, in their order. Its key is the count, see count_in()
     most_frequent // the same, by falling count
 };
