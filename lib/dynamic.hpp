@@ -122,6 +122,9 @@ public:
     }
     /// An empty ref if open() would have to read the file.
     dynamic_ref local(dynamic_type type, std::string_view key) const { return {space_.find(type, key), type.form()}; }
+    dynamic_ref open_now(dynamic_type type, std::string const& key) const {
+        return {space_.load(type, key), type.form()};
+    }
     dynamic_query all(dynamic_type type) const { return {space_, type}; }
     dynamic_watch watch(dynamic_type type, object_watch::when w = object_watch::when::applied) const;
     static dynamic_watch watch(dynamic_ref const& object, object_watch::when w = object_watch::when::applied);

@@ -182,6 +182,7 @@ public:
     /// Calls the function of the same name of the space `main`, see space.hpp.
     template <class T, class... A> auto open(A&&... a) const { return main_.open<T>(std::forward<A>(a)...); }
     template <class T> ref<T> local(std::string_view key) const { return main_.local<T>(key); }
+    template <class T> ref<T> open_now(std::string const& key) const { return main_.open_now<T>(key); }
     template <class T, class... A> auto list(A&&... a) const { return main_.list<T>(std::forward<A>(a)...); }
     template <class T> objects_of<T> all() const;
     template <class T, class... A> auto count(A&&... a) const { return main_.count<T>(std::forward<A>(a)...); }

@@ -52,6 +52,9 @@ public:
     }
     /// The object, without waiting. A null ref if open() would have to read the file, or if this copy is not valid.
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
+    /// The object, also inside an atomic. If it is not in memory, this blocks the executor while the file is read. It
+    /// does not start the node, and does not wait for the cluster.
+    template <class T> ref<T> open_now(std::string const& key) const { return ref<T>(load(struct_of<T>(), key)); }
 
     /// One page of the keys of the live objects of a type, in an order that is the same on every node. The cost depends
     /// only on the size of the page. Starts the node, and waits for the cluster, as open() does.
@@ -165,6 +168,7 @@ private:
     call_start<nothing> ending(std::optional<drop_options> drop) const;
     void declare(struct_ops const& type) const;
     pinned find(struct_ops const& type, std::string_view key) const;
+    pinned load(struct_ops const& type, std::string const& key) const;
     std::unique_ptr<object_watch> watching(struct_ops const& type, object_watch::when w) const;
 };
 

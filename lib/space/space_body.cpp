@@ -39,14 +39,17 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
         throw_bad_struct("two structs of this program have the public name '" + name +
                          "': rename one, or use DUNLIN_OBJECT_AS");
     if (context_.setup.is_shard) check_type_of_shard(ops);
-    if (known && turns_.in_atomic())
-        throw_bad_call("the first use of the type '" + name + "' is inside an atomic: open it before");
+    // Such an object needs the end of the turn before it can move.
+    auto const is_busy = [&](object const* o) { return o->in_turn || (known->holds_rights && o->pins); };
+    if (known && turns_.in_atomic() && std::ranges::any_of(known->by_hash->all(), is_busy))
+        throw_bad_call("the first use of the type '" + name +
+                       "' is inside an atomic, while the node is changing one of its objects: declare it at the start");
     auto& type = types_.registry.of(ops);
     if (known) {
         // The pins keep eviction away, which would begin a new turn to return the rights of an object.
         for (auto o : type.by_hash->all()) objects_.pin(*o);
         features_.type_moving(type);
-        turns_.seal();
+        if (!turns_.in_atomic()) turns_.seal();
         objects_.relocate(type, ops);
     }
     types_.schema.declare(ops);

@@ -97,19 +97,49 @@ void store::read_index(index_read request, std::function<void(error_code, index_
     });
 }
 
-std::optional<index_answer> store::read_index_now(index_read request) {
-    constexpr std::chrono::seconds patience{2};
-    auto const promise = std::make_shared<std::promise<std::optional<index_answer>>>();
+// ---- for callers that block
+
+constexpr std::chrono::seconds blocking_max{2};
+
+template <class Answer, class Read> std::optional<Answer> store::read_now(Read read) {
+    auto const promise = std::make_shared<std::promise<std::optional<Answer>>>();
     auto answer = promise->get_future();
     core_->submit_before_writes(
-        [request = std::move(request), promise](store_file* file, error_code) mutable -> core::completion {
-            auto found = file ? file->read_index(std::move(request)) : index_answer();
+        [read = std::move(read), promise](store_file* file, error_code) mutable -> core::completion {
+            auto found = file ? read(*file) : Answer();
             promise->set_value(file && !file->broken() ? std::optional(std::move(found)) : std::nullopt);
             return [] {};
         });
     if (runner_->is_inline()) core_->run_index_reads();
-    return answer.wait_for(patience) == std::future_status::ready ? answer.get() : std::nullopt;
+    return answer.wait_for(blocking_max) == std::future_status::ready ? answer.get() : std::nullopt;
 }
+
+/// The future is ready when its promise is dropped.
+bool store::finish_writes_now() {
+    if (state() != store_state::open) return false;
+    auto promise = std::make_shared<std::promise<void>>();
+    auto const final = promise->get_future();
+    auto const is_final = [&](std::chrono::seconds wait) { return final.wait_for(wait) == std::future_status::ready; };
+    core_->submit(checkpoint_write{0}, {}, std::move(promise));
+    if (!runner_->is_inline()) return is_final(blocking_max);
+    while (!is_final({}) && state() == store_state::open) core_->step();
+    return is_final({});
+}
+
+std::optional<index_answer> store::read_index_now(index_read request) {
+    return read_now<index_answer>(
+        [request = std::move(request)](store_file& file) mutable { return file.read_index(std::move(request)); });
+}
+
+std::optional<object_state> store::load_now(object_name object, bool after_writes) {
+    if (core_->is_absent(object)) return object_state();
+    if (after_writes && !finish_writes_now()) return std::nullopt;
+    return read_now<object_state>([object = std::move(object)](store_file& file) {
+        return file.load(object.space, object.type, object.hash, object.key);
+    });
+}
+
+// ---- the file as a whole
 
 void store::snapshot(std::function<void(error_code, snapshot_handle)> done) {
     core_->submit([core = core_.get(), done = std::move(done)](store_file* file, error_code error) -> core::completion {

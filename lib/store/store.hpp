@@ -87,6 +87,9 @@ public:
     void hurry();
     /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.
     void load(object_name object, std::function<void(error_code, object_state)> done, bool look = false);
+    /// Like load(), but it blocks. With `after_writes`, it first waits for the writes that are queued. Returns nothing
+    /// after an error, or if the disk takes more than two seconds for one of the two.
+    std::optional<object_state> load_now(object_name object, bool after_writes);
     void list(list_query query, std::function<void(error_code, list_page)> done);
     /// Lists the objects that have a deadline, the earliest first.
     void due(due_query query, std::function<void(error_code, std::vector<due_item>)> done);
@@ -157,6 +160,9 @@ private:
     unsigned forks_; // the count of fork() calls at construction; it differs in a child process
     std::shared_ptr<core> core_;
     std::unique_ptr<store_runner> runner_;
+
+    template <class Answer, class Read> std::optional<Answer> read_now(Read read);
+    bool finish_writes_now();
 };
 
 } // namespace dunlin

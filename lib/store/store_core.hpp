@@ -25,12 +25,14 @@ public:
         store_write write;
         std::function<void(write_result const&)> done;
         std::size_t bytes = 0;
+        std::shared_ptr<void> until_final{}; // the storage thread drops it when the outcome is final
     };
 
     core(any_io_executor executor, clock& clock) : executor_(std::move(executor)), clock_(clock) {}
 
     // ---- any thread (store_queue.cpp)
-    void submit(store_write write, std::function<void(write_result const&)> done);
+    void submit(store_write write, std::function<void(write_result const&)> done,
+                std::shared_ptr<void> until_final = {});
     void submit(read_job job);
     /// Unlike other reads, this one runs before all writes that are submitted later.
     void submit_before_writes(read_job job);

@@ -44,7 +44,8 @@ void store::core::expect_answer() {
     if (answers_due_++ == 0) work_ = boost::asio::prefer(executor_, boost::asio::execution::outstanding_work.tracked);
 }
 
-void store::core::submit(store_write write, std::function<void(write_result const&)> done) {
+void store::core::submit(store_write write, std::function<void(write_result const&)> done,
+                         std::shared_ptr<void> until_final) {
     auto bytes = bytes_of(write);
     auto object = object_of(write);
     bool wakes = true;
@@ -62,7 +63,7 @@ void store::core::submit(store_write write, std::function<void(write_result cons
         wakes = !may_wait || !delayed_bytes_;
         delayed_bytes_ = may_wait ? delayed_bytes_ + bytes : 0;
         queued_bytes_ += bytes;
-        arrived_.push_back({std::move(write), std::move(done), bytes});
+        arrived_.push_back({std::move(write), std::move(done), bytes, std::move(until_final)});
     }
     if (wakes) runner->wake();
 }

@@ -9,7 +9,7 @@ from ._origins import read_from
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt
 from ._values import Duration, require, seconds
-from ._waiting import Steps, await_, twins, wait
+from ._waiting import Steps, await_, only, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
@@ -47,8 +47,11 @@ class Space:
         return Objects(Source(cls, self._get))
 
     def atomic(self) -> Atomic:
-        """For a with statement. Open the objects before it, and do not wait or await inside."""
-        return Atomic(self._now())
+        """For a with statement. Inside, you may open objects, but not wait for anything else."""
+        space = self._now()
+        if not space.is_synced():  # open() cannot wait for the cluster inside
+            wait(only(space.sync()))
+        return Atomic(space)
 
     def receipt(self) -> Receipt:
         """Stands for all changes that this process has made in the space so far."""

@@ -204,8 +204,7 @@ engine::access::access(engine& e) : engine_(e) {
 }
 
 void engine::access::require_no_atomic() const {
-    if (engine_.atomic_)
-        throw_bad_call("this call is not possible inside an atomic; make it before or after, and open objects before");
+    if (engine_.atomic_) throw_bad_call("this call is not possible inside an atomic; make it before or after");
 }
 
 // ---- atomics

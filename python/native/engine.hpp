@@ -68,6 +68,7 @@ public:
 
         /// For calls that wait, or that do more than to change objects.
         void require_no_atomic() const;
+        bool is_in_atomic() const { return engine_.atomic_.has_value(); }
 
     private:
         engine& engine_;

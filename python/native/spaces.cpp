@@ -38,17 +38,27 @@ template <class T, class F> auto outside_atomic(held<T> const& of, F f) {
 
 object_watch::when when_of(bool saved) { return saved ? object_watch::when::saved : object_watch::when::applied; }
 
+/// Nothing if the caller must wait for open(), which also waits for the cluster, and refuses a bad key.
+std::optional<held<dynamic_field>> object_at_once(any_space const& s, dynamic_type type, std::string const& key) {
+    engine::access const locked(s.its_engine());
+    auto const& all = s.get();
+    if (locked.is_in_atomic()) return s.with(all.open_now(type, key));
+    bool const is_plain = all.space().synced() && !key.empty() && key.size() <= 512;
+    auto found = is_plain ? all.local(type, key) : dynamic_ref();
+    return found ? std::optional(s.with(std::move(found))) : std::nullopt;
+}
+
 void bind_objects(nb::module_& m) {
     bind_class<any_space>(m, "Space")
         .def("name", [](any_space const& s) { return s.get().space().name(); })
         .def("declare", [](any_space const& s, dynamic_type type) { s.read([&](auto& all) { all.declare(type); }); })
-        .def("local",
-             [](any_space const& s, dynamic_type type, std::string const& key) {
-                 return s.read([&](dynamic_objects const& all) {
-                     // Only open() waits for the cluster, and refuses a bad key.
-                     bool const is_plain = all.space().synced() && !key.empty() && key.size() <= 512;
-                     auto found = is_plain ? all.local(type, key) : dynamic_ref();
-                     return found ? std::optional(s.with(std::move(found))) : std::nullopt;
+        .def("local", object_at_once)
+        .def("is_synced", [](any_space const& s) { return s.read([](auto& all) { return all.space().synced(); }); })
+        .def("sync",
+             [](any_space const& s) {
+                 return operation(s, [](auto& all, auto done) {
+                     all.space().when_synced([kept = std::make_shared<decltype(done)>(std::move(done))](
+                                                 boost::system::error_code ec) { (*kept)(ec); });
                  });
              })
         .def("open",

@@ -56,6 +56,20 @@ struct threaded : store_folder {
     }
 };
 
+TEST(store, lets_a_caller_block_for_a_row_behind_the_queued_writes) {
+    threaded t;
+    object_name const name{t.it->intern(name_kind::space, "main"), t.it->intern(name_kind::type, "t"), 5, "key"};
+    for (int n = 0; n < 50; ++n) {
+        state_write write;
+        write.object = name;
+        write.state = "state " + std::to_string(n);
+        t.it->write(write);
+        EXPECT_EQ(t.it->load_now(name, true).value_or(object_state()).state, write.state);
+    }
+    t.stop();
+    EXPECT_FALSE(t.it->load_now(name, true));
+}
+
 TEST(store, answers_every_write_once_and_in_order) {
     threaded t;
     std::vector<int> answered;

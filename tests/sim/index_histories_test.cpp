@@ -163,8 +163,9 @@ std::string shown(dunlin::index_page const& page, bool with_total = true) {
 class index_history {
 public:
     explicit index_history(std::uint64_t of_seed)
-        : draw_(of_seed, "indexes"), expires_(draw_.happens(0.6)), type_(post_type(expires_)),
-          objects_(20 + int(draw_.below(200))), sizes_(draw_.below(3)), c_(3, of_seed, options_for(sizes_), false) {
+        : draw_(of_seed, "indexes"), opens_in_atomics_(of_seed % 2), expires_(draw_.happens(0.6)),
+          type_(post_type(expires_)), objects_(20 + int(draw_.below(200))), sizes_(draw_.below(3)),
+          c_(3, of_seed, options_for(sizes_), false) {
         auto t = clusters::draw_thresholds(draw_);
         t.index_memory_rows = draw_.happens(0.7) ? draw_.below(20) : 1000;
         t.index_page_objects = 1 + draw_.below(30);
@@ -207,7 +208,7 @@ private:
     using objects = std::map<std::string, json::object>;
 
     dunlin::sim::generator draw_;
-    bool expires_;
+    bool opens_in_atomics_, expires_;
     dynamic_type type_;
     int objects_;
     std::uint64_t sizes_; // chooses the memory of the nodes
@@ -337,11 +338,15 @@ private:
             for (auto k = 1 + draw_.below(3); k; --k) change(i, o);
             if (draw_.happens(0.7)) continue;
             auto const from = key_of(int(draw_.below(accounts))), to = key_of(int(draw_.below(accounts)));
-            auto const a = co_await all.open(type, from, use_awaitable);
-            auto const b = co_await all.open(type, to, use_awaitable);
+            std::vector<dunlin::dynamic_ref> warm;
+            if (!opens_in_atomics_) {
+                warm.push_back(co_await all.open(type, from, use_awaitable));
+                warm.push_back(co_await all.open(type, to, use_awaitable));
+            }
             n.atomic([&] {
-                a["balance"].as<dunlin::counter>() -= count;
-                b["balance"].as<dunlin::counter>() += count;
+                all.open_now(type, from)["balance"].as<dunlin::counter>() -= count;
+                all.open_now(type, to)["balance"].as<dunlin::counter>() += count;
+                return !opens_in_atomics_ || count % 4 != 0;
             });
         }
     }

@@ -42,8 +42,10 @@ TEST(heavy_seeds, reach_every_rare_path) {
     auto missed = [] {
         std::string names;
         for (auto m = path_mark::first; m; m = m->next)
-            // index_histories_test.cpp reaches those of the indexes
-            if (!m->count && !std::string_view(m->name).starts_with("index:")) names += std::string(m->name) + "\n";
+            // index_histories_test.cpp and open_now_test.cpp reach these
+            if (std::string const name = m->name;
+                !m->count && !name.starts_with("index:") && !name.starts_with("open_now:"))
+                names += name + "\n";
         return names;
     };
     ASSERT_NE(missed(), "");

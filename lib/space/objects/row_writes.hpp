@@ -20,6 +20,7 @@ public:
     bool must_wait(type_and_key const& object) const {
         return pages_ || objects_.size() >= objects_max || objects_.contains(object);
     }
+    bool is_queued(type_and_key const& object) const { return objects_.contains(object); }
     void begin(type_and_key const& object) { ++objects_[object].queued; }
     /// Requests a load of the object after its row is written. Returns false if the row is not being written.
     bool load_after(type_and_key const& object);

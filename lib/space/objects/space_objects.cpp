@@ -69,17 +69,33 @@ void space_objects::pass_on(object& o) {
     make_room();
 }
 
-void space_objects::open(object_type& type, std::string key, open_handler handler) {
+space_objects::error_code space_objects::why_not_to_open(object_type const& type, std::string const& key) const {
     constexpr std::size_t key_bytes_max = 512;
+    if (auto why = context_.ended()) return why;
+    bool const is_bad = key.empty() || key.size() > key_bytes_max || !is_utf8(key);
+    return is_bad ? explained(node_errc::bad_name, object_text(type, key)) : error_code();
+}
+
+space_objects::error_code space_objects::why_not_to_load() {
+    if (!cache_.nothing_is_idle()) return {};
+    auto const& setup = context_.setup;
+    auto pinned_bytes = cache_.bytes();
+    for (auto const* o : reserved_) pinned_bytes -= o->counted_bytes;
+    if (pinned_bytes > setup.memory_bytes) return context_.memory_full();
+    if (!setup.memory_account || !pinned_bytes) return {};
+    report_memory();
+    return setup.memory_account->is_used_up() ? explained(node_errc::memory_full, setup.node_memory_setting)
+                                              : error_code();
+}
+
+void space_objects::open(object_type& type, std::string key, open_handler handler) {
     thread_check::scope inside(context_.threads());
     auto& setup = context_.setup;
     auto answer = [&](error_code ec, object* o) {
         boost::asio::post(setup.executor,
                           [h = std::move(handler), ec = owned_error(ec), o]() mutable { std::move(h)(ec, o); });
     };
-    if (auto why = context_.ended()) return answer(why, nullptr);
-    if (key.empty() || key.size() > key_bytes_max || !is_utf8(key))
-        return answer(explained(node_errc::bad_name, object_text(type, key)), nullptr);
+    if (auto why = why_not_to_open(type, key)) return answer(why, nullptr);
     if (is_join_stuck(context_.state, file_)) return answer(explained(store_errc::disk_full, setup.file), nullptr);
     if (rare_path<"open: it waits for the end of a join">(context_.state.is_rebuilding())) {
         auto shared = std::make_shared<open_handler>(std::move(handler));
@@ -96,14 +112,27 @@ void space_objects::open(object_type& type, std::string key, open_handler handle
         };
         return boost::asio::post(setup.executor, while_alive(context_.life(), std::move(look_up)));
     }
-    auto pinned_bytes = cache_.bytes();
-    for (auto o : reserved_) pinned_bytes -= o->counted_bytes;
-    if (cache_.nothing_is_idle() && pinned_bytes > setup.memory_bytes) return answer(context_.memory_full(), nullptr);
-    if (auto& account = setup.memory_account; account && cache_.nothing_is_idle() && pinned_bytes) {
-        report_memory();
-        if (account->is_used_up()) return answer(explained(node_errc::memory_full, setup.node_memory_setting), nullptr);
-    }
+    if (auto why = why_not_to_load()) return answer(why, nullptr);
     if (cache_.load({&type, key}, std::move(handler))) load(type, key);
+}
+
+object& space_objects::open_now(object_type& type, std::string const& key) {
+    thread_check::scope const inside(context_.threads());
+    if (auto why = why_not_to_open(type, key)) throw boost::system::system_error(why);
+    if (!context_.state.is(start_stage::done))
+        throw_bad_call("the space " + context_.setup.name + " has not started yet; open one of its objects before");
+    ++context_.counts.opens;
+    context_.figures.changed();
+    if (auto* const o = local(type, key)) return *o;
+    if (context_.state.is_rebuilding())
+        throw boost::system::system_error(reworded(
+            node_errc::overloaded, "this node is replacing its rows, so it cannot read " + object_text(type, key) +
+                                       " now; try again, or open it before the atomic"));
+    error_code ec;
+    auto* const o = load_now(type, key, ec);
+    if (!o) throw boost::system::system_error(explained_for(type, key, ec));
+    pin(*o);
+    return *o;
 }
 
 void space_objects::visit(object_type& type, std::string const& key, std::function<void(object*, bool has_failed)> f) {
@@ -153,6 +182,28 @@ void space_objects::loaded(object_type& type, object_name const& name, error_cod
     end_load(type, key, o ? error_code() : node_errc::object_unknown, o);
 }
 
+/// A load() of the same object may be under way. It finds the object in memory then.
+object* space_objects::load_now(object_type& type, std::string const& key, error_code& ec) {
+    ec = file_.error()                               ? store_errc::reopen_needed
+         : context_.state.is(rows_stage::mismatched) ? error_code(node_errc::object_unknown)
+                                                     : why_not_to_load();
+    if (ec) return nullptr;
+    ++context_.counts.loads;
+    auto name = types_.codec.name_of(type, key);
+    name.space = file_.readable_number();
+    bool const after_writes = rare_path<"open_now: it waits for a write to the row">(rows_.is_queued({&type, key}));
+    auto const row = file_->load_now(name, after_writes);
+    if (auto* const o = row ? take_row(type, key, name.hash, *row) : nullptr) return o;
+    auto const file = file_->state();
+    ec = row                              ? error_code(node_errc::object_unknown)
+         : file == store_state::disk_full ? error_code(store_errc::disk_full)
+         : file != store_state::open
+             ? error_code(store_errc::reopen_needed)
+             : reworded(node_errc::timed_out, "the disk has not read " + object_text(type, key) +
+                                                  " in two seconds; try again, or open it before the atomic");
+    return nullptr;
+}
+
 object* space_objects::take_row(object_type& type, std::string const& key, std::uint64_t hash,
                                 object_state const& row) {
     auto o = row.is == row_presence::damaged ? nullptr : &cache_.make(type, key, hash);
@@ -176,13 +227,16 @@ object* space_objects::take_row(object_type& type, std::string const& key, std::
     return o;
 }
 
+space_objects::error_code space_objects::explained_for(object_type const& type, std::string const& key,
+                                                       error_code ec) const {
+    if (ec.category() == store_category()) return explained(ec, context_.setup.file);
+    return ec == node_errc::object_unknown ? explained(ec, object_text(type, key)) : ec;
+}
+
 void space_objects::end_load(object_type& type, std::string const& key, error_code ec, object* o) {
     auto waiting = cache_.end_load({&type, key});
     if (!waiting) return;
-    if (ec.category() == store_category())
-        ec = explained(ec, context_.setup.file);
-    else if (ec == node_errc::object_unknown)
-        ec = explained(ec, object_text(type, key));
+    ec = explained_for(type, key, ec);
     if (o)
         for (std::size_t k = 0; k < waiting->size(); ++k) pin(*o);
     for (auto& h : *waiting) {

@@ -31,6 +31,8 @@ public:
     object& create(object_type& type, std::string_view key);
     /// Loads the object if necessary. The handler gets it pinned, or an error. It is never called from here.
     void open(object_type& type, std::string key, open_handler handler);
+    /// The same, but it blocks while the row is read, and throws its errors. An atomic may be open.
+    object& open_now(object_type& type, std::string const& key);
     /// Loads an object for a feature, calls f with it, and unpins it. Unlike open(), this works when the program holds
     /// all memory, because the object can be evicted right away. An unknown object is null, but no failure.
     void visit(object_type& type, std::string const& key, std::function<void(object*, bool has_failed)> f);
@@ -116,6 +118,10 @@ private:
     std::size_t feature_bytes_ = 0;
     bool is_eviction_posted_ = false;
 
+    error_code why_not_to_open(object_type const& type, std::string const& key) const;
+    error_code why_not_to_load();
+    error_code explained_for(object_type const& type, std::string const& key, error_code ec) const;
+    object* load_now(object_type& type, std::string const& key, error_code& ec);
     void take_reserved(error_code ec, object* found);
     void load(object_type& type, std::string const& key);
     void loaded(object_type& type, object_name const& name, error_code ec, object_state&& row);
