@@ -8,8 +8,8 @@
 //             `indexed` at any time: nodes with it and nodes without it understand each other.
 //
 // F needs a value() with an order: counter, bounded_counter, flag, latest, maximum and minimum of numbers, enums, bool,
-// double, strings and bytes. Objects are sorted by value(), which is T() if the field was never set. F may also be a
-// latest of a std::optional of these, or a set of them. A set selects its object by each element.
+// double, strings and bytes. Objects are sorted by value(), which is T() or the default if the field was never set. F
+// may also be a latest of a std::optional of these, or a set of them. A set selects its object by each element.
 // Size    It adds nothing to the object.
 // Errors  They are those of F. Inside a nested struct or a map, indexed<F> is a plain F, and you cannot query by it.
 // Source  This is the secondary index of databases.
@@ -17,6 +17,7 @@
 #include "maximum.hpp"
 #include "object.hpp"
 #include "type/index_values.hpp"
+#include "with_default.hpp"
 
 namespace dunlin {
 
@@ -52,12 +53,12 @@ concept indexable = field_type<F> && !changes_by_itself<F> && value<value_of_fie
 class counter;
 class flag;
 class disable_wins_flag;
-template <class T> class latest;
 /// False for a class of the program. Its value() may change with the program, so its index is not kept in the file.
 template <class F> constexpr bool has_own_value =
     !(std::same_as<F, counter> || std::same_as<F, bounded_counter> || std::same_as<F, flag> ||
       std::same_as<F, disable_wins_flag> || is_set_field<F>);
 template <class T> constexpr bool has_own_value<latest<T>> = false;
+template <class T, default_argument D> constexpr bool has_own_value<with_default<T, D>> = false;
 template <class T> constexpr bool has_own_value<maximum<T>> = false;
 template <class T> constexpr bool has_own_value<minimum<T>> = false;
 

@@ -10,12 +10,21 @@
 #pragma once
 #include "type/register.hpp"
 #include <compare>
+#include <utility>
 
 namespace dunlin {
 
 template <class T> class latest : public register_body, public for_sums_use_dunlin_counter {
     friend class register_body;
     checked<T> value_{};
+
+protected:
+    /// For with_default.
+    latest(std::in_place_t, T empty) : value_(std::move(empty)) {}
+    void reset_to(T empty) {
+        forget(value_);
+        value_ = std::move(empty);
+    }
 
 public:
     latest() = default;
@@ -31,25 +40,19 @@ public:
     T const& value() const { return value_; }
     operator T const&() const { return value_; }
     T const* operator->() const { return &value_; }
-    friend bool operator==(latest const& x, latest const& y)
-        requires requires(T const& v) { v == v; }
-    {
-        return x.value_ == y.value_;
+    friend bool operator==(latest const& x, latest const& y) requires requires(T const& v) { v == v; }
+    { return x.value_ == y.value_; }
+    template <not_a_field U> friend bool operator==(latest const& x, U const& y) requires requires(T const& v) {
+        v == y;
     }
-    template <not_a_field U> friend bool operator==(latest const& x, U const& y)
-        requires requires(T const& v) { v == y; }
-    {
-        return x.value_ == y;
-    }
+    { return x.value_ == y; }
     /// For classes only: a latest<T> of a number is converted to T and then compared.
-    friend auto operator<=>(latest const& x, latest const& y)
-        requires(std::is_class_v<T> && requires(T const& v) { v <=> v; })
-    {
+    friend auto operator<=>(latest const& x,
+                            latest const& y) requires(std::is_class_v<T>&& requires(T const& v) { v <=> v; }) {
         return x.value_ <=> y.value_;
     }
-    template <not_a_field U> friend auto operator<=>(latest const& x, U const& y)
-        requires(std::is_class_v<T> && requires(T const& v) { v <=> y; })
-    {
+    template <not_a_field U> friend auto
+    operator<=>(latest const& x, U const& y) requires(std::is_class_v<T>&& requires(T const& v) { v <=> y; }) {
         return x.value_ <=> y;
     }
 

@@ -15,9 +15,8 @@ namespace dunlin {
 
 /// Values that can be compared, and whose bytes sort in the same order.
 template <class T>
-concept ordered_value =
-    value<T> && std::totally_ordered<T> &&
-    (std::string_view("iubds").find(value_codec<T>::kind) != std::string_view::npos || is_raw_bytes<T>);
+concept ordered_value = value<T> && std::totally_ordered<T> &&
+    (std::string_view("iubdns").find(value_codec<T>::kind) != std::string_view::npos || is_raw_bytes<T>);
 
 template <class T> class maximum : public register_body {
     static_assert(ordered_value<T> || !checked_value<T>::is_value,

@@ -12,6 +12,7 @@
 #pragma once
 #include "../crdt/bounded_counter.hpp"
 #include "../crdt/counter.hpp"
+#include "../crdt/decimal.hpp"
 #include "../crdt/disable_wins_flag.hpp"
 #include "../crdt/ephemeral.hpp"
 #include "../crdt/expiry.hpp"
@@ -28,6 +29,7 @@
 #include "../crdt/set.hpp"
 #include "../crdt/siblings.hpp"
 #include "../crdt/text.hpp"
+#include "../crdt/with_default.hpp"
 #include "node.hpp"
 #include "query.hpp"
 

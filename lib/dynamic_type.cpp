@@ -1,6 +1,7 @@
 #include "dynamic_type.hpp"
 #include "../crdt/bytes/value_list.hpp"
 #include "../crdt/bytes/value_struct.hpp"
+#include "../crdt/decimal.hpp"
 #include "../crdt/json/parse_json.hpp"
 #include "../crdt/latest.hpp"
 #include "../crdt/list.hpp"
@@ -77,6 +78,7 @@ char value_letter(std::string_view name) {
                             {"bool", 'b'},
                             {"double", 'd'},
                             {"float", 'd'},
+                            {"decimal", 'n'},
                             {"string", 's'},
                             {"bytes", 'y'},
                             {"vector", 'y'},
@@ -84,7 +86,7 @@ char value_letter(std::string_view name) {
                             {"variant", 'a'}});
 }
 
-/// Reads the type of one field, such as "map<string, counter>".
+/// Reads the type of one field, such as "map<string, counter>" or "int = 5".
 class form_reader {
 public:
     form_reader(std::string_view text, std::vector<dynamic_type> const& structs, std::string where)
@@ -92,12 +94,17 @@ public:
 
     /// Also returns whether it is indexed.
     std::pair<field_form const&, bool> read() {
+        if (auto const sign = rest_.find(" = "); sign != rest_.npos) {
+            default_ = rest_.substr(sign + 3);
+            rest_ = rest_.substr(0, sign);
+        }
         auto const whole = rest_;
         bool const is_indexed = word() == "indexed" && take('<');
         if (!is_indexed) rest_ = whole;
         auto const& form = field(0);
         if (is_indexed) expect('>');
         if (!word().empty() || !rest_.empty()) fail("its type has more text behind its end");
+        if (default_) fail("only a field with one value can have a default");
         if (is_indexed && !index_kind(*form.ops))
             fail(
                 "only a counter, a flag, one number, string or time, an optional one, or a set of them can be indexed");
@@ -113,6 +120,7 @@ private:
     std::vector<dynamic_type> const& structs_;
     std::string const where_;
     declared_value held_;
+    std::optional<std::string_view> default_; // as JSON, until a register takes it
     form_store& store_ = form_store::one();
 
     [[noreturn]] void fail(std::string const& problem) const { throw_bad_struct(where_ + ": " + problem); }
@@ -135,7 +143,8 @@ private:
         declared_value v{word()};
         v.kind = value_letter(v.name);
         if (!v.kind)
-            fail("'" + printable(v.name) + "' is no value; use int, unsigned, bool, double, string, bytes or time");
+            fail("'" + printable(v.name) +
+                 "' is no value; use int, unsigned, bool, double, decimal, string, bytes or time");
         v.has_times = v.name == "time";
         if (v.name != "variant" && v.name != "vector") v.inner = v.kind;
         if ((v.inner && v.kind != 'v') || !take('<')) return v;
@@ -146,6 +155,7 @@ private:
     static void put_sample(encoder& out, declared_value const& v) {
         if (v.kind == 'i') return out.i(0);
         if (v.kind == 'd') return out.u64(0);
+        if (v.kind == 'n') return out.bytes(decimal().bytes());
         if (v.kind == 'u' || v.kind == 'b') return out.u8(0);
         put_value(out, v.kind, v.sample);
     }
@@ -179,6 +189,15 @@ private:
         put_members(all, members);
         v.sample = all.take();
     }
+    std::string take_default(declared_value const& of) {
+        auto const text = *std::exchange(default_, std::nullopt);
+        boost::system::error_code failed;
+        auto const json = parse_json(text, failed);
+        std::string problem = "'" + printable(text) + "' is no JSON; a string needs quotes";
+        auto bytes = failed ? std::nullopt : value_from_json(of.kind, json, {of.sample}, problem);
+        if (!bytes) fail("its default: " + problem);
+        return std::move(*bytes);
+    }
     bool is_at_value() {
         auto const from = rest_;
         bool const is_value = value_letter(word());
@@ -192,16 +211,19 @@ private:
             return field_form{name, ops, kind.size() > 1 ? kind[1] : shown_kind(*ops)};
         });
     }
-    field_form const& a_register(std::string const& view, char letter, declared_value const& of) {
+    field_form const& a_register(std::string const& view, char letter, declared_value const& of, unsigned depth) {
         if (letter != 'R' && (of.kind == 'v' || of.kind == 'a' || of.name == "vector"))
             fail("a " + of.name + " has no order");
         auto const name = view + "<" + of.name + ">";
         held_ = of;
-        return store_.find(name, [&] {
+        auto const empty = default_ && !depth ? std::optional(take_default(of)) : std::nullopt;
+        return store_.find(empty ? name + " = " + *empty : name, [&] {
             auto access = latest<raw_value>::access(of.kind);
             access.is_declared = false;
             access.is_time = of.name == "time";
-            return field_form{name, store_.keep(make_register_ops(access, register_view(letter))), access.kind};
+            auto ops = empty ? make_register_ops(access, register_view(letter), *empty)
+                             : make_register_ops(access, register_view(letter));
+            return field_form{name, store_.keep(std::move(ops)), access.kind};
         });
     }
     field_form const& a_set() {
@@ -248,7 +270,7 @@ private:
             return known->form();
         if (value_letter(name)) {
             rest_ = from;
-            return a_register("latest", 'R', value());
+            return a_register("latest", 'R', value(), depth);
         }
         if (auto const letter = letter_of(
                 name,
@@ -262,7 +284,7 @@ private:
                  "such as int or string, maximum<int>, set<string>, list<string>, map<string, counter>, or a struct "
                  "that was declared before");
         expect('<');
-        auto const& form = view             ? a_register(name, view, value())
+        auto const& form = view             ? a_register(name, view, value(), depth)
                            : name == "set"  ? a_set()
                            : name == "list" ? a_list(depth)
                                             : a_map(depth);

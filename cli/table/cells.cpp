@@ -74,7 +74,8 @@ std::string cell_of(field_shape const& f, json::value const& v) {
         return text_cell(dunlin::json_name(bytes));
     }
     if (v.is_string() && kind == 'd') return text_cell(std::string(v.get_string())); // -Infinity looks like a formula
-    return quoted_cell(v.is_string() && kind == 'i' ? std::string(v.get_string()) : dunlin::json_text(v));
+    return quoted_cell(v.is_string() && (kind == 'i' || kind == 'n') ? std::string(v.get_string())
+                                                                     : dunlin::json_text(v));
 }
 
 // ---- reading
@@ -136,6 +137,8 @@ void read_inner(json::value& v, field_shape const& f, spelling const& of_column)
             v = time_value(*digits, f, of_column);
         else if (f.inner == 'd' || f.kind.ends_with('d'))
             v = double_of(plain_number(*digits, '.'), of_column.rounds);
+        else if (f.inner == 'n' || f.kind.ends_with('n'))
+            v = *digits;
         else if (read_kind(f) == 's' && !v.is_number())
             v = *digits;
         else if (std::string_view("iuCB").find(f.inner ? f.inner : f.kind.back()) != std::string::npos)
@@ -215,6 +218,8 @@ json::value single_value(std::string const& text, char kind, spelling const& of_
         return whole_number(text, of_column);
     case 'd':
         return real_number(text, of_column);
+    case 'n':
+        return json::string(plain_number(text, of_column.decimal));
     case 'b':
         return truth(text);
     case 's':
@@ -266,7 +271,7 @@ bool holds_time(field_shape const& f) { return f.is_time || f.kind == "Ei" || (f
 
 bool holds_number(field_shape const& f) {
     auto const kind = f.kind[0] == 'V' ? f.kind[1] : read_kind(f);
-    return !holds_time(f) && (kind == 'i' || kind == 'u' || kind == 'd');
+    return !holds_time(f) && (kind == 'i' || kind == 'u' || kind == 'd' || kind == 'n');
 }
 
 bool holds_text(field_shape const& f) { return read_kind(f) == 's' || read_kind(f) == 'a' || f.kind == "Vs"; }
@@ -300,7 +305,7 @@ json::value value_of_cell(cell const& c, field_shape const& f, spelling const& o
     if (kind == 'i' && text.size() >= 20 && text[10] == 'T') return json::string(text);
     // Nor does any node know that of a variant whose only value is a time.
     if (kind == 'i' && f.kind == "Ra" && text.find(':') != text.npos) return read_date(text, of_column);
-    if (std::string_view("iudbs").find(kind) != text.npos) return single_value(text, kind, of_column);
+    if (std::string_view("iudnbs").find(kind) != text.npos) return single_value(text, kind, of_column);
     auto inside = of_column;
     if (is_export && !inside.epoch_unit) inside.epoch_unit = 1;
     if (f.kind == "Ry" && f.inner && f.inner != 'a' && !f.has_times && text.starts_with('{') &&

@@ -1,4 +1,5 @@
 #include "value.hpp"
+#include "../decimal.hpp"
 #include "../json/json_text.hpp"
 #include "../type/ops_context.hpp"
 #include "../type/table.hpp"
@@ -163,7 +164,7 @@ char list_kind(decoder& in) {
     for (char c : list_mark)
         if (in.u8() != std::uint8_t(c)) return 0;
     auto kind = char(in.u8());
-    return in.ok() && bytes_view("iubdsyva").find(kind) != bytes_view::npos ? kind : char(0);
+    return in.ok() && bytes_view("iubdnsyva").find(kind) != bytes_view::npos ? kind : char(0);
 }
 
 bool nests_too_deep(char kind, bytes_view value, unsigned depth) {
@@ -264,6 +265,8 @@ void value_to_json(char kind, bytes_view value, boost::json::value& out, unsigne
         if (is_utf8(value)) return void(out = boost::json::string_view(value.data(), value.size()));
         [[fallthrough]];
     default:
+        if (auto const number = kind == 'n' ? decimal::from_bytes(value) : std::nullopt)
+            return void(out = boost::json::string(number->text()));
         if (kind == 'y' && list_to_json(value, out, depth)) return;
         out.emplace_object()["$bytes"] = to_base64(value);
         return;
@@ -297,6 +300,8 @@ std::string value_to_key(char kind, bytes_view value) {
         return number_text(bits_double(in.u64()));
     case 's':
         return json_name(value);
+    case 'n':
+        if (auto const number = decimal::from_bytes(value)) return number->text();
     }
     return "$bytes:" + to_base64(value);
 }

@@ -6,6 +6,7 @@
 //   u     unsigned integer                                 `u` of codec.hpp
 //   b     bool                                             0 or 1
 //   d     double                                           8 bytes that sort like numbers; NaN is always 0x7FF8...
+//   n     decimal                                          see decimal.hpp
 //   s     string                                           any bytes
 //   v     described struct                                 its members by name (value_struct.hpp)
 //   a     std::optional, std::variant                      one of the alternatives (value_alternative.hpp)
@@ -85,12 +86,12 @@ template <class T> struct value_codec {
 };
 
 template <class T>
-concept value =
-    std::is_object_v<T> && value_codec<T>::kind != 0 && requires(encoder& out, T const& x, T& y, bytes_view b) {
-        { value_codec<T>::kind } -> std::convertible_to<char>;
-        value_codec<T>::put(out, x);
-        { value_codec<T>::get(b, y) } -> std::same_as<fit>;
-    };
+concept value = std::is_object_v<T> && value_codec<T>::kind != 0 &&
+                requires(encoder& out, T const& x, T& y, bytes_view b) {
+    { value_codec<T>::kind } -> std::convertible_to<char>;
+    value_codec<T>::put(out, x);
+    { value_codec<T>::get(b, y) } -> std::same_as<fit>;
+};
 
 /// Stops the compilation if T cannot be a value. Every field type that holds a T uses this check. The message cannot
 /// name T, but the compiler prints T in the line above it.
@@ -108,15 +109,14 @@ template <class T> using checked = typename checked_value<T>::type;
 /// A type that writes and reads its own bytes. `decode` is called on a T(). The bytes may be malicious: `decode` has to
 /// call fail() for bytes that `encode` would not have written.
 template <class T>
-concept has_own_bytes =
-    std::is_class_v<T> && std::default_initializable<T> && requires(T const& x, T& y, encoder& out, decoder& in) {
-        x.encode(out);
-        y.decode(in);
-    };
+concept has_own_bytes = std::is_class_v<T> && std::default_initializable<T> &&
+    requires(T const& x, T& y, encoder& out, decoder& in) {
+    x.encode(out);
+    y.decode(in);
+};
 
 template <class T>
-    requires(std::signed_integral<T> && !std::same_as<T, bool>)
-struct value_codec<T> {
+requires(std::signed_integral<T> && !std::same_as<T, bool>) struct value_codec<T> {
     static constexpr char kind = 'i';
     using view = T;
     static void put(encoder& out, T x) { out.i(x); }
@@ -130,8 +130,7 @@ struct value_codec<T> {
 };
 
 template <class T>
-    requires(std::unsigned_integral<T> && !std::same_as<T, bool>)
-struct value_codec<T> {
+requires(std::unsigned_integral<T> && !std::same_as<T, bool>) struct value_codec<T> {
     static constexpr char kind = 'u';
     using view = T;
     static void put(encoder& out, T x) { out.u(x); }
@@ -184,8 +183,8 @@ template <> struct value_codec<float> {
 
 /// A time_point of the system's clock, whatever its unit: nanoseconds since 1970, from the year 1677 to 2262.
 template <std::signed_integral Count, class Period>
-    requires(std::ratio_divide<Period, std::nano>::den == 1)
-struct value_codec<std::chrono::sys_time<std::chrono::duration<Count, Period>>> {
+requires(std::ratio_divide<Period, std::nano>::den ==
+         1) struct value_codec<std::chrono::sys_time<std::chrono::duration<Count, Period>>> {
     static constexpr char kind = 'i';
     using unit = std::chrono::duration<Count, Period>;
     using view = std::chrono::sys_time<unit>;
@@ -240,8 +239,7 @@ template <raw_byte T> struct value_codec<std::vector<T>> {
 /// a new enumerator may change that type, and a number without an enumerator is not a valid value. Never change the
 /// number of an enumerator.
 template <class T>
-    requires(std::is_enum_v<T> && requires { T{0}; })
-struct value_codec<T> {
+requires(std::is_enum_v<T>&& requires { T{0}; }) struct value_codec<T> {
     using number = std::underlying_type_t<T>;
     static constexpr char kind = value_codec<number>::kind;
     using view = T;

@@ -1,5 +1,6 @@
 #include "value_from_json.hpp"
 #include "../bytes/digits.hpp"
+#include "../decimal.hpp"
 #include "../type/ops_context.hpp"
 #include "exact_number.hpp"
 #include "json_text.hpp"
@@ -15,7 +16,7 @@
 namespace dunlin {
 
 namespace {
-constexpr std::string_view bytes_name = "$bytes", bytes_prefix = "$bytes:", all_kinds = "iubdsyva";
+constexpr std::string_view bytes_name = "$bytes", bytes_prefix = "$bytes:", all_kinds = "iubdnsyva";
 constexpr std::uint64_t alternatives_max = 16;
 constexpr std::size_t tried_bytes_max = std::size_t(256) << 20;
 
@@ -78,7 +79,7 @@ std::string_view kinds_like(boost::json::value const& from) {
 
 /// Returns the kinds that take `from` only after a conversion. They come last, so "5" stays a string if it can.
 std::string_view converted_kinds(boost::json::value const& from) {
-    return from.is_string() ? "iu" : from.is_number() ? "d" : "";
+    return from.is_string() ? "iun" : from.is_number() ? "dn" : "";
 }
 
 /// Infers the kind from the JSON value alone. Returns 0 if the value is ambiguous.
@@ -171,6 +172,13 @@ class reader {
                          " in a double: round it, or store it in an integer");
         out.u64(double_bits(d));
         return out.take();
+    }
+
+    /// A number with a fraction was rounded when its JSON was parsed.
+    result exact_number(boost::json::value const& from) {
+        auto const text = from.is_string() ? std::string(from.get_string()) : from.is_double() ? "" : json_text(from);
+        if (auto const number = decimal::from_text(text)) return number->bytes();
+        return wrong(from, R"(a decimal in quotes, such as "12.50")");
     }
 
     /// Chooses the kind of a value when there is no sample value to take it from. Returns the first kind that fits the
@@ -305,6 +313,8 @@ class reader {
             return std::string(1, char(from.get_bool()));
         case 'd':
             return real_number(from);
+        case 'n':
+            return exact_number(from);
         case 's':
             if (auto text = from.if_string()) return std::string(*text);
             if (auto bytes = plain_bytes(from)) return bytes;
@@ -347,6 +357,7 @@ char const* keys_of(char kind) {
     case 'u':
         return "its keys are whole numbers";
     case 'd':
+    case 'n':
         return "its keys are numbers";
     case 'b':
         return "its keys are true and false";
@@ -390,6 +401,8 @@ std::optional<std::string> value_from_key(char kind, std::string_view name, std:
         found = name == "true" || name == "false" ? std::optional(std::string(1, char(name == "true"))) : std::nullopt;
     else if (kind == 'i' || kind == 'u' || kind == 'd')
         found = value_from_json(kind, number_in(kind, name), {}, problem);
+    else if (kind == 'n' && !name.starts_with(bytes_prefix))
+        found = value_from_json(kind, boost::json::string_view(name), {}, problem);
     else if (name.starts_with(bytes_prefix))
         found = bytes_of_name(name);
     if (found && check_value(kind, *found)) {

@@ -4,6 +4,7 @@
 //   i, u   a whole number, also as a string of digits. For i also a time (RFC 3339), which means nanoseconds since 1970
 //   b      true or false
 //   d      a number, "NaN", "Infinity" or "-Infinity". A float takes the nearest value that it can hold
+//   n      a string such as "12.50", or a whole number
 //   s      a string, or {"$bytes":"base64"} if the string is not UTF-8
 //   v      an object
 //   a      null, or the value of one alternative

@@ -1,4 +1,5 @@
 #include "index_values.hpp"
+#include "../decimal.hpp"
 #include "../set.hpp"
 #include "register_ops.hpp"
 #include "shown_value.hpp"
@@ -44,7 +45,7 @@ bool has_elements(type_ops const& type) {
 char index_kind(type_ops const& type) {
     bool const is_set = has_elements(type);
     char const kind = is_set ? type.kind()[1] : shown_kind(type);
-    return std::string_view(is_set ? "iubdsy" : "iubdsya").find(kind) == std::string_view::npos ? '\0' : kind;
+    return std::string_view(is_set ? "iubdnsy" : "iubdnsya").find(kind) == std::string_view::npos ? '\0' : kind;
 }
 
 void add_index_values(type_ops const& type, void const* field, std::vector<std::string>& to) {
@@ -83,7 +84,7 @@ std::string plain_value(char kind, std::string sortable) {
     return out.take();
 }
 
-std::string rounding_of(type_ops const& type) {
+std::string reading_of(type_ops const& type) {
     auto const* const ops = as_register(type);
     if (!ops) return {};
     encoder seen;
@@ -96,7 +97,9 @@ std::string rounding_of(type_ops const& type) {
         rounds = rounds || shown != stored;
         seen.bytes(shown);
     });
-    return rounds ? seen.take() : std::string();
+    if (!rounds) seen.clear();
+    if (auto const empty = ops->default_value()) seen.bytes(*empty);
+    return seen.take();
 }
 
 char optional_kind(type_ops const& type) {
@@ -107,7 +110,7 @@ char optional_kind(type_ops const& type) {
         if (as_register(type)->shown_for(stored) == stored) kinds += value_codec<T>::kind;
     };
     std::apply([&](auto... x) { (attempt(x), ...); },
-               std::tuple(0, 0U, false, 0.0, std::string(), std::vector<std::byte>()));
+               std::tuple(0, 0U, false, 0.0, decimal(), std::string(), std::vector<std::byte>()));
     return kinds.size() == 1 ? kinds[0] : '\0';
 }
 

@@ -18,9 +18,9 @@ std::string sortable_value(char kind, std::string bytes);
 /// The reverse of sortable_value().
 std::string plain_value(char kind, std::string sortable);
 
-/// Empty if the program sees all values as they are stored. Otherwise it tells apart the ways to round them, such as
-/// that of an int and that of a short.
-std::string rounding_of(type_ops const& type);
+/// Empty if the program sees all values as they are stored. Otherwise it tells apart the ways to read them: defaults,
+/// and roundings such as that of an int and that of a short.
+std::string reading_of(type_ops const& type);
 /// The kind inside of an optional, as far as the program's type shows it; otherwise 0.
 char optional_kind(type_ops const& type);
 

@@ -64,6 +64,9 @@ struct value_access {
     bool is_time = false;                              // the program's type is a time point
 };
 std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view);
+/// The same for a register that reads as these bytes while it is empty.
+std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view,
+                                                  std::string default_value);
 
 /// All parts of a register except the shown value. The derived class, which is called the face, holds that value.
 class register_body : public field {

@@ -282,4 +282,9 @@ std::unique_ptr<type_ops const> make_register_ops(value_access const& access, re
     return std::make_unique<register_ops>(access, view);
 }
 
+std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view,
+                                                  std::string default_value) {
+    return std::make_unique<register_ops>(access, view, std::move(default_value));
+}
+
 } // namespace dunlin

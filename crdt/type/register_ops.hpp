@@ -12,6 +12,7 @@ class register_ops final : public type_ops {
     using change = body::change;
     value_access access_;
     register_view view_;
+    std::string default_; // what the register reads as while it is empty
 
     bool stamped() const { return view_ == register_view::latest || view_ == register_view::presence; }
 
@@ -51,11 +52,12 @@ class register_ops final : public type_ops {
             x.beside()->near = false;
             x.beside()->exact.clear();
         }
-        access_.get(v, nothing());
+        access_.get(v, default_);
     }
-    bytes_view nothing() const {
-        switch (access_.kind) {
+    static bytes_view zero_of(char kind) {
+        switch (kind) {
         case 'i':
+        case 'n':
             return "\x80";
         case 'u':
         case 'b':
@@ -71,8 +73,10 @@ class register_ops final : public type_ops {
     }
 
 public:
-    register_ops(value_access const& a, register_view view)
-        : type_ops(std::string{char(view), a.kind}, a.size), access_(a), view_(view) {}
+    register_ops(value_access const& a, register_view view) : register_ops(a, view, std::string(zero_of(a.kind))) {}
+    register_ops(value_access const& a, register_view view, std::string default_value)
+        : type_ops(std::string{char(view), a.kind}, a.size), access_(a), view_(view),
+          default_(std::move(default_value)) {}
 
     void make(void* v) const override { access_.make(v); }
     void destroy(void* v) const override { access_.destroy(v); }
@@ -109,8 +113,12 @@ public:
     /// The bytes of the value that the program sees.
     std::string shown(void const* v) const {
         encoder out;
-        live(v) ? access_.put(v, out) : out.raw(nothing());
+        live(v) ? access_.put(v, out) : out.raw(default_);
         return out.take();
+    }
+    /// Nothing if an empty register reads as zero.
+    std::optional<bytes_view> default_value() const {
+        return default_ == zero_of(access_.kind) ? std::nullopt : std::optional<bytes_view>(default_);
     }
     /// The bytes that the program would see if the register had this value.
     std::string shown_for(bytes_view value) const {

@@ -9,7 +9,7 @@ namespace dunlin {
 struct set_operations {
     /// Performs a named operation on a set whose elements have this kind. `Body` is set_body or remove_wins_body.
     template <class Body> static void apply(applying& a, char kind, value_type_test type, bool grows_only) {
-        constexpr bool resets = requires(Body& x) { x.reset(); };
+        constexpr bool resets = requires(Body & x) { x.reset(); };
         auto what = grows_only ? a.choose("a set that only grows", {"insert"})
                     : resets   ? a.choose("a set", {"insert", "erase", "clear", "set", "reset"})
                                : a.choose("a set", {"insert", "erase", "clear", "set"});
@@ -19,7 +19,7 @@ struct set_operations {
         if constexpr (resets)
             if (what == 4) return set().reset();
         auto of = hint_of(type);
-        bool simple = bytes_view("iubds").find(kind) != bytes_view::npos;
+        bool simple = bytes_view("iubdns").find(kind) != bytes_view::npos;
         if (!simple && !type.holds) of.like = any_of(set()); // a sample element shows the kinds of the members
         if (what == 3) return become(set, elements(a, kind, of));
         if (what == 1) { // the set may have an element that the program's type cannot hold

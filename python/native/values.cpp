@@ -1,8 +1,11 @@
 #include "values.hpp"
 #include "mailbox.hpp"
+#include <boost/json/value.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cmath>
 #include <dunlin/crdt/counter.hpp>
+#include <dunlin/crdt/decimal.hpp>
+#include <dunlin/crdt/json/json_text.hpp>
 
 namespace dunlin::python {
 
@@ -131,6 +134,8 @@ dynamic_value to_value(char kind, nb::handle from) {
     case 'b':
         if (!PyBool_Check(o)) throw_other_type("a bool", from);
         return o == Py_True;
+    case 'n':
+        return decimal(utf8_of(from));
     case 's':
         return {kind, utf8_of(from)};
     default:
@@ -150,6 +155,8 @@ nb::object from_value(dynamic_value const& v) {
         return from_double(bits_double(decoder(bytes).u64()));
     case 'b':
         return nb::bool_(decoder(bytes).u8() != 0);
+    case 'n':
+        return nb::str(v.as<decimal>().text().c_str());
     case 's':
         return checked_object(PyUnicode_DecodeUTF8(bytes.data(), std::ssize(bytes), "surrogateescape"));
     default:
@@ -193,6 +200,11 @@ void bind_values(nb::module_& m) {
         "encode", [](char kind, nb::handle value) { return later_bytes(to_value(kind, value).bytes())(); }, nb::arg(),
         nb::arg().none());
     m.def("decode", [](char kind, nb::bytes const& bytes) { return from_value({kind, string_of(bytes)}); });
+    m.def("as_json", [](char kind, nb::bytes const& bytes) {
+        boost::json::value shown;
+        value_to_json(kind, string_of(bytes), shown);
+        return json_text(shown);
+    });
     m.def("frame", [](char kind, nb::bytes const& bytes) {
         encoder out;
         put_value(out, kind, string_of(bytes));

@@ -9,7 +9,7 @@ import {briefText, withDates} from "./values.js"
 /** @typedef {{key: string, state?: Record<string, unknown> | null, problem?: string, stop?: () => void}} Row */
 
 /** @param {Field} field */
-const classOf = (field) => (!field.time && /^([CB]|[RXN][iud])$/.test(field.kind) ? "number" : "")
+const classOf = (field) => (!field.time && /^([CB]|[RXN][iudn])$/.test(field.kind) ? "number" : "")
 
 /**
  * @param {Source} source

@@ -53,7 +53,7 @@ std::string definition_of(index_shape const& shape, struct_ops const& type) {
             if (!one.is_storable) return {};
             out.bytes(type.at_offset(one.offset).name);
             out.bytes(one.type->kind());
-            out.bytes(rounding_of(*one.type));
+            out.bytes(reading_of(*one.type));
         }
     }
     return out.take();

@@ -20,7 +20,7 @@ char kind_in_optional(type_ops const& ops) {
         } catch (boost::system::system_error const&) { return false; }
         boost::json::value kept;
         ops.to_json(field.data(), kept);
-        return kept.is_double() == tried.is_double();
+        return kept.is_double() == tried.is_double() && kept.is_string() == tried.is_string();
     };
     std::pair<char, boost::json::value> const tries[] = {{'i', 0},
                                                          {'d', 0.5},
@@ -33,6 +33,7 @@ char kind_in_optional(type_ops const& ops) {
     for (auto const& [kind, tried] : tries) // a string takes bytes too
         if (!kinds.ends_with(kind) && !(kind == 'y' && tried.is_object() && kinds.ends_with('s')) && keeps(tried))
             kinds += kind;
+    if (kinds.empty() && keeps("0.5")) kinds = "n";
     ops.destroy(field.data());
     return kinds.size() == 1 ? kinds[0] : '\0';
 }
@@ -75,7 +76,7 @@ void add_shapes(kind_registry const& kinds, struct_ops const& type, struct_shape
 std::string value_name(char kind) {
     constexpr std::pair<char, char const*> names[] = {{'i', "int"},     {'u', "unsigned"}, {'b', "bool"},
                                                       {'d', "double"},  {'s', "string"},   {'v', "struct"},
-                                                      {'a', "variant"}, {'y', "vector"}};
+                                                      {'a', "variant"}, {'y', "vector"},   {'n', "decimal"}};
     auto const* const found = std::ranges::find(names, kind, &std::pair<char, char const*>::first);
     return found == std::end(names) ? "value" : found->second;
 }
