@@ -19,16 +19,13 @@ class Cart(dunlin.Object):
 
 def cart(request: HttpRequest, user: str) -> JsonResponse:
     mine = node.open(Cart, user)
-    if request.method != "POST":
-        node.reach(request.headers.get("Token"))
-        return JsonResponse({"items": dunlin.plain(mine.items)})
-    with node.atomic() as change:
-        mine.items[request.GET["sku"]] += 1
-        mine.expires.after(timedelta(days=7))
-    change.saved()
-    return JsonResponse({"token": change.token})
+    if request.method == "POST":
+        with node.atomic():
+            mine.items[request.GET["sku"]] += 1
+            mine.expires.after(timedelta(days=7))
+    return JsonResponse({"items": dunlin.plain(mine.items)})
 
 
 urlpatterns = [path("carts/<str:user>", cart)]
 settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1", "localhost"])
-application = get_wsgi_application()
+application = dunlin.WsgiMiddleware(get_wsgi_application(), node, saved=True)

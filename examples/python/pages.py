@@ -1,7 +1,7 @@
 """Counts visits with FastAPI. Run: uvicorn pages:app --workers 4"""
 
 import dunlin
-from fastapi import FastAPI, Header
+from fastapi import FastAPI
 
 
 class Page(dunlin.Object):
@@ -11,25 +11,22 @@ class Page(dunlin.Object):
 
 node = dunlin.Node(data="state/")
 app = FastAPI(lifespan=node.lifespan)
+app.add_middleware(dunlin.AsgiMiddleware, node=node, saved=True)
 
 
 @app.post("/pages/{key}")
-async def visit(key: str) -> dict[str, int | str]:
+async def visit(key: str) -> Page:
     page = await node.aopen(Page, key)
     page.visits += 1
-    receipt = node.receipt()
-    await receipt.asaved()
-    return {"visits": page.visits, "token": receipt.token}
+    return page
 
 
 @app.get("/pages/{key}")
-async def show(key: str, token: str = Header("")) -> dict[str, object]:
-    if token:  # another worker may have taken this client's last visit
-        await node.areach(token)
-    return dict(await node.aopen(Page, key))
+async def show(key: str) -> Page:
+    return await node.aopen(Page, key)
 
 
 @app.get("/top")
 async def top() -> dict[str, int]:
-    rows = await node.all(Page).order_by("visits", descending=True).limit(10).arows()
+    rows = await node.all(Page).order_by(Page.visits, descending=True).limit(10).arows()
     return {row.key: row.value for row in rows}

@@ -22,18 +22,21 @@ from ._errors import (
 )
 from ._fields import BoundedCounter, Expiry, Text
 from ._jobs import Job, Queue
+from ._life import fresh_nodes
+from ._middleware import AsgiMiddleware, WsgiMiddleware
 from ._native import Counter
 from ._node import Node
 from ._object import Flag, Indexed, Maximum, Minimum, Object, erase, exists, key
 from ._plain import plain
-from ._query import Counted, Objects, Query, Row, Rows
+from ._query import Condition, Counted, Objects, Query, Row, Rows
 from ._receipt import Atomic, Receipt
 from ._sharded import Sharded, ShardFunction
 from ._space import Space
-from ._values import UInt
+from ._values import Json, Places, UInt
 from ._watch import Change, Watch
 
 __all__ = [
+    "AsgiMiddleware",
     "Atomic",
     "BadCall",
     "BadType",
@@ -41,6 +44,7 @@ __all__ = [
     "BoundedCounter",
     "CallFailed",
     "Change",
+    "Condition",
     "Counted",
     "Counter",
     "Error",
@@ -48,6 +52,7 @@ __all__ = [
     "Flag",
     "Indexed",
     "Job",
+    "Json",
     "List",
     "Map",
     "Maximum",
@@ -60,6 +65,7 @@ __all__ = [
     "Objects",
     "Overloaded",
     "Ownership",
+    "Places",
     "Query",
     "Queue",
     "Receipt",
@@ -77,8 +83,10 @@ __all__ = [
     "UInt",
     "UnknownOutcome",
     "Watch",
+    "WsgiMiddleware",
     "erase",
     "exists",
+    "fresh_nodes",
     "key",
     "plain",
 ]

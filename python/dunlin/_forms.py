@@ -28,6 +28,10 @@ class Form:
         self.read = read
         self.advice = advice
 
+    def declaration(self) -> str:
+        """As in docs/dynamic.md."""
+        return self.name
+
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
         """Reads the field as it was when it had this state."""
         return self.read(snapshot(field(), state))
@@ -182,10 +186,15 @@ class ValueForm(Form):
     is_view = False
     has_origin = False
 
-    def __init__(self, name: str, codec: Codec) -> None:
+    def __init__(self, name: str, codec: Codec, default: object = None) -> None:
+        """`default` is a native."""
         self.codec = codec
-        self.watched = watched = Watched(codec)
+        self.watched = watched = Watched(codec, default)
+        self._default = None if default is None else _native.as_json(codec.kind, _native.encode(codec.kind, default))
         super().__init__(name, lambda field: watched.from_native(field.get()))
+
+    def declaration(self) -> str:
+        return self.name if self._default is None else f"{self.name} = {self._default}"
 
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
         return self.watched.from_native(state)

@@ -142,6 +142,8 @@ class _AliasedKeys(Keys):
 
 
 def keys_of(codec: Codec, *, is_map: bool = False) -> Keys:
+    if not codec.has_order:
+        raise TypeError("JSON cannot be an element of a Set, or a key of a Map; use a List, or a frozen dataclass")
     for struct in codec.structs:
         is_generated = getattr(getattr(struct.__eq__, "__code__", None), "co_filename", "") == "<string>"
         if not is_generated or any(f.init and not f.compare for f in dataclasses.fields(struct)):

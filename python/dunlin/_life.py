@@ -7,7 +7,8 @@ import functools
 import json
 import os
 import threading
-from collections.abc import Callable
+import weakref
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Generic, TypeVar
 
@@ -27,6 +28,8 @@ _WAIT_FOR_SERVER = 30
 _WAIT_FOR_DATA = 20  # gunicorn kills a worker that is silent for 30 s
 # By process. A child must neither stop nor drop what it shares with its parent, such as the epoll of a loop.
 _running: dict[int, list["Life"]] = {}
+_described: weakref.WeakSet["Life"] = weakref.WeakSet()
+_is_testing = False
 
 
 def _running_here() -> list["Life"]:
@@ -68,6 +71,7 @@ class Life:
         self._is_script = workers == 0
         data = texts.get("data", ":memory:")
         self._folder = None if data == ":memory:" else Folder(Path(data).absolute(), texts, workers)
+        self._outside_tests = texts, self._folder
         self._dispatcher: Dispatcher | None = None
         self._setups: list[Setup] = []
         self._shard_setups: list[Setup] = []
@@ -75,6 +79,11 @@ class Life:
         self._locks: dict[object, threading.RLock] = {}
         self._was_stopped = False
         self._is_busy = False  # the node is starting or stopping
+        _described.add(self)
+
+    @property
+    def folder(self) -> Folder | None:
+        return self._folder
 
     @property
     def _lock(self) -> "threading.RLock":
@@ -200,6 +209,7 @@ class Life:
         return None
 
     def _start(self, waited: float) -> None:
+        self._texts, self._folder = ({}, None) if _is_testing else self._outside_tests
         texts = self._folder.enter(waited) if self._folder else self._texts
         if texts is None:
             return
@@ -288,6 +298,30 @@ def _stop_all() -> Error | None:
             log.error("the node could not save everything: %s", failure)
             failed = failure
     return failed
+
+
+def _begin_anew(*, is_testing: bool) -> None:
+    global _is_testing
+    _stop_all()
+    _is_testing = is_testing
+    for life in list(_described):
+        life.allow_start()
+
+
+@contextlib.contextmanager
+def fresh_nodes() -> Iterator[None]:
+    """For a test. Inside, each node of this process begins empty, and has neither a folder nor peers.
+
+    It stops the nodes that run, before and afterwards. They start again at their next use.
+    """
+    was_testing = _is_testing
+    _begin_anew(is_testing=True)
+    variables = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith("DUNLIN_")}
+    try:
+        yield
+    finally:
+        os.environ.update(variables)
+        _begin_anew(is_testing=was_testing)
 
 
 @atexit.register

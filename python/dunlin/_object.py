@@ -1,6 +1,7 @@
 """Objects: turns the annotations of a class into a type of dunlin."""
 
 import functools
+import inspect
 import reprlib
 import typing
 from collections.abc import Iterator
@@ -25,8 +26,9 @@ from ._forms import (
 )
 from ._origins import note_removal, read_from
 from ._plain import View, plain
+from ._pydantic import schema_of
 from ._snapshot import are_equal
-from ._values import UInt, codec_of, warn_of_marks
+from ._values import FIELD_MARKS, codec_of, warn_of_marks
 
 T = TypeVar("T")
 
@@ -40,12 +42,16 @@ Indexed: TypeAlias = Annotated[T, "indexed"]
 """Queries can select and order by this field. A Set selects its object by each element."""
 
 
-class _Member:
-    __slots__ = ("form", "name")
+_NO_DEFAULT = object()
 
-    def __init__(self, name: str, form: Form) -> None:
+
+class _Member:
+    __slots__ = ("default", "form", "name")
+
+    def __init__(self, name: str, form: Form, default: object) -> None:
         self.name = name
         self.form = form
+        self.default = default
 
     def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
         if instance is None:
@@ -73,7 +79,7 @@ class _WithoutDict(type):
 
 
 class Object(View, metaclass=_WithoutDict):
-    """The base of your classes. Each annotation is a field. `del` empties a field.
+    """The base of your classes. Each annotation is a field. `del` empties it, and it then reads as its default.
 
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
     """
@@ -92,11 +98,18 @@ class Object(View, metaclass=_WithoutDict):
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
-        declared = [(field, form.name) for field, form in cls._forms.items()]
+        declared = [(field, form.declaration()) for field, form in cls._forms.items()]
         cls._type = _native.Type(cls._name, declared, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
-            is_counter = isinstance(form, CounterForm)
-            setattr(cls, field, _native.CounterMember(type_of(cls), field) if is_counter else _Member(field, form))
+            if isinstance(form, CounterForm):
+                setattr(cls, field, _native.CounterMember(type_of(cls), field))
+            else:
+                setattr(cls, field, _Member(field, form, _default_of(cls, field)))
+
+    @classmethod
+    def __get_pydantic_core_schema__(cls, _: object, handler: Any) -> Any:
+        """So the class can be the `response_model` of FastAPI, or a member of a model."""
+        return schema_of(cls, cls._forms, handler)
 
     def __new__(cls, *_: object, **__: object) -> Self:
         raise TypeError(f"objects come from a node: use node.open({cls.__name__}, key)")
@@ -146,6 +159,8 @@ def _warn_of_ignored_members(cls: type[Object]) -> None:
     for base in cls.__mro__[:-1]:
         for name, value in vars(base).items():
             where = f"'{base.__name__}.{name}'"
+            if name in cls._forms and base is cls:
+                continue
             if name in cls._forms and not isinstance(value, _Member | _native.CounterMember):
                 warn(f"{where} is ignored: in '{cls.__name__}' it is a field, and begins empty")
             elif base is not cls:
@@ -173,27 +188,46 @@ def _forms_of(cls: type[Object], structs: dict[str, type[Object]]) -> dict[str, 
         try:
             if name.startswith("_"):
                 raise TypeError("its name begins with an underscore")
-            if name in vars(cls):
-                raise TypeError("a field has no default value; it begins empty")
             if isinstance(hint, _WithoutDict):
                 raise TypeError("an Object can be an element of a Map or a List; elsewhere, use a frozen dataclass")
-            forms[name] = _form_of(hint, structs)
-        except TypeError as problem:
+            default = _default_of(cls, name)
+            form = forms[name] = _form_of(hint, structs, default, is_field=True)
+        except (TypeError, ValueError, OverflowError) as problem:
             raise error("bad_struct", f"the field '{name}' of '{cls.__name__}': {problem}") from None
+        if default is _NO_DEFAULT and form.is_value and form.codec and form.codec.needs_default:
+            warn(
+                f"'{cls.__name__}.{name}' reads as {form.codec.decode(b'', '')!r} until it is written; "
+                "give it a default with '=', or add '| None' in a new field"
+            )
     return forms
 
 
-def _form_of(hint: Any, structs: dict[str, type[Object]]) -> Form:
+def _default_of(cls: type[Object], name: str) -> object:
+    """A class inherits a default, unless it annotates the field anew."""
+    if name in vars(cls):
+        return vars(cls)[name]
+    inherited = None if name in inspect.get_annotations(cls) else getattr(cls, name, None)
+    return inherited.default if isinstance(inherited, _Member) else _NO_DEFAULT
+
+
+def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = _NO_DEFAULT, *, is_field: bool = False) -> Form:
+    """`is_field` is false for the elements of a map or a list."""
     base, *marks = typing.get_args(hint) if typing.get_origin(hint) is Annotated else (hint,)
     form = _merging_form(base, structs)
     view = next((mark for mark in marks if mark in ("maximum", "minimum")), None)
     if form and view:
         raise TypeError(f"a {form.name} cannot be a {view}")
+    if default is not _NO_DEFAULT and (form or "flag" in marks):
+        raise TypeError(f"a {form.name if form else 'flag'} has no default value; it begins empty")
     used = [] if form else ["flag" if "flag" in marks else view]
-    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, "indexed")])
+    of_value = [] if form else [mark for mark in marks if mark not in FIELD_MARKS]
+    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, *of_value, "indexed")])
     if form is None:
-        codec = codec_of(UInt if "unsigned" in marks else base)
-        form = ValueForm("flag" if "flag" in marks else f"{view}<{codec.name}>" if view else codec.name, codec)
+        codec = codec_of(Annotated[base, *of_value] if of_value else base)
+        if not codec.has_order and (view or "indexed" in marks):
+            raise TypeError("JSON has no order; copy the part that you need to a field of its own")
+        empty = (codec.empty if is_field else None) if default is _NO_DEFAULT else codec.to_native(default)
+        form = ValueForm("flag" if "flag" in marks else f"{view}<{codec.name}>" if view else codec.name, codec, empty)
     if "indexed" in marks:
         if form.name.startswith("vector<"):
             warn(f"{hint!r}: the index finds equal tuples, but does not order them as Python does; index a str")
@@ -232,7 +266,7 @@ def _merging_form(hint: Any, structs: dict[str, type[Object]]) -> Form | None:
 def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
     type_of(cls)
     other = structs.get(cls._name, cls)
-    declared, before = ({name: form.name for name, form in one._forms.items()} for one in (cls, other))
+    declared, before = ({name: form.declaration() for name, form in one._forms.items()} for one in (cls, other))
     if declared != before:
         warn(
             f"{other.__qualname__} is stored with the fields of {cls.__qualname__}, because both are named "

@@ -3,7 +3,7 @@
 import enum
 import functools
 import importlib
-from typing import Any
+from typing import Any, NoReturn
 
 from . import _native
 
@@ -13,9 +13,9 @@ def plain(value: Any) -> Any:
     kind = type(value)
     if issubclass(kind, View):
         return value._plain_copy()
-    if kind is dict or kind is _PoppedDict:
+    if kind in (dict, _PoppedDict, _FrozenDict):
         return {key: plain(element) for key, element in value.items()}
-    if kind is list or kind is _PoppedList:
+    if kind in (list, _PoppedList, _FrozenList):
         return [plain(element) for element in value]
     if issubclass(kind, bool | enum.Enum):
         return value
@@ -88,6 +88,28 @@ def popped(value: object, form: object, field: _native.Field) -> Any:
     marked = _POPPED[type(value)](value)
     marked.origin = form, field
     return marked
+
+
+def _refuse_change(*_: object, **__: object) -> NoReturn:
+    raise TypeError("a change inside a Json would be lost; change dunlin.plain() of it, and assign that to the field")
+
+
+class _FrozenDict(Marked, dict[str, Any]):
+    __slots__ = ()
+    __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = update = _refuse_change
+
+
+class _FrozenList(Marked, list[Any]):
+    __slots__ = ()
+    __setitem__ = __delitem__ = __iadd__ = __imul__ = _refuse_change
+    append = clear = extend = insert = pop = remove = reverse = sort = _refuse_change
+
+
+def frozen(value: object) -> object:
+    """For what `json.loads` gives."""
+    if isinstance(value, dict):
+        return _FrozenDict({key: frozen(part) for key, part in value.items()})
+    return _FrozenList(map(frozen, value)) if isinstance(value, list) else value
 
 
 def _teach_yaml(representer: Any) -> None:

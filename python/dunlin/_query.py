@@ -3,10 +3,21 @@
 import json
 import sys
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
-from typing import TYPE_CHECKING, Any, Generic, NamedTuple, NoReturn, TypeAlias, TypeVar
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Generic,
+    NamedTuple,
+    NoReturn,
+    TypeAlias,
+    TypeVar,
+    overload,
+)
 
 from . import _native
+from ._collections import Set
 from ._errors import error
+from ._fields import BoundedCounter
 from ._limits import checked, cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, type_of
@@ -16,6 +27,7 @@ from ._waiting import Steps, twins, wait
 from ._watch import Watch
 
 T = TypeVar("T", bound=Object)
+V = TypeVar("V")
 
 _PAGE = 1000  # of an iteration
 _COUNTS = 100
@@ -74,27 +86,42 @@ class _Selection(Generic[T]):
         self._source = source
         self._changes = changes
 
-    def where(self, **conditions: object) -> "Query[T]":
+    @overload
+    def where(self, /, **conditions: object) -> "Query[T]": ...
+    @overload
+    def where(self, field: Set[V], /) -> "Condition[T, V]": ...
+    @overload
+    def where(self, field: _native.Counter | BoundedCounter, /) -> "Condition[T, int]": ...
+    @overload
+    def where(self, field: V, /) -> "Condition[T, V]": ...
+    def where(self, field: object = None, /, **conditions: object) -> "Query[T] | Condition[T, Any]":
         """Selects the objects whose indexed fields have these values. A Set must have the value as an element.
 
         `author__in=[...]` takes one of several values. `price__gte`, `__gt`, `__lte` and `__lt` are bounds.
+        A type checker understands the other form, `where(Article.price).at_least(5)`.
         """
-        if not conditions:
-            raise TypeError('where() needs a field, as in where(country="NO")')
+        if (field is None) == (not conditions):
+            raise TypeError('where() needs a field, as in where(country="NO") or where(User.country).equals("NO")')
+        if field is not None:
+            return Condition(self, self._name_of(field))
         query = self
         for name, value in conditions.items():
-            query = narrowed = query._with_condition(name, value)
+            is_field = name in self._source.cls._forms or "__" not in name
+            of, _, how = (name, "", "") if is_field else name.rpartition("__")
+            query = narrowed = query._with_condition(of, how, value)
         return narrowed
 
-    def order_by(self, field: str, *, descending: bool = False) -> "Query[T]":
-        codec = self._codec_of(field)
-        return self._then(lambda query: query.order_by(field, descending), codec=codec, has_order=True)
+    def order_by(self, field: object, *, descending: bool = False) -> "Query[T]":
+        """Name the field as "created" or as `Article.created`."""
+        name = self._name_of(field)
+        return self._then(lambda query: query.order_by(name, descending), codec=self._codec_of(name), has_order=True)
 
-    def _count_by(self, field: str, *, limit: int | None = None) -> Steps[list[Counted]]:
+    def _count_by(self, field: object, *, limit: int | None = None) -> Steps[list[Counted]]:
         """How many objects have each value, or each element. The most frequent value comes first.
 
         Without a limit it has 100 values at most, and warns if more follow.
         """
+        field = self._name_of(field)
         codec = self._codec_of(field)
         limit = self._source.limit if limit is None else checked(limit, "limit")
         found, _, total, _ = yield (yield from self._make()).count_by(field, _COUNTS if limit is None else limit)
@@ -126,8 +153,8 @@ class _Selection(Generic[T]):
 
         return Loop(begin)
 
-    def _with_condition(self, name: str, value: Any) -> "Query[T]":
-        field, _, how = (name, "", "") if name in self._source.cls._forms or "__" not in name else name.rpartition("__")
+    def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
+        name = f"{field}__{how}" if how else field
         codec = self._codec_of(field)
 
         def native(one: object) -> object:
@@ -151,6 +178,16 @@ class _Selection(Generic[T]):
             raise TypeError(f"{name} takes a list of values, and got {value!r}")
         values = [native(one) for one in value]
         return self._then(lambda q: q.where_any(field, codec.kind, values), codec=None, has_order=False)
+
+    def _name_of(self, field: object) -> str:
+        if isinstance(field, str):
+            return field
+        cls = self._source.cls
+        for name in cls._forms:
+            if any(vars(base).get(name, cls) is field for base in cls.__mro__):
+                return name
+        example = f"{cls.__name__}.{next(iter(cls._forms))}"
+        raise error("not_indexed", f"this is no field of '{cls.__name__}'; name one as in {example}")
 
     def _codec_of(self, field: str) -> Codec:
         cls = self._source.cls
@@ -189,6 +226,34 @@ class _Selection(Generic[T]):
 
     def _then(self, change: _Change, **news: Any) -> "Query[T]":
         return Query(self._source._replace(**news) if news else self._source, (*self._changes, change))
+
+
+class Condition(Generic[T, V]):
+    """A field, and the type of its values. Each method gives the query with that condition."""
+
+    def __init__(self, of: _Selection[T], field: str) -> None:
+        of._codec_of(field)  # refuses a field without an index
+        self._of = of
+        self._field = field
+
+    def equals(self, value: V) -> "Query[T]":
+        """For a Set: it has this element."""
+        return self._of._with_condition(self._field, "", value)
+
+    def one_of(self, values: Iterable[V]) -> "Query[T]":
+        return self._of._with_condition(self._field, "in", values)
+
+    def at_least(self, value: V) -> "Query[T]":
+        return self._of._with_condition(self._field, "gte", value)
+
+    def above(self, value: V) -> "Query[T]":
+        return self._of._with_condition(self._field, "gt", value)
+
+    def at_most(self, value: V) -> "Query[T]":
+        return self._of._with_condition(self._field, "lte", value)
+
+    def below(self, value: V) -> "Query[T]":
+        return self._of._with_condition(self._field, "lt", value)
 
 
 class Objects(_Selection[T]):

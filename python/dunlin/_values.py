@@ -3,20 +3,34 @@
 import contextlib
 import dataclasses
 import enum
+import json
 import math
 import numbers
 import types
 import typing
 from collections.abc import Callable, Iterable
-from datetime import UTC, datetime, timedelta
-from typing import Annotated, Any, TypeAlias
+from datetime import UTC, date, datetime, time, timedelta
+from decimal import Decimal
+from typing import Annotated, Any, Literal, TypeAlias
+from uuid import UUID
 
 from . import _native
 from ._caller import is_adding, warn
-from ._plain import Marked
+from ._plain import Marked, frozen
 
 UInt: TypeAlias = Annotated[int, "unsigned"]
 """An unsigned number of C++."""
+
+Json: TypeAlias = Annotated[Any, "json"]
+"""What the module json can write and read. Assign it as a whole."""
+
+
+@dataclasses.dataclass(frozen=True)
+class Places:
+    """`Annotated[Decimal, Places(2)]` reads with two digits behind the point, and refuses a value that needs more."""
+
+    count: int
+
 
 Duration: TypeAlias = float | timedelta
 
@@ -41,11 +55,15 @@ def require_argument(name: str, value: object, kind: type, advice: str) -> None:
 
 
 SURELY_FITS = 2**17  # characters; a value has at most 1 MiB
-_NATIVE_TYPES: dict[str, type] = {"i": int, "u": int, "d": float, "b": bool, "s": str}
+_NATIVE_TYPES: dict[str, type] = {"i": int, "u": int, "d": float, "b": bool, "s": str, "n": str}
 
 
 class Codec:
-    """A type of values. The C++ half takes numbers and strings as they are, and all else as bytes."""
+    """A type of values. The C++ half takes numbers and strings as they are, decimals as text, and all else as bytes."""
+
+    empty: object = None  # the native that an empty field reads as, if the zero of its kind is no value of this type
+    needs_default = False  # an empty field reads as a value that nobody has chosen
+    has_order = True
 
     def __init__(self, name: str, kind: str) -> None:
         self.name = name
@@ -113,6 +131,7 @@ class _Compound(Codec):
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _MICROSECOND = timedelta(microseconds=1)
+_PLACES_MAX = 255
 _COUNT = Codec("unsigned", "u")
 _STRING = Codec("string", "s")
 _PLAIN: dict[object, Codec] = {
@@ -165,26 +184,189 @@ class _Time(Codec):
         return _EPOCH + native // 1000 * _MICROSECOND
 
 
+class _Date(_Time):
+    """Its midnight in UTC."""
+
+    def to_native(self, value: date) -> int:
+        require(value, date)
+        if isinstance(value, datetime):
+            raise TypeError("a date is needed here, not a datetime; use its date()")
+        return super().to_native(datetime.combine(value, time(), UTC))
+
+    sought = to_native
+
+    def from_native(self, native: int) -> Any:
+        return super().from_native(native).date()
+
+
+class _TimeSpan(Codec):
+    def __init__(self) -> None:
+        super().__init__("int", "i")
+
+    def to_native(self, value: timedelta) -> int:
+        require(value, timedelta)
+        if value % _MICROSECOND:
+            raise ValueError(f"{value} has nanoseconds, and would read back without them; round it to microseconds")
+        nanoseconds = value // _MICROSECOND * 1000
+        if abs(nanoseconds) >= 2**63:
+            raise ValueError(f"{value} is out of range; a timedelta has at most 292 years")
+        return nanoseconds
+
+    sought = to_native
+
+    def from_native(self, native: int) -> timedelta:
+        return native // 1000 * _MICROSECOND
+
+
+class _Decimal(Codec):
+    def __init__(self, places: int | None = None) -> None:
+        super().__init__("decimal", "n")
+        if places is not None and not (isinstance(places, int) and 0 <= places <= _PLACES_MAX):
+            raise TypeError(f"Places({places!r}): pass a number from 0 to {_PLACES_MAX}")
+        self._places = places
+
+    def to_native(self, value: object) -> str:
+        native = self.sought(value)
+        if self._places is not None and len(native.partition(".")[2]) > self._places:
+            raise ValueError(f"{native} has more than {self._places} places; round it with quantize()")
+        return native
+
+    def sought(self, value: object) -> str:
+        if isinstance(value, bool) or not isinstance(value, Decimal | int):
+            raise TypeError(f"a Decimal is needed here, not {type(value).__name__}")
+        native: str = _native.decode("n", _native.encode("n", str(Decimal(value))))
+        return native
+
+    def from_native(self, native: str) -> Decimal:
+        whole, _, fraction = native.partition(".")
+        return Decimal(f"{whole}.{fraction.ljust(self._places or 0, '0')}")
+
+
+class _Uuid(Codec):
+    """A string that another program has spelt differently stays a plain string, because no query would find it."""
+
+    empty = str(UUID(int=0))
+
+    def __init__(self) -> None:
+        super().__init__("string", "s")
+
+    def to_native(self, value: object) -> str:
+        require(value, UUID)
+        return str(value)
+
+    sought = to_native
+
+    def from_native(self, native: str) -> object:
+        with contextlib.suppress(ValueError):
+            if str(value := UUID(native)) == native:
+                return value
+        return native or UUID(int=0)
+
+
 class _Enum(Codec):
     """A value that only a newer program knows stays a plain number or string. An empty field has the first member."""
 
-    def __init__(self, of: type[enum.Enum], plain: Codec) -> None:
+    def __init__(self, of: type[enum.Enum]) -> None:
+        kinds = {int if issubclass(of, int) else str} if issubclass(of, int | str) else {type(m.value) for m in of}
+        self._is_by_name = kinds not in ({int}, {str})
+        plain = _PLAIN[int if kinds == {int} else str]
         super().__init__(plain.name, plain.kind)
         self.of = of
+        if len(of) and not issubclass(of, enum.Flag):
+            self.needs_default = True
+            self.empty = self.to_native(self.from_native(plain.native_type()))
 
     def to_native(self, value: object) -> object:
-        return self.of(value).value
+        if not issubclass(self.of, int | str):
+            require(value, self.of)
+        member = self.of(value)
+        return member.name if self._is_by_name else member.value
 
     def sought(self, value: object) -> object:
         with contextlib.suppress(ValueError):
             value = self.to_native(value)
         return super().sought(value)
 
-    def from_native(self, native: object) -> object:
+    def from_native(self, native: Any) -> object:
         try:
-            return self.of(native)
-        except ValueError:
+            return self.of[native] if self._is_by_name else self.of(native)
+        except (ValueError, KeyError):
             return native or next(iter(self.of))
+
+
+class _Literal(Codec):
+    """Like an enum."""
+
+    needs_default = True
+
+    def __init__(self, choices: tuple[object, ...]) -> None:
+        kinds = {type(choice) for choice in choices}
+        if kinds not in ({int}, {str}, {bool}):
+            raise TypeError(f"the choices {choices!r} must all be strings, or all be whole numbers")
+        plain = _PLAIN[kinds.pop()]
+        super().__init__(plain.name, plain.kind)
+        self._choices = choices
+        self.empty = self.from_native(self.native_type())
+
+    def to_native(self, value: object) -> object:
+        native = super().to_native(value)
+        if native not in self._choices:
+            raise ValueError(f"{value!r} is not one of {', '.join(map(repr, self._choices))}")
+        return native
+
+    def from_native(self, native: object) -> object:
+        return native if native or native in self._choices else self._choices[0]
+
+
+class _Json(Codec):
+    """Its text. An empty field is None."""
+
+    has_order = False
+
+    def __init__(self) -> None:
+        super().__init__("string", "s")
+
+    def to_native(self, value: object) -> str:
+        text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
+        if (read := json.loads(text)) != value:
+            raise ValueError(f"{value!r:.80} would read back as {read!r:.80}; JSON has no tuples, and strings as keys")
+        return text
+
+    def from_native(self, native: str) -> object:
+        try:
+            return frozen(json.loads(native or "null"))
+        except (ValueError, RecursionError):
+            warn(f"another program has stored {native!r:.80}, which is no JSON; it reads as a string")
+            return native
+
+
+class _Model(_Json):
+    """A model of pydantic. An empty field has the defaults of the model, and is None if a member has none."""
+
+    def __init__(self, of: Any) -> None:
+        super().__init__()
+        if not of.model_config.get("frozen"):
+            raise TypeError(f"changes inside a {of.__name__} would be lost; declare it with frozen=True")
+        self._of = of
+        self.needs_default = any(member.is_required() for member in of.model_fields.values())
+
+    def to_native(self, value: Any) -> str:
+        require(value, self._of)
+        text: str = value.model_dump_json(by_alias=True, round_trip=True)
+        read = self._of.model_validate_json(text)
+        if type(read) is not type(value) or dict(read) != dict(value):
+            raise ValueError(f"{value!r:.80} would read back as {read!r:.80}; only its JSON is stored")
+        return text
+
+    def from_native(self, native: str) -> object:
+        if not native:
+            return None if self.needs_default else self._of()
+        try:
+            return self._of.model_validate_json(native)
+        except ValueError:
+            warn(f"a stored {self._of.__name__} is not valid any more, and is not checked; give new members a default")
+            members = super().from_native(native)
+            return self._of.model_construct(**members if isinstance(members, dict) else {})
 
 
 def _warn_of_other_type(what: str) -> None:
@@ -196,6 +378,7 @@ class _Optional(_Compound):
         super().__init__(f"variant<{of.name}>", "a")
         self.of = of
         self.structs = of.structs
+        self.has_order = of.has_order
 
     def layout(self, name: str) -> _native.Layout:
         return _native.Layout(name, self.kind, [self.of.layout("")])
@@ -317,12 +500,17 @@ class _Int(Marked, int):
         return self._sum(result) if type(result) is int else result
 
 
+_SUMS = (float, Decimal, timedelta)
+
+
 class Watched(Codec):
     """The values of one field. It refuses += and -= on numbers."""
 
-    def __init__(self, of: Codec) -> None:
+    def __init__(self, of: Codec, default: object = None) -> None:
+        """`default` is a native."""
         super().__init__(of.name, of.kind)
         self._of = of
+        self._default = default
         self._read: Any = type("int", (_Int,), {"__slots__": ()})
         self._read._sum = type("int", (self._read,), {"__slots__": ()})  # type: ignore[attr-defined]
 
@@ -331,23 +519,27 @@ class Watched(Codec):
 
     def from_native(self, native: object) -> Any:
         """None is the state of a value that was never written."""
+        native = self._default if native is None else native
         value = self._of.decode(b"", "") if native is None else self._of.from_native(native)
         return self._read(value) if type(value) is int else value
 
     def assigned(self, value: object) -> Any:
         """`to_native` for a value that replaces another."""
-        if type(value) is self._read._sum or (isinstance(value, float) and is_adding()):
+        if type(value) is self._read._sum or (isinstance(value, _SUMS) and is_adding()):
             raise TypeError("+= and -= on a plain number would lose the additions of others; use a dunlin.Counter")
         return self._of.to_native(value)
 
 
+_CONVERTED = {datetime: _Time(), date: _Date(), timedelta: _TimeSpan(), Decimal: _Decimal(), UUID: _Uuid()}
 FIELD_MARKS = ("flag", "maximum", "minimum", "indexed")
 
 
 def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
     """For the metadata of an Annotated that have no effect. Other strings are comments."""
     for mark in marks:
-        if not isinstance(mark, str):
+        if isinstance(mark, Places):
+            warn(f"{annotation!r}: Places has no effect here; it must enclose a Decimal, without | None")
+        elif not isinstance(mark, str):
             warn(f"{annotation!r}: dunlin ignores {mark!r}; check values before you store them")
         elif mark in FIELD_MARKS:
             warn(f"{annotation!r}: {mark.title()} has no effect here; it must enclose a whole field, without | None")
@@ -358,8 +550,15 @@ def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
     if annotation in outer:
         raise TypeError(f"a {annotation.__name__} cannot contain itself")
     if origin is Annotated:
-        warn_of_marks(annotation, arguments[1:])
-        return _COUNT if "unsigned" in arguments[1:] else codec_of(arguments[0], outer)
+        base, *marks = arguments
+        places = next((mark for mark in marks if isinstance(mark, Places)), None) if base is Decimal else None
+        warn_of_marks(annotation, [mark for mark in marks if mark is not places])
+        if places:
+            return _Decimal(places.count)
+        return _COUNT if "unsigned" in marks else _Json() if base is Any and "json" in marks else codec_of(base, outer)
+    if origin is Literal:
+        choices = _Literal(tuple(choice for choice in arguments if choice is not None))
+        return _Optional(choices) if None in arguments else choices
     if origin in (types.UnionType, typing.Union) and len(arguments) == 2 and type(None) in arguments:
         return _Optional(codec_of(arguments[arguments[0] is type(None)], outer))
     if origin is tuple and arguments[1:] == (...,):
@@ -367,13 +566,16 @@ def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
     if isinstance(annotation, type):
         if annotation in _PLAIN:
             return _PLAIN[annotation]
-        if annotation is datetime:
-            return _Time()
-        if issubclass(annotation, enum.Enum) and issubclass(annotation, int | str):
-            return _Enum(annotation, _PLAIN[int if issubclass(annotation, int) else str])
+        if annotation in _CONVERTED:
+            return _CONVERTED[annotation]
+        if issubclass(annotation, enum.Enum):
+            return _Enum(annotation)
+        if hasattr(annotation, "model_validate_json"):
+            return _Model(annotation)
         if dataclasses.is_dataclass(annotation):
             return _Struct(annotation, outer)
     raise TypeError(
-        f"{annotation!r} is no value; use int, float, bool, str, bytes, datetime, an IntEnum or StrEnum, a frozen "
-        "dataclass, tuple[T, ...] or T | None. Collections that change are dunlin.Set, dunlin.Map and dunlin.List"
+        f"{annotation!r} is no value; use int, float, bool, str, bytes, Decimal, UUID, datetime, date, timedelta, an "
+        "Enum, a Literal, dunlin.Json, a frozen dataclass or pydantic model, tuple[T, ...] or T | None. "
+        "Collections that change are dunlin.Set, dunlin.Map and dunlin.List"
     )

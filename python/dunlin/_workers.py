@@ -2,6 +2,7 @@
 
     folder        locked while a worker starts, so that the next one finds its address; it has the disk's name
     cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
+    written       the last change for which each worker has answered a request (_board.py)
     alone         the workers have a port that other machines could use, but know only each other
 """
 
@@ -61,6 +62,9 @@ class Folder:
         self._starting: IO[str] | None = None
         self._wanted: int | None = None
         self._has_warned_of_copy = False
+
+    def file(self, name: str) -> Path:
+        return self._path / name
 
     def enter(self, waited: float) -> dict[str, str] | None:
         """Returns the options of this worker, or None if it has to try again later."""

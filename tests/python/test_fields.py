@@ -38,7 +38,7 @@ class Thing(dunlin.Object):
     level: int
     weight: float
     born: datetime
-    colour: Colour
+    colour: Colour = Colour.RED
     home: Place
     note: str | None
     age: int | None

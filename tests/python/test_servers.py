@@ -50,21 +50,23 @@ def test_the_readme_runs_on_two_nodes_and_the_server_joins_them(server, start):
     eventually(lambda: ask("GET", f"{gateway}/v1/main/Page/home")["visits"] == 10)
 
 
-def survive_a_kill_and_a_reload(process, write, count_after):
+def survive_a_kill_and_a_reload(process, write, count):
     """Each confirmed write counts once, and only the first file may stay without a worker."""
     written = []
 
     def write_until(is_done):
         def step():
             with ThreadPoolExecutor(8) as pool:
-                written.extend(pool.map(lambda _: write()["token"], range(16)))
+                written.extend(pool.map(lambda _: write(), range(16)))
             return is_done()
 
         eventually(step)
-        assert count_after(written[-1]) >= 1  # the client reads its own write at any worker
-        eventually(lambda: count_after(written[-1]) == len(written))
+        eventually(lambda: count() == len(written))
 
     write_until(lambda: len(workers()) == 3)
+    for _ in range(30):  # the client reads its own write at any worker
+        written.append(write())
+        assert count() == len(written)
     born, killed = time.monotonic(), workers()[1]
     os.kill(killed, signal.SIGKILL)
     eventually(lambda: not Path(f"/proc/{killed}").exists())
@@ -84,7 +86,7 @@ def survive_a_kill_and_a_reload(process, write, count_after):
 def test_fastapi_under_uvicorn(server):
     process, url = server("uvicorn", "pages:app", "--workers", "3")
     page = f"{url}/pages/home"
-    survive_a_kill_and_a_reload(process, lambda: ask("POST", page), lambda t: ask("GET", page, token=t)["visits"])
+    survive_a_kill_and_a_reload(process, lambda: ask("POST", page), lambda: ask("GET", page)["visits"])
     assert list(ask("GET", f"{url}/top")) == ["home"]
 
 
@@ -94,7 +96,7 @@ def test_django_under_gunicorn(server):
     eventually(lambda: len(workers()) == 3)
     cart = f"{url}/carts/ada"
     survive_a_kill_and_a_reload(
-        process, lambda: ask("POST", f"{cart}?sku=nail"), lambda t: ask("GET", cart, token=t)["items"]["nail"]
+        process, lambda: ask("POST", f"{cart}?sku=nail"), lambda: ask("GET", cart)["items"]["nail"]
     )
 
 

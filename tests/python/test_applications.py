@@ -1,0 +1,286 @@
+"""What a web application needs: middleware, response models, test fixtures and checked queries (docs/python_web.md)."""
+
+import asyncio
+import json
+import re
+import subprocess
+import sys
+import threading
+from datetime import date
+from decimal import Decimal
+from pathlib import Path
+
+import dunlin
+import pydantic
+import pytest
+from conftest import TOP, run_script
+from fastapi import FastAPI
+
+
+class Line(dunlin.Object):
+    count: dunlin.Counter
+
+
+class Article(dunlin.Object):
+    title: dunlin.Indexed[str] = "untitled"
+    likes: dunlin.Indexed[dunlin.Counter]
+    tags: dunlin.Indexed[dunlin.Set[str]]
+    price: Decimal
+    day: date | None
+    body: dunlin.Text
+    lines: dunlin.Map[str, Line]
+    options: dunlin.Json
+
+
+def call_asgi(app, method, path, **headers):
+    sent = []
+    scope = {"type": "http", "method": method, "path": path, "query_string": b""}
+    scope["headers"] = [(name.replace("_", "-").encode(), value.encode()) for name, value in headers.items()]
+
+    async def receive():
+        return {"type": "http.request"}
+
+    async def send(message):
+        sent.append(message)
+
+    asyncio.run(app(scope, receive, send))
+    assert sent[0]["status"] == 200
+    return json.loads(sent[1]["body"]), {name.decode(): value.decode() for name, value in sent[0]["headers"]}
+
+
+def asgi_site(node, **options):
+    app = FastAPI()
+    app.add_middleware(dunlin.AsgiMiddleware, node=node, **options)
+    space = node.space(options.get("space", "main"))
+
+    @app.post("/")
+    async def add():
+        (await space.aopen(Line, "one")).count += 1
+
+    @app.get("/")
+    async def show():
+        return (await space.aopen(Line, "one")).count
+
+    return lambda method, **headers: call_asgi(app, method, "/", **headers)
+
+
+def wsgi_site(node, **options):
+    space = node.space(options.get("space", "main"))
+
+    def app(environ, start_response):
+        line = space.open(Line, "one")
+        if environ["REQUEST_METHOD"] == "POST":
+            line.count += 1
+        start_response("200 OK", [])
+        return [str(line.count).encode()]
+
+    wrapped = dunlin.WsgiMiddleware(app, node, **options)
+
+    def call(method, **headers):
+        sent = {}
+        environ = {"REQUEST_METHOD": method, **{f"HTTP_{name.upper()}": value for name, value in headers.items()}}
+        return json.loads(b"".join(wrapped(environ, lambda _, headers: sent.update(headers)))), sent
+
+    return call
+
+
+sites = pytest.mark.parametrize("site", [asgi_site, wsgi_site])
+
+
+@sites
+@pytest.mark.parametrize("space", ["main", "other"])
+def test_a_client_without_cookies_reads_its_writes_at_any_worker(site, space):
+    with dunlin.Node(data="state") as a, dunlin.Node(data="state") as b, dunlin.Node(data="state") as c:
+        workers = [site(node, timeout=60, space=space) for node in (a, b, c)]
+        for count in range(1, 100):
+            workers[count % 2]("POST")
+            assert workers[2]("GET")[0] == count
+
+
+@sites
+@pytest.mark.parametrize("way", ["cookie", "dunlin_token"])
+def test_a_client_with_its_token_reads_its_writes_on_another_machine(pair, site, way):
+    first, second = (site(node, timeout=60) for node in pair)
+    for count in range(1, 100):
+        headers = first("POST")[1]
+        token = "a=b; " + headers["set-cookie"].split(";")[0] if way == "cookie" else headers["dunlin-token"]
+        assert second("GET", **{way: token})[0] == count
+
+
+@sites
+def test_a_token_that_never_arrives_costs_one_wait_and_no_answer(site, caplog):
+    with dunlin.Node() as lost, dunlin.Node(data="state") as node:
+        token = site(lost, saved=True)("POST")[1]["dunlin-token"]
+        call = site(node, timeout=0.01)
+        assert "Max-Age=0" in call("GET", cookie=f"dunlin-token={token}")[1]["set-cookie"]
+        assert caplog.text.count("has not arrived") == 1
+        Path("state/written").write_bytes(b"\xff" * 80 + f"{dunlin._waiting.steady_time():.0f} {token}".ljust(80).encode())
+        for bad in "", "x", "é\r\n", "A" * 10_000:
+            answer, headers = call("GET", dunlin_token=bad)
+            assert answer == 0 and "set-cookie" not in headers
+        assert caplog.text.count("has not arrived") == 2
+
+
+@sites
+def test_requests_go_on_if_the_folder_takes_no_notes(site, caplog):
+    Path("state/written").mkdir(parents=True)
+    with dunlin.Node(data="state") as node:
+        call = site(node)
+        assert "dunlin-token" in call("POST")[1] and call("GET")[0] == 1
+    assert "may not read their own writes" in caplog.text
+
+
+def test_an_answer_that_has_waited_for_the_disk_outlasts_a_kill():
+    script = """
+        import os
+        node = dunlin.Node(data="state", save_delay=1)
+        node.open(Page, "first").visits += 1
+        node.receipt().saved()
+        def app(environ, start_response):
+            node.open(Page, "home").visits += 1
+            start_response("200 OK", [])
+        dunlin.WsgiMiddleware(app, node, saved=True)({}, lambda *_: os._exit(0))
+    """
+    run_script(script)
+    assert run_script('print(dunlin.Node(data="state").open(Page, "home").visits)') == "1"
+
+
+# ---- atomics
+
+
+def test_an_atomic_opens_cold_objects_also_as_the_first_call_after_a_start():
+    node = dunlin.Node(data="state")
+    for count in 1, 2, 3:
+        with node:
+            with pytest.raises(KeyError), node.atomic():
+                node.open(Line, "one").count += 100
+                raise KeyError
+            with node.atomic():
+                node.open(Line, "two").count += 1
+                assert (node.open(Line, "one").count, node.open(Line, "two").count) == (0, count)
+                with pytest.raises(dunlin.BadValue):
+                    node.open(Line, "")
+
+
+def test_an_atomic_of_a_new_node_waits_for_the_cluster_as_open_does():
+    async def count_at(node):
+        with node.atomic():
+            return (await node.aopen(Line, "one")).count
+
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
+        a.open(Line, "one").count += 5
+        with dunlin.Node(data="b", join=a.address, sync_deadline=60) as b:
+            assert asyncio.run(count_at(b)) == 5
+
+
+def test_atomics_with_cold_objects_lose_nothing_while_a_peer_changes_them():
+    def add(node):
+        for step in range(3000):
+            with node.atomic():
+                article = node.open(Article, str(step * 7 % 1000))
+                article.likes += 1
+                article.options = "x" * 300
+
+    with dunlin.Node(data="state", memory=200_000) as a, dunlin.Node(data="state", memory=200_000) as b:
+        other = threading.Thread(target=add, args=(a,))
+        other.start()
+        add(b)
+        other.join()
+        for node, peer in (a, b), (b, a):
+            node.reach(peer.receipt().token, 60)
+            assert {node.open(Article, str(key)).likes for key in range(1000)} == {6}
+
+
+# ---- FastAPI, mypy and pytest
+
+
+def test_a_class_is_a_response_model(node):
+    app = FastAPI()
+    article = node.open(Article, "one")
+    article.tags.add("go")
+    article.price = Decimal("1.5")
+    article.lines["a"].count += 2
+    article.options = {"a": [1]}
+
+    class Page(pydantic.BaseModel):
+        articles: list[Article]
+
+    @app.get("/one", response_model_exclude={"body"})
+    async def one() -> Article:
+        return article
+
+    @app.get("/page")
+    async def page() -> Page:
+        return Page(articles=[article])
+
+    shown = {"title": "untitled", "likes": 0, "tags": ["go"], "price": "1.5", "day": None}
+    shown |= {"lines": {"a": {"count": 2}}, "options": {"a": [1]}}
+    assert call_asgi(app, "GET", "/one")[0] == shown
+    assert call_asgi(app, "GET", "/page")[0] == {"articles": [shown | {"body": ""}]}
+    fields = app.openapi()["components"]["schemas"]["Article"]["properties"]
+    assert (fields["likes"]["type"], fields["tags"]["items"]) == ("integer", {"type": "string"})
+
+
+def test_a_query_can_name_the_fields_of_its_class(node):
+    for likes in range(1, 5):
+        article = node.open(Article, str(likes))
+        article.likes += likes
+        article.tags.add("odd" if likes % 2 else "even")
+    articles, likes = node.all(Article), node.all(Article).where(Article.likes)
+    counts = [query.count() for query in (likes.at_least(2), likes.above(2), likes.at_most(1), likes.below(1))]
+    assert counts == [3, 2, 1, 0] and likes.one_of([1, 4, 9]).count() == 2
+    odd = articles.where(Article.tags).equals("odd").order_by(Article.likes, descending=True)
+    assert odd.rows() == [("3", 3), ("1", 1)]
+    assert articles.count_by(Article.title) == [("untitled", 4)]
+    for field in Line.count, Article.price, 5:
+        with pytest.raises(dunlin.BadCall, match="no field"):
+            articles.where(field)
+
+
+CHECKED = """
+import dunlin
+
+class Article(dunlin.Object):
+    title: dunlin.Indexed[str] = "untitled"
+    likes: dunlin.Indexed[dunlin.Counter]
+    tags: dunlin.Indexed[dunlin.Set[str]]
+    year: dunlin.Indexed[int | None]
+
+articles = dunlin.Node().all(Article)
+articles.where(Article.title).equals("a").where(Article.likes).above(5).order_by(Article.year).rows()
+articles.where(Article.tags).one_of(["a"]).where(Article.year).equals(None).where(title="a").count()
+articles.where(Article.titel).equals("a")  # wrong
+articles.where(Article.title).equals(5)  # wrong
+articles.where(Article.likes).above("5")  # wrong
+articles.where(Article.tags).equals(["a"])  # wrong
+articles.where(Article.year).one_of(["2026"])  # wrong
+articles.order_by(Article.created)  # wrong
+"""
+
+
+def test_mypy_finds_a_wrong_field_or_value_in_a_query():
+    Path("app.py").write_text(CHECKED)
+    done = subprocess.run([sys.executable, "-m", "mypy", "app.py"], capture_output=True, text=True, check=False)
+    wrong = [str(number) for number, line in enumerate(CHECKED.splitlines(), 1) if line.endswith("# wrong")]
+    assert re.findall(r"app.py:(\d+): error", done.stdout) == wrong
+
+
+def test_the_fixture_gives_each_test_fresh_nodes_and_leaves_their_folder_alone():
+    app, tests = re.findall(r"```python\n# (?:app|test_app).py\n(.*?)```", (TOP / "docs/python_web.md").read_text(), re.DOTALL)
+    Path("app.py").write_text(app)
+    Path("test_app.py").write_text(tests + "\ntest_again = test_a_visit_counts\n")
+    done = subprocess.run([sys.executable, "-B", "-m", "pytest", "-q"], capture_output=True, text=True, check=False)
+    assert "2 passed" in done.stdout, done.stdout
+    assert not Path("state").exists()
+
+
+def test_a_node_has_its_own_data_again_after_a_test(monkeypatch):
+    node = dunlin.Node(data="state")
+    node.open(Line, "one").count += 1
+    monkeypatch.setenv("DUNLIN_LISTEN", "no address")
+    with dunlin.fresh_nodes():
+        node.open(Line, "one").count += 10
+        assert node.open(Line, "one").count == 10
+    monkeypatch.delenv("DUNLIN_LISTEN")
+    assert node.open(Line, "one").count == 1
+    node.stop()
