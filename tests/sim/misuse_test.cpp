@@ -161,14 +161,14 @@ TEST_F(misuse, of_calls_that_wait_inside_an_atomic_lets_them_run_after_it) {
     expect_answers({error_code()});
 }
 
-TEST_F(misuse, of_a_type_that_only_the_file_knows_inside_an_atomic) {
+TEST_F(misuse, does_not_include_the_first_use_of_a_type_inside_an_atomic) {
     p = {};
     c.stop(0);
     c.restart(0);
     auto& again = c.node(0);
     dunlin::any_objects(again.space("main")).open("purse", "p", noted());
     c.advance(1s);
-    EXPECT_REFUSED(again.atomic([&] { again.local<purse>("p"); }), node_errc::bad_call);
+    EXPECT_TRUE(again.atomic([&] { return again.local<purse>("p").exists(); }));
     EXPECT_EQ(spend(c, 0, 10), answer::spent);
 }
 
