@@ -15,6 +15,10 @@ dunlin::struct_shapes ask_fields(connection& node, std::string const& space, std
             if (auto const* const inner = f.as_object().if_contains("inner"))
                 of_struct.back().inner = inner->as_string().at(0);
             of_struct.back().has_times = f.as_object().contains("times");
+            of_struct.back().is_unique = f.as_object().contains("unique");
+            if (auto const* const was = f.as_object().if_contains("was")) of_struct.back().was = was->as_string();
+            if (auto const* const to = f.as_object().if_contains("to"))
+                of_struct.back().converts_to = to->as_string().at(0);
         }
     }
     return all;

@@ -93,9 +93,10 @@ class importer {
         auto it = fields_.find({space, type});
         if (it != fields_.end()) return it->second;
         if (auto const known = node_.ask({"fields", space, type}); known.text.starts_with("dunlin.node.unknown_type"))
-            throw std::runtime_error(
-                "the node does not know the type '" + type + "' in the space '" + space +
-                "'; `dunlin ls` lists the types. Its program can name it at the start, with declare<" + type + ">()");
+            throw std::runtime_error("the node does not know the type '" + type + "' in the space '" + space +
+                                     "'; `dunlin ls` lists the types, and --space names another space. Its program can "
+                                     "name the type at the start, with declare<" +
+                                     type + ">(), or in Python with node.declare()");
         return fields_[{space, type}] = ask_fields(node_, space, type).at(type);
     }
 
@@ -136,14 +137,20 @@ public:
         counts = {{"created", 0}, {"skipped", 0}, {"empty", 0}};
         std::ifstream in(file, std::ios::binary);
         auto const size = double(std::filesystem::file_size(file));
-        boost::unordered_flat_map<dunlin::octets<16>, place> lines; // by the hash of the object's name
+        boost::unordered_flat_map<dunlin::octets<16>, place> lines; // by the hash of a key, or of a unique value
         progress shown;
         auto const take = [&](row&& r) {
             shown.show(writes ? "importing" : "checking", double(r.bytes_read) / size);
-            if (!writes) {
+            auto const require_once = [&](std::string const& field, std::string const& what) {
                 auto const [first, is_new] =
-                    lines.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + r.key), r.at);
-                if (!is_new) throw bad_row(r.at, "", "the key '" + r.key + "' is also in " + first->second.text());
+                    lines.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + field + '\0' + what), r.at);
+                if (!is_new) throw bad_row(r.at, field, what + " is also in " + first->second.text());
+            };
+            if (!writes) {
+                require_once("", "the key '" + r.key + "'");
+                for (auto const& f : fields_of(r.space, r.type))
+                    if (auto const* const v = f.is_unique ? r.value.if_contains(f.name) : nullptr; v && !v->is_null())
+                        require_once(f.name, "the unique value " + dunlin::json_text(*v));
             }
             auto values = dunlin::json_text(std::move(r.value));
             bool const is_large = values.size() > bytes_max;

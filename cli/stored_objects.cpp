@@ -38,7 +38,39 @@ json::value value_of(dunlin::object const& o, field_shape const& f, dunlin::stru
         field.type->to_json(field.value, value);
         keep_lasting(shapes, f.kind, value);
     }
-    return with_date(f, std::move(value));
+    return value;
+}
+
+std::string earlier_name(field_shape const& f, char was) { return f.name + ":R" + was; }
+
+/// Makes the values show what the program reads. What only the program can convert stays in the earlier field.
+void convert(dunlin::object const& o, field_shape const& f, json::object& values) {
+    auto const old = dunlin::earlier_value_in(*o.undeclared, f.name, f.kind, f.was);
+    for (auto const was : f.was)
+        if (!old || old->first != was) values[earlier_name(f, was)] = nullptr;
+    if (!old) return;
+    auto const converted =
+        f.converts_to ? dunlin::usual_conversion(old->first, f.converts_to, "")(old->second) : std::nullopt;
+    json::value shown;
+    if (converted) dunlin::value_to_json(f.converts_to, *converted, shown);
+    auto& value = values[f.name];
+    if (f.kind != "C") {
+        value = std::move(shown);
+    } else if (converted) { // a counter wraps
+        value = std::int64_t(std::uint64_t(value.to_number<std::int64_t>()) +
+                             std::uint64_t(shown.to_number<std::int64_t>()));
+    }
+}
+
+json::object values_of(dunlin::object const& o, std::vector<field_shape> const& fields,
+                       dunlin::struct_shapes const& shapes) {
+    json::object all, shown;
+    for (auto const& f : fields) all[f.name] = value_of(o, f, shapes);
+    for (auto const& f : fields)
+        if (!f.was.empty() && o.undeclared) convert(o, f, all);
+    for (auto const& f : fields)
+        if (auto& one = all[f.name]; !one.is_null()) shown[f.name] = with_date(f, std::move(one));
+    return shown;
 }
 
 class object_reader {
@@ -69,12 +101,13 @@ class object_reader {
         auto const shapes = shapes_of(in, space, type);
         auto fields = shapes.at(name);
         std::erase_if(fields, [](field_shape const& f) { return !dunlin::is_lasting(f.kind); });
+        for (auto const& now : shapes.at(name))
+            for (auto const was : now.converts_to ? now.was : std::string())
+                std::erase_if(fields, [&](field_shape const& f) { return f.name == earlier_name(now, was); });
         if (from_.begin_type) from_.begin_type(fields);
         node.each_object(in, &type, [&](dunlin::object const& o) {
             if (!o.shows()) return;
-            stored_object found{in.name(), space, name, o.key, {}};
-            for (auto const& f : fields)
-                if (auto one = value_of(o, f, shapes); !one.is_null()) found.value[f.name] = std::move(one);
+            stored_object found{in.name(), space, name, o.key, values_of(o, fields, shapes)};
             take_(found);
         });
     }

@@ -46,6 +46,13 @@ void counter::own_body() {
     many_ = 1;
 }
 
+void counter::borrow(std::int64_t n) {
+    if (n == borrowed()) return;
+    own_body();
+    body_->borrowed = n;
+    recount();
+}
+
 void counter::put(slot const& s) {
     if (!many_ && (!one_.at || one_.at.slot() == s.at.slot()) && !s.base_number)
         return void(one_ = {s.at, s.epoch, s.sum});
@@ -60,7 +67,7 @@ void counter::put(slot const& s) {
 }
 
 wide_int counter::settled() const {
-    wide_int sum = 0;
+    wide_int sum = borrowed();
     each([&](slot const& s) { sum += wide_int(s.sum) - s.base_sum; });
     return sum;
 }
@@ -72,7 +79,7 @@ wide_int counter::pending() const {
 
 /// Recomputes the total from the slots after they have changed. All additions of the turn must be in the slots.
 void counter::recount() {
-    wide_int total = 0, reach = 0;
+    wide_int total = borrowed(), reach = total < 0 ? -total : total;
     each([&](slot const& s) {
         total += wide_int(s.sum) - s.base_sum;
         reach += reach_of(s);

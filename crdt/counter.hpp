@@ -93,11 +93,13 @@ public:
 
 private:
     friend class counter_ops;
+    friend class struct_ops;
     static constexpr std::int64_t near_max = std::int64_t(1) << 61;
     struct body {
-        std::vector<slot> slots; // sorted by writer
-        wide_int pending = 0;    // sum of this turn's additions; used only if wide_ is set
-        std::int64_t reach = 0;  // no partial sum of the slots is further from 0 than this; unused if wide_
+        std::vector<slot> slots;   // sorted by writer
+        wide_int pending = 0;      // sum of this turn's additions; used only if wide_ is set
+        std::int64_t reach = 0;    // no partial sum of the slots is further from 0 than this; unused if wide_
+        std::int64_t borrowed = 0; // the number of an earlier field (changed_from.hpp); no state has it
     };
     struct single {
         dot at;
@@ -126,6 +128,10 @@ private:
     slot find(std::uint32_t writer) const;
     void put(slot const& s);
     void own(std::uint32_t writer) { self_ = writer & nobody; }
+    std::int64_t borrowed() const { return many_ ? body_->borrowed : 0; }
+    /// Call it only between two turns.
+    void borrow(std::int64_t n);
+    bool is_reset() const { return erased_; }
     void own_body();
     void add_wide(wide_int n);
     void recount();

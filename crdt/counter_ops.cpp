@@ -23,7 +23,7 @@ public:
         return any;
     }
     bool vacant(void const* v) const override {
-        bool any = at(v).total_ != 0;
+        bool any = at(v).total_ != at(v).borrowed();
         at(v).each([&](counter::slot const&) { any = true; });
         return !any;
     }
@@ -283,7 +283,7 @@ private:
     static void make_small(counter& c) {
         auto& all = c.body_->slots;
         all.shrink_to_fit();
-        if (all.size() > 1 || (!all.empty() && all[0].base_number) || c.wide_) return;
+        if (all.size() > 1 || (!all.empty() && all[0].base_number) || c.wide_ || c.borrowed()) return;
         auto one = all.empty() ? counter::single{} : counter::single{all[0].at, all[0].epoch, all[0].sum};
         delete c.body_;
         c.many_ = 0;

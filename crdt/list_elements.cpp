@@ -55,6 +55,9 @@ std::int64_t list_body::record::lease_ms(header&, std::uint32_t writer, std::uin
     return h ? h->up->lease_ms(*h, writer, stamp) : never_ms;
 }
 
+bool list_body::record::schema_has(header&, std::string_view type, std::uint32_t id) {
+    return of.list->is_attached() && of.list->head().up->schema_has(of.list->head(), type, id);
+}
 writers const* list_body::record::writer_ids(header&) { return of.writer_ids(); }
 
 void list_body::record::announced(header&) {

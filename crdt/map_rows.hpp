@@ -144,6 +144,9 @@ public:
     void changes_sequence(header&) override {
         if (of->is_attached()) of->head().up->changes_sequence(of->head());
     }
+    bool schema_has(header&, std::string_view type, std::uint32_t id) override {
+        return of->is_attached() && of->head().up->schema_has(of->head(), type, id);
+    }
     writers const* writer_ids(header&) override {
         return of->is_attached() ? of->head().up->writer_ids(of->head()) : nullptr;
     }

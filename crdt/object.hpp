@@ -45,7 +45,9 @@ template <class T> inline constexpr auto fields_of = nullptr;
 
 template <class T> constexpr bool is_listed = !std::is_same_v<std::remove_cv_t<decltype(fields_of<T>)>, std::nullptr_t>;
 template <class T>
-concept described = is_listed<T> || requires(T const* p) { dunlin_public_name(p); };
+concept described = is_listed<T> || requires(T const* p) {
+    dunlin_public_name(p);
+};
 template <class T>
 concept field_type = std::derived_from<T, field> && requires {
     { T::of() } -> std::convertible_to<type_ops const&>;
@@ -92,6 +94,10 @@ void add_members(std::vector<struct_ops::member>& to, std::string const& prefix,
         auto at = offset + std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*pointer)) - place);
         if constexpr (described<member>)
             add_members<member>(to, prefix + name + ".", at);
+        else if constexpr (requires {
+                               { member::rules() } -> std::same_as<field_rules const&>;
+                           })
+            add_member(to, prefix, name, at, member::of(), sizeof(member), &member::rules());
         else if constexpr (field_type<member>)
             add_member(to, prefix, name, at, member::of(), sizeof(member));
     });

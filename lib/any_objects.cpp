@@ -54,7 +54,8 @@ receipt any_ref::apply(std::span<operation const> all) const {
 void any_ref::change(operation const& one) const {
     check_writable();
     auto& o = get();
-    o.begin_anew();
+    o.prepare();
+    if (o.has_lives() && !o.shows()) throw_not_found(type(), key_);
     // The change may use a field that the program does not declare. If the space has learned of fields since it has
     // described the type in the schema, it must do so again when the turn is sealed.
     auto& registry = space_->types().registry;
@@ -149,7 +150,8 @@ std::vector<any_field> any_objects::fields(std::string const& type) const {
         for (auto& m : t->ops->members()) kinds[m.name].insert(m.type->kind());
     std::vector<any_field> all;
     for (auto& [name, some] : kinds)
-        for (auto& kind : some) all.push_back({some.size() == 1 ? name : name + ":" + kind, kind});
+        for (auto& kind : some)
+            if (!is_own_field(name)) all.push_back({some.size() == 1 ? name : name + ":" + kind, kind});
     return all;
 }
 

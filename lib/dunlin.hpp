@@ -11,6 +11,7 @@
 // index/indexes.hpp.
 #pragma once
 #include "../crdt/bounded_counter.hpp"
+#include "../crdt/changed_from.hpp"
 #include "../crdt/counter.hpp"
 #include "../crdt/decimal.hpp"
 #include "../crdt/disable_wins_flag.hpp"
@@ -26,12 +27,15 @@
 #include "../crdt/object.hpp"
 #include "../crdt/once.hpp"
 #include "../crdt/presence.hpp"
+#include "../crdt/reference.hpp"
 #include "../crdt/set.hpp"
 #include "../crdt/siblings.hpp"
 #include "../crdt/text.hpp"
 #include "../crdt/with_default.hpp"
 #include "node.hpp"
 #include "query.hpp"
+#include "rules.hpp"
+#include "type_check.hpp"
 
 // These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.
 #include <atomic>

@@ -2,6 +2,7 @@
 #include "../crdt/type/index_values.hpp"
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
+#include "rules.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
@@ -44,7 +45,7 @@ indexed_field dynamic_query::field_named(std::string_view field) const {
     if (!type_.form().at(field).is_indexed && conditions_.origin != row_origin::scan)
         throw boost::system::system_error(node_errc::not_indexed,
                                           "declare '" + printable(field) + "' as indexed, or ask for a scan");
-    return indexed_field_named(type_, field);
+    return indexed_field_named(type_, type_.form().at(field).stored_name);
 }
 
 template <class Change> dynamic_query dynamic_query::with(Change change) const {
@@ -167,13 +168,34 @@ call_start<dynamic_ref> dynamic_objects::opening(dynamic_type type, std::string 
                                   [type](pinned object) { return dynamic_ref(std::move(object), type.form()); });
 }
 
+static rules::filler filler_of(dynamic_type type, dynamic_objects::filler fill) {
+    return [type, fill = std::move(fill)](pinned const& object) { fill(dynamic_ref(object, type.form())); };
+}
+
+static awaitable<dynamic_ref> with_form(dynamic_type type, awaitable<pinned> making) {
+    auto object = co_await std::move(making);
+    co_return dynamic_ref(std::move(object), type.form());
+}
+
+awaitable<dynamic_ref> dynamic_objects::create(dynamic_type type, std::string key, filler fill) const {
+    return with_form(type, rules::create(space_, type, std::move(key), filler_of(type, std::move(fill))));
+}
+
+dynamic_ref dynamic_objects::create_now(dynamic_type type, std::string const& key, filler const& fill) const {
+    return {rules::create_now(space_, type, key, filler_of(type, fill)), type.form()};
+}
+
+awaitable<dynamic_ref> dynamic_objects::update(dynamic_type type, std::string key, filler change) const {
+    return with_form(type, rules::update(space_, type, std::move(key), filler_of(type, std::move(change))));
+}
+
 dynamic_watch dynamic_objects::watch(dynamic_type type, object_watch::when w) const {
     return {space_.body(), space_.watching(type, w), type.form()};
 }
 
 dynamic_watch dynamic_objects::watch(dynamic_ref const& object, object_watch::when w) {
     if (!object.path_.empty() || object.form().members.empty()) throw_bad_call("only a whole object can be watched");
-    return {object.space_, std::make_unique<object_watch>(object.space_, object.object_, object.held_type(), w),
+    return {object.space_, std::make_unique<object_watch>(object.own_space(), object.object_, object.held_type(), w),
             object.form()};
 }
 

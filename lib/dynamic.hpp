@@ -123,8 +123,13 @@ public:
     /// An empty ref if open() would have to read the file.
     dynamic_ref local(dynamic_type type, std::string_view key) const { return {space_.find(type, key), type.form()}; }
     dynamic_ref open_now(dynamic_type type, std::string const& key) const {
-        return {space_.load(type, key), type.form()};
+        return {space_.load_now(type, key), type.form()};
     }
+    /// An empty key becomes a UUID. `fill` and `change` get the object.
+    using filler = std::function<void(dynamic_ref const&)>;
+    awaitable<dynamic_ref> create(dynamic_type type, std::string key, filler fill) const;
+    dynamic_ref create_now(dynamic_type type, std::string const& key, filler const& fill) const;
+    awaitable<dynamic_ref> update(dynamic_type type, std::string key, filler change) const;
     dynamic_query all(dynamic_type type) const { return {space_, type}; }
     dynamic_watch watch(dynamic_type type, object_watch::when w = object_watch::when::applied) const;
     static dynamic_watch watch(dynamic_ref const& object, object_watch::when w = object_watch::when::applied);

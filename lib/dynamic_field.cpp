@@ -164,7 +164,27 @@ std::uint64_t dynamic_field::identity(field_form::member const* inside) const {
 
 // ---- any field
 
+dynamic_field dynamic_field::frozen() const {
+    if (!path_.empty()) throw_bad_call("only a whole object has a snapshot");
+    dynamic_field copy(pinned::frozen(), form());
+    copy.offset_ = offset_;
+    return copy;
+}
+
+std::optional<dynamic_value> dynamic_field::earlier(field_form::member const& m) const {
+    require_member(m);
+    auto const& type = *form().ops->nested();
+    auto const* const v = find();
+    auto found = v ? type.earlier_value(v, type.at_offset(m.offset)) : std::nullopt;
+    return found ? std::optional(dynamic_value(found->first, std::move(found->second))) : std::nullopt;
+}
+
+void dynamic_field::require_unguarded() const {
+    if (form().is_guarded) held().host.changes_guarded(held(), held().made_by->at_offset(offset_).name);
+}
+
 bool dynamic_field::exists() const {
+    if (is_frozen() && path_.empty() && !form().members.empty()) return true;
     auto const* const v = find();
     return v && form_->ops->shows(v, held().now_ms());
 }
@@ -172,6 +192,7 @@ bool dynamic_field::exists() const {
 void dynamic_field::erase() const {
     if (path_.empty() && !form().members.empty()) return pinned::erase();
     if (form().ops == &bounded_counter::of()) throw_bad_call("a bounded_counter is erased only with its object");
+    require_unguarded();
     auto const* const v = find();
     if (!v) return;
     if (form_->ops->holds_sequence(v)) held().host.changes_sequence();
@@ -194,6 +215,7 @@ dynamic_value dynamic_field::get() const {
 bool dynamic_field::set(dynamic_value const& v) const {
     auto const letter = require_kind("FDRXN", "be set");
     auto const& bytes = v.bytes_of_kind(form_->value_kind);
+    require_unguarded();
     if (letter == 'F') return as<flag>() = v.as<bool>(), true;
     if (letter == 'D') return as<disable_wins_flag>() = v.as<bool>(), true;
     return static_cast<register_ops const*>(form_->ops)->offer(reach(), bytes);

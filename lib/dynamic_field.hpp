@@ -53,7 +53,9 @@ public:
     dynamic_field(pinned object, field_form const& form) : pinned(std::move(object)), form_(&form) {}
 
     /// These are about the whole object, see pinned.hpp.
-    using pinned::json, pinned::key, pinned::synced;
+    using pinned::is_frozen, pinned::json, pinned::key, pinned::synced;
+    /// The same field in a snapshot of its object.
+    dynamic_field frozen() const;
     explicit operator bool() const { return object_; }
 
     field_form const& form() const { return *not_empty(form_, "ref"); }
@@ -67,6 +69,9 @@ public:
     // ---- a struct
     dynamic_field operator[](std::string_view member) const { return (*this)[form().at(member)]; }
     dynamic_field operator[](field_form::member const& m) const;
+
+    /// The value that a member with `was_raw` has under its earlier type, if that was written last.
+    std::optional<dynamic_value> earlier(field_form::member const& m) const;
 
     // ---- counter, bounded_counter, flag, disable_wins_flag, text or expiry
     ///@{
@@ -129,6 +134,7 @@ private:
     void* reach() const;
     void const* look(type_ops const& type, field_form::member const* inside) const;
     void* reach(type_ops const& type, field_form::member const* inside) const;
+    void require_unguarded() const;
     void require_member(field_form::member const& m) const;
     /// `letters`: the first letters of the kinds that can do `what`. Returns that of this field.
     char require_kind(std::string_view letters, char const* what) const;

@@ -2,6 +2,7 @@
 #include "../crdt/bytes/value_list.hpp"
 #include "../crdt/bytes/value_struct.hpp"
 #include "../crdt/decimal.hpp"
+#include "../crdt/erase_wins.hpp"
 #include "../crdt/json/parse_json.hpp"
 #include "../crdt/latest.hpp"
 #include "../crdt/list.hpp"
@@ -50,12 +51,16 @@ public:
         return forms_.emplace(identity, std::move(form)).first->second;
     }
     type_ops const* keep(std::unique_ptr<type_ops const> ops) { return ops_.emplace_back(std::move(ops)).get(); }
+    field_rules const* keep(std::string const& identity, field_rules rules) {
+        return &rules_.try_emplace(identity, std::move(rules)).first->second;
+    }
     type_ops const* of_kind(std::string const& kind) { return kinds_.kind(kind); }
 
 private:
     std::map<std::string, field_form> forms_;
     std::vector<std::unique_ptr<type_ops const>> ops_;
     std::vector<std::vector<std::uint64_t>> blanks_;
+    std::map<std::string, field_rules> rules_;
     kind_registry kinds_;
 };
 
@@ -92,25 +97,27 @@ public:
     form_reader(std::string_view text, std::vector<dynamic_type> const& structs, std::string where)
         : rest_(text), structs_(structs), where_(std::move(where)) {}
 
-    /// Also returns whether it is indexed.
-    std::pair<field_form const&, bool> read() {
+    /// The result lacks its name and its offset.
+    field_form::member read() {
         if (auto const sign = rest_.find(" = "); sign != rest_.npos) {
             default_ = rest_.substr(sign + 3);
             rest_ = rest_.substr(0, sign);
         }
         auto const whole = rest_;
-        bool const is_indexed = word() == "indexed" && take('<');
+        bool is_indexed = word() == "indexed" && take('<');
         if (!is_indexed) rest_ = whole;
         auto const& form = field(0);
         if (is_indexed) expect('>');
-        if (!word().empty() || !rest_.empty()) fail("its type has more text behind its end");
+        field_form::member made{{}, 0, &form, is_indexed};
+        read_rules(made, whole);
+        is_indexed = made.is_indexed;
         if (default_) fail("only a field with one value can have a default");
         if (is_indexed && !index_kind(*form.ops))
             fail(
                 "only a counter, a flag, one number, string or time, an optional one, or a set of them can be indexed");
         if (form.members.empty() && form.ops->kind().size() > kind_registry::kind_bytes_max)
             fail("its type is too long");
-        return {form, is_indexed};
+        return made;
     }
     /// The values that the field holds, perhaps in maps and lists.
     declared_value const& held() const { return held_; }
@@ -188,6 +195,43 @@ private:
         encoder all;
         put_members(all, members);
         v.sample = all.take();
+    }
+    /// The words behind the type.
+    void read_rules(field_form::member& of, std::string_view whole) {
+        field_rules rules;
+        auto const& form = *of.form;
+        for (auto next = word(); !next.empty(); next = word()) {
+            if (next == "unique")
+                rules.is_unique = true;
+            else if (next == "cascade")
+                rules.cascade_from = word();
+            else if (next == "as")
+                of.stored_name = word();
+            else if (next == "was" || next == "was_raw")
+                rules.earlier.push_back(earlier(form, next == "was"));
+            else
+                fail("its type has more text behind its end");
+        }
+        if (!rest_.empty()) fail("its type has more text behind its end");
+        if (!rules.is_guarded() && rules.earlier.empty()) return;
+        if (!form.members.empty()) fail("a struct has no rules; give them to its fields");
+        if (!rules.cascade_from.empty() && held_.inner != 's') fail("a reference is a string, or an optional one");
+        if (rules.is_guarded()) {
+            of.is_indexed = true;
+            of.form = &store_.find("guarded " + identity_of(form), [&] {
+                auto guarded = form;
+                guarded.is_guarded = true;
+                return guarded;
+            });
+        }
+        of.rules = store_.keep(std::string(whole), std::move(rules));
+    }
+    earlier_type earlier(field_form const& now, bool converts) {
+        auto const was = value();
+        if (!converts) return {was.kind};
+        char const kind = now.ops->kind() == "A" ? 's' : now.value_kind;
+        return {was.kind, usual_conversion(was.kind, kind, held_.sample), usual_conversion(kind, was.kind, was.sample),
+                true};
     }
     std::string take_default(declared_value const& of) {
         auto const text = *std::exchange(default_, std::nullopt);
@@ -304,25 +348,36 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
                                              std::vector<dynamic_type> const& structs, values_by_member& values) {
     constexpr std::size_t members_max = 1023;
     std::vector<field_form::member> all;
-    std::set<std::string> names;
+    std::set<std::string> names, stored_names;
     std::size_t offset = 0;
     for (auto const& f : fields) {
+        if (f.type == "erase_wins") continue;
         auto const where = "the field '" + printable(f.name) + "' of '" + printable(type) + "'";
-        auto const add = [&](std::string name, field_form const& form, bool is_indexed) {
+        auto const add = [&](field_form::member m) {
+            auto const& form = *m.form;
+            auto const& name = m.stored_name;
             if (f.name.empty() || name.size() > declared_name_max || !is_utf8(name) || name.find('\0') != name.npos)
                 throw_bad_struct(where + ": a name has 1 to 250 bytes of UTF-8");
-            if (!names.insert(name).second) throw_bad_struct(where + " is there twice");
+            if (!names.insert(m.name).second || !stored_names.insert(name).second)
+                throw_bad_struct(where + " is there twice");
             if (all.size() == members_max) throw_bad_struct(where + ": a type has at most 1,023 fields");
             if (depth_of(form) >= depth_max) throw_bad_struct(where + ": its type is nested too deeply");
-            all.push_back({std::move(name), offset, &form, is_indexed});
+            m.offset = offset;
+            all.push_back(std::move(m));
             offset += (form.ops->size() + 7) / 8 * 8;
         };
         form_reader reader(f.type, structs, where);
-        auto const [form, is_indexed] = reader.read();
-        if (form.members.empty()) values[f.name] = reader.held();
-        for (auto const& m : form.members) values[f.name + "." + m.name] = form_store::one().values[&form][m.name];
-        if (form.members.empty()) add(f.name, form, is_indexed);
-        for (auto const& m : form.members) add(f.name + "." + m.name, *m.form, m.is_indexed);
+        auto whole = reader.read();
+        auto const& form = *whole.form;
+        whole.name = f.name;
+        if (whole.stored_name.empty()) whole.stored_name = f.name;
+        if (form.members.empty()) values[whole.stored_name] = reader.held();
+        if (form.members.empty()) add(whole);
+        for (auto const& m : form.members) {
+            auto const stored = whole.stored_name + "." + m.stored_name;
+            values[stored] = form_store::one().values[&form][m.stored_name];
+            add({f.name + "." + m.name, 0, m.form, m.is_indexed, stored, m.rules});
+        }
         if (has_member(all, "B") && has_member(all, "Ei"))
             throw_bad_struct(where + ": an object with a bounded_counter cannot have an expiry, because its rights may "
                                      "be at nodes that are away");
@@ -340,7 +395,7 @@ std::optional<declared_value> declared_at(type_ops const& type, std::vector<std:
     std::optional<declared_value> found;
     for (auto const& step : path) {
         name += (name.empty() ? "" : ".") + step;
-        auto const member = std::ranges::find(form->members, name, &field_form::member::name);
+        auto const member = std::ranges::find(form->members, name, &field_form::member::stored_name);
         if (!form->child && member == form->members.end()) continue;
         if (!form->child) found = store.values[form][name];
         form = form->child ? form->child : member->form;
@@ -377,19 +432,28 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
         throw_bad_struct("the type '" + printable(name) +
                          "': a name has 1 to 250 bytes of UTF-8, does not begin with "
                          "'dunlin', and has no spaces, commas, braces or angle brackets");
-    if (fields.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
     auto& store = form_store::one();
     std::lock_guard const lock(store.mutex);
     values_by_member values;
     auto members = read_members(name, fields, structs, values);
+    if (members.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
+    bool const has_lives = std::ranges::count(fields, "erase_wins", &field_declaration::type) > 0 ||
+                           std::ranges::any_of(members, [](auto const& m) { return m.form->is_guarded; });
     encoder identity;
-    identity.raw("{" + name + "}");
-    for (auto const& m : members) identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
+    identity.raw("{" + name + "}" + (has_lives ? "+" : "-"));
+    for (auto const& m : members) {
+        identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
+        identity.bytes(m.stored_name);
+        identity.u(reinterpret_cast<std::uintptr_t>(m.rules));
+    }
     form_ = &store.find(identity.take(), [&] {
         std::vector<struct_ops::member> parts;
         for (auto const& m : members)
-            add_member(parts, "", m.name.c_str(), m.offset, *m.form->ops, m.form->ops->size());
-        auto const size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
+            add_member(parts, "", m.stored_name.c_str(), m.offset, *m.form->ops, m.form->ops->size(), m.rules);
+        auto size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
+        if (has_lives)
+            add_member(parts, "", "", std::exchange(size, size + sizeof(erase_wins)), erase_wins::of(),
+                       sizeof(erase_wins));
         auto const* const ops =
             store.keep(std::make_unique<struct_ops>(name, size, nullptr, nullptr, std::move(parts)));
         return field_form{name, ops, 0, nullptr, std::move(members)};

@@ -22,6 +22,8 @@ struct field_form {
         std::size_t offset;
         field_form const* form;
         bool is_indexed;
+        std::string stored_name{}; // in the file, on the wire and in JSON
+        field_rules const* rules = nullptr;
     };
     std::string name;                  // as it was declared, without `indexed`
     type_ops const* ops = nullptr;     // its kind is described in crdt/type/type_ops.hpp
@@ -29,6 +31,7 @@ struct field_form {
     field_form const* child = nullptr; // of a map, or of a list of fields
     std::vector<member> members{};     // of a struct, in their order
     void const* blank = nullptr;       // a field of this type that was never written; null for a struct
+    bool is_guarded = false;           // see crdt/type/field_rules.hpp
 
     /// Throws bad_call if there is no such member.
     member const& at(std::string_view member_name) const;

@@ -1,4 +1,5 @@
 #include "error.hpp"
+#include "../net/explain.hpp"
 #include <string>
 #include <utility>
 
@@ -89,6 +90,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
                                  "if running twice does no harm"},
     {node_errc::call_failed,
      "dunlin.node.call_failed: the function has thrown an exception; what it has changed before stays"},
+    {node_errc::not_found, "dunlin.node.not_found: there is no such object; it was erased, or must be created first"},
+    {node_errc::taken, "dunlin.node.taken: another object has this value; choose a different one"},
 };
 
 class category final : public boost::system::error_category {
@@ -109,6 +112,10 @@ boost::system::error_category const& node_category() {
 }
 
 void throw_bad_call(std::string const& what) { throw boost::system::system_error(node_errc::bad_call, what); }
+
+void throw_not_found(std::string const& type, std::string const& key) {
+    throw boost::system::system_error(node_errc::not_found, printable(type) + " '" + printable(key) + "'");
+}
 
 void throw_empty(char const* handle) {
     throw_bad_call(std::string("this ") + handle + " is empty: it was never set, or it was moved from");

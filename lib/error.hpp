@@ -43,6 +43,8 @@ enum class node_errc {
     shard_busy,       // too many calls are open, so this one has not run
     unknown_outcome,  // a call to a shard may have run, or may still run
     call_failed,      // the function of a call has thrown an exception that is no error of dunlin
+    not_found,        // the object does not exist, as far as this node knows
+    taken,            // another object has this key, or this value of a unique field
 };
 
 /// The category of node errors. Errors of values have crdt_category().
@@ -52,6 +54,7 @@ inline boost::system::error_code make_error_code(node_errc e) { return {int(e), 
 
 /// Throws bad_call. `what` says what is wrong and what to do instead.
 [[noreturn]] void throw_bad_call(std::string const& what);
+[[noreturn]] void throw_not_found(std::string const& type, std::string const& key);
 /// Throws bad_call for a handle that holds nothing. `handle` is the name of its class.
 [[noreturn]] void throw_empty(char const* handle);
 /// Returns the pointer that a handle holds. Throws bad_call if it is null.

@@ -183,6 +183,18 @@ public:
     template <class T, class... A> auto open(A&&... a) const { return main_.open<T>(std::forward<A>(a)...); }
     template <class T> ref<T> local(std::string_view key) const { return main_.local<T>(key); }
     template <class T> ref<T> open_now(std::string const& key) const { return main_.open_now<T>(key); }
+    template <class T, class... A> auto create(A&&... a) const { return main_.create<T>(std::forward<A>(a)...); }
+    template <class T, class F> ref<T> create_now(std::string const& key, F fill) const {
+        return main_.create_now<T>(key, std::move(fill));
+    }
+    template <class T, class F> auto update(ref<T> const& object, F f) const {
+        return main_.update(object, std::move(f));
+    }
+    template <class T> auto get(std::string key) const { return main_.get<T>(std::move(key)); }
+    template <class T, class M> auto get(M T::*member, typename M::value_type value) const {
+        return main_.get(member, std::move(value));
+    }
+    template <class T> auto load(std::vector<std::string> keys) const { return main_.load<T>(std::move(keys)); }
     template <class T, class... A> auto list(A&&... a) const { return main_.list<T>(std::forward<A>(a)...); }
     template <class T> objects_of<T> all() const;
     template <class T, class... A> auto count(A&&... a) const { return main_.count<T>(std::forward<A>(a)...); }

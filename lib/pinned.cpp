@@ -1,6 +1,7 @@
 #include "pinned.hpp"
 #include "../crdt/json/json_text.hpp"
 #include "call/any_waiter.hpp"
+#include "space/core/object/snapshots.hpp"
 #include "space/space_body.hpp"
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/value.hpp>
@@ -21,69 +22,68 @@ std::string object_json(object const& o) {
     return json_text(v);
 }
 
-namespace {
-void copy_state(type_ops const& type, void const* from, void* to) {
-    slot_set used;
-    type.each_slot(from, used);
-    std::vector<std::uint32_t> slots;
-    boost::unordered_flat_map<std::uint32_t, std::uint32_t> indices;
-    used.each([&](std::uint32_t s) {
-        indices.emplace(s, std::uint32_t(slots.size()));
-        slots.push_back(s);
-    });
-    encoder bytes;
-    state_writer out{bytes, indices, nullptr, true};
-    type.encode(from, out);
-    decoder in(bytes.view());
-    state_reader l{in, slots, writers::none, nullptr, 0, true};
-    type.decode(to, l);
-}
-} // namespace
-
 void copy_fields(struct_ops const& type, void const* from, void* to) {
     for (auto& m : type.members()) {
         auto source = static_cast<char const*>(from) + m.offset;
         auto target = static_cast<char*>(to) + m.offset;
-        if (m.type->ephemerals() != ephemerals_in::all) copy_state(*m.type, source, target);
+        if (m.type->ephemerals() != ephemerals_in::all) copy_field(*m.type, source, target);
+        type.lend(from, m, target);
         m.type->copy_ephemerals(source, target);
     }
 }
 
 pinned::pinned(pinned const& other) : space_(other.space_), object_(other.object_) {
-    if (object_) space_->objects().pin(*object_);
+    if (object_) space_ ? space_->objects().pin(*object_) : void(++object_->pins);
 }
 pinned::~pinned() {
-    if (object_) space_->unpin(*object_);
+    if (object_) space_ ? space_->unpin(*object_) : unpin_snapshot(*object_);
 }
 
 std::string const& pinned::key() const { return held().key; }
-bool pinned::exists() const { return held().shows(); }
+bool pinned::exists() const { return held().shows() || !space_; }
 object_type* pinned::held_type() const { return held().type; }
 void* pinned::user_struct(bool has_expiry) const {
     auto& o = held();
-    if (has_expiry || o.undeclared) o.begin_anew();
+    if (has_expiry || o.undeclared) o.prepare();
     return o.value();
 }
 
-bool pinned::synced() const { return not_empty(space_, "ref")->synced(); }
+std::shared_ptr<space_body> const& pinned::own_space() const {
+    held();
+    if (!space_) refuse_change_of_snapshot();
+    return space_;
+}
+
+pinned pinned::frozen() const {
+    auto& o = held();
+    if (!space_) return *this;
+    if (space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
+    o.prepare();
+    if (o.in_turn) space_->seal();
+    if (!o.shows()) throw_not_found(o.type->name, o.key);
+    return {nullptr, read_snapshot(*o.made_by, o.key, snapshot_bytes(o), o.now_ms())};
+}
+
+bool pinned::synced() const { return is_frozen() || not_empty(space_, "ref")->synced(); }
 std::string pinned::json() const { return object_json(held()); }
 void pinned::erase() const {
     auto& o = held();
-    space_->turns().erase(o);
+    own_space()->turns().erase(o);
 }
 std::int64_t pinned::stranded(bounded_counter const& c) const {
     auto& o = held();
-    return space_->features().rights.stranded(o, c);
+    return own_space()->features().rights.stranded(o, c);
 }
 
 void pinned::copy_to(struct_ops const& type, void* to) const {
     auto& o = held();
-    space_->seal();
+    if (o.undeclared) o.prepare();
+    if (space_) space_->seal();
     if (!o.is_over()) copy_fields(type, o.value(), to);
 }
 
 call_start<receipt> pinned::spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const {
-    not_empty(object_, "ref");
+    own_space();
     return [self = *this, &from, n, deadline](auto who) {
         auto handler = handler_of(std::move(who));
         auto slot = boost::asio::get_associated_cancellation_slot(handler);

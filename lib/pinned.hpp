@@ -38,17 +38,23 @@ public:
     /// True if this node has received everything that its peers had when it asked them. Then an object that does not
     /// exist here did not exist there either.
     bool synced() const;
-    /// Erases the object. Changes that other nodes made and that this node has not seen yet survive.
+    /// Erases the object. Changes that this node has not seen yet survive, unless the struct has erase_wins.
     void erase() const;
     /// Returns the part of a bounded counter that no node can spend now. These are rights that earlier runs of a node
     /// still held when they ended, for example in a crash. value() includes them. They can be spent again after these
     /// runs are closed, unless they are withheld (escrow/ended_pockets.hpp).
     std::int64_t stranded(bounded_counter const& c) const;
     std::string json() const;
+    /// A snapshot: a copy that does not follow the object, and refuses changes. It lacks ephemeral values. Throws
+    /// not_found if the object does not exist. Inside an atomic, it throws bad_call if that has changed the object.
+    pinned frozen() const;
+    bool is_frozen() const { return object_ && !space_; }
 
 protected:
     /// Throws bad_call if this ref is empty.
     object& held() const { return *not_empty(object_, "ref"); }
+    /// Throws bad_call also for a snapshot.
+    std::shared_ptr<space_body> const& own_space() const;
     /// The user's struct. If the object has expired, it is emptied first. `has_expiry`: the struct holds an expiry.
     void* user_struct(bool has_expiry) const;
     object_type* held_type() const;

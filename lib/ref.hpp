@@ -1,7 +1,7 @@
 // Ref: an object held in memory, used like a pointer to the user's struct.
 //
 // A ref pins its object: the object stays in memory while the ref exists. key<T> names an object without pinning it.
-// After erase() a ref shows an empty object. The next write through it creates the object again.
+// After erase() a ref shows an empty object. The next write through it creates the object again, unless an erase wins.
 // A ref may outlive its node, but you must not write through it then.
 // Errors   Every use of an empty ref throws bad_call. Test a ref that comes from local() with `if`.
 // Threads  Use a ref on the executor of its space.
@@ -54,10 +54,12 @@ public:
         copy_to(struct_of<T>(), &copy);
         return copy;
     }
+    /// The same as a ref, which also has the key: see pinned::frozen().
+    ref frozen() const { return ref(pinned::frozen()); }
     /// Reports the present state first, then every change. Changes that you do not fetch in time are joined into one.
     /// With when::saved it reports a change only when it is on the disk of this node.
     dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {
-        return dunlin::watch<T>(space_, std::make_unique<object_watch>(space_, object_, held_type(), w));
+        return dunlin::watch<T>(space_, std::make_unique<object_watch>(own_space(), object_, held_type(), w));
     }
     friend bool operator==(ref const& a, ref const& b) { return a.object_ == b.object_; }
 };

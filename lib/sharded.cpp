@@ -2,6 +2,7 @@
 #include "../net/explain.hpp"
 #include "call/awaited.hpp"
 #include "node/node_body.hpp"
+#include "rules/steps.hpp"
 #include "service/operations.hpp"
 #include "shards/sharded_spaces.hpp"
 #include <boost/asio/as_tuple.hpp>
@@ -88,6 +89,7 @@ sharded node::sharded(std::string const& name, shard_options const& o) const {
     auto& all = body()->sharded_spaces();
     all.named(name, o);
     service::offer_operations(all.own_offers());
+    rules::offer_steps(all.own_offers());
     return dunlin::sharded({body(), executor(), name, o.shards()});
 }
 

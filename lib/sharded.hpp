@@ -140,6 +140,12 @@ public:
         auto shard = shard_of(key);
         return open_in<T>(std::move(shard), std::move(key));
     }
+    ///@{
+    /// Like those of a space (rules.hpp). They return snapshots from a holder. Await them on the node's executor.
+    template <class T> awaitable<ref<T>> get(std::string key) const;
+    template <class T, class M> awaitable<ref<T>> get(M T::*member, typename M::value_type value) const;
+    template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
+    ///@}
     /// The nodes that take calls for the key, the best first. It is empty until this node has heard from the cluster.
     std::vector<node_id> holders(std::string_view key) const;
 

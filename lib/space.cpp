@@ -34,7 +34,7 @@ pinned space::find(struct_ops const& type, std::string_view key) const {
     if (body()->is_shut_out()) return {body_, nullptr};
     return {body_, body()->objects().local(body()->type_of(type), key)};
 }
-pinned space::load(struct_ops const& type, std::string const& key) const {
+pinned space::load_now(struct_ops const& type, std::string const& key) const {
     return {body_, &body()->objects().open_now(body()->type_of(type), key)};
 }
 std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_watch::when w) const {

@@ -11,6 +11,9 @@
 namespace dunlin {
 
 class node_body;
+namespace rules {
+struct insider;
+}
 template <class T> class objects_of;
 
 struct page_cursor { // where the next page of a listing begins; a default cursor means the first page
@@ -21,6 +24,7 @@ using listed_keys = std::pair<std::vector<std::string>, page_cursor>;
 
 class space {
     friend class dynamic_objects;
+    friend struct rules::insider;
     std::shared_ptr<space_body> body_;
     std::weak_ptr<node_body> node_;
 
@@ -54,7 +58,29 @@ public:
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
     /// The object, also inside an atomic. If it is not in memory, this blocks the executor while the file is read. It
     /// does not start the node, and does not wait for the cluster.
-    template <class T> ref<T> open_now(std::string const& key) const { return ref<T>(load(struct_of<T>(), key)); }
+    template <class T> ref<T> open_now(std::string const& key) const { return ref<T>(load_now(struct_of<T>(), key)); }
+
+    // ---- objects that exist, or do not (rules.hpp). Await these on the executor of the space. With g++ 12, a lambda
+    // that is written into the call must capture by reference
+
+    ///@{
+    /// Makes an object, and calls fill(T&) in one atomic. Without a key, it makes a UUID. Throws `taken` if the key or
+    /// a unique value is in use, and not_found if the target of a cascade is missing. If the type has such fields,
+    /// `fill` may run several times, and must set them to the same values each time.
+    template <class T, class F> awaitable<ref<T>> create(F fill) const;
+    template <class T, class F> awaitable<ref<T>> create(std::string key, F fill) const;
+    ///@}
+    /// The same inside an atomic, for a type without unique fields and cascades. An empty key becomes a UUID.
+    template <class T, class F> ref<T> create_now(std::string const& key, F fill) const;
+    /// Changes an object that exists, in the same way.
+    template <class T, class F> awaitable<receipt> update(ref<T> const& object, F change) const;
+    ///@{
+    /// The object with this key, or with this value of a unique field. Throws not_found.
+    template <class T> awaitable<ref<T>> get(std::string key) const;
+    template <class T, class M> awaitable<ref<T>> get(M T::*member, typename M::value_type value) const;
+    ///@}
+    /// Snapshots of the objects with these keys, which are loaded together. A missing object gives an empty ref.
+    template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
 
     /// One page of the keys of the live objects of a type, in an order that is the same on every node. The cost depends
     /// only on the size of the page. Starts the node, and waits for the cluster, as open() does.
@@ -168,7 +194,7 @@ private:
     call_start<nothing> ending(std::optional<drop_options> drop) const;
     void declare(struct_ops const& type) const;
     pinned find(struct_ops const& type, std::string_view key) const;
-    pinned load(struct_ops const& type, std::string const& key) const;
+    pinned load_now(struct_ops const& type, std::string const& key) const;
     std::unique_ptr<object_watch> watching(struct_ops const& type, object_watch::when w) const;
 };
 

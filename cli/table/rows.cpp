@@ -13,8 +13,10 @@ dunlin::field_shape const* field_named(std::vector<dunlin::field_shape> const& f
     if (auto const exact = std::ranges::find(fields, name, &dunlin::field_shape::name); exact != fields.end())
         return &*exact;
     // An export adds the kind if the type of the field has changed.
-    for (auto const& f : fields)
-        if (name.starts_with(f.name) && name.substr(f.name.size()) == ":" + f.kind) return &f;
+    for (auto const& f : fields) {
+        auto const is_earlier = [&](char was) { return name == f.name + ":R" + was; };
+        if (name == f.name + ":" + f.kind || std::ranges::any_of(f.was, is_earlier)) return &f;
+    }
     auto const is_alike = [bare = bare_name(name)](auto const& f) { return bare_name(f.name) == bare; };
     return std::ranges::count_if(fields, is_alike) == 1 ? &*std::ranges::find_if(fields, is_alike) : nullptr;
 }

@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <limits>
 #include <memory>
+#include <string_view>
 #include <vector>
 
 namespace dunlin {
@@ -94,6 +95,10 @@ public:
     /// Called before a text or a list in the struct is changed. Throws if a node of the cluster has an older release
     /// that cannot read these types, because that node would refuse the whole entry.
     virtual void changes_sequence(header&) {}
+    /// Called before a guarded field is set (field_rules.hpp). Throws outside of create() and update().
+    virtual void changes_guarded(header&, std::string_view /*name*/) {}
+    /// True if some program of the cluster has the field with this id in the struct with this name.
+    virtual bool schema_has(header&, std::string_view /*type*/, std::uint32_t /*id*/) { return false; }
     /// The table that maps slots to writer ids, or null if there is none. Lists need it to name their elements.
     virtual writers const* writer_ids(header&) { return nullptr; }
     /// The length in bytes of the path down to this struct: the map keys and list element names above it. It counts

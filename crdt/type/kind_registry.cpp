@@ -3,6 +3,7 @@
 #include "../counter.hpp"
 #include "../disable_wins_flag.hpp"
 #include "../ephemeral.hpp"
+#include "../erase_wins.hpp"
 #include "../expiry.hpp"
 #include "../flag.hpp"
 #include "../latest.hpp"
@@ -43,6 +44,7 @@ std::unique_ptr<type_ops const> later_kind(std::string_view name, std::unique_pt
 bool kind_registry::add(std::string_view type, std::string_view name, std::string_view kind_text) {
     if (kind_text.size() > kind_bytes_max || name.empty()) return false;
     auto id = field_id(name, kind_text);
+    if (!id && (name != erase_wins::name() || kind_text != "I")) return false;
     if (auto known = find(type, id)) return known->name == name && known->type->kind() == kind_text;
     // A field cannot have a struct as its kind: a struct needs a header in front of it, and a field has none.
     bool is_struct = kind_text.starts_with('{');
@@ -91,8 +93,10 @@ type_ops const* kind_registry::kind(std::string_view text) {
 static type_ops const* fixed_type(std::string_view kind, unsigned depth) {
     for (auto type : {&counter::of(), &flag::of(), &disable_wins_flag::of(), &text::of(), &expiry::of()})
         if (kind.starts_with(type->kind())) return type;
-    // A bounded counter ('B') is allowed only at depth 0, that is, not inside a map or a list.
-    return kind.starts_with('B') && !depth ? &bounded_counter::of() : nullptr;
+    // These two are allowed only at depth 0, that is, not inside a map or a list.
+    for (auto type : {&bounded_counter::of(), &erase_wins::of()})
+        if (kind.starts_with(type->kind()) && !depth) return type;
+    return nullptr;
 }
 
 /// Makes the operations for a kind of two letters, such as "Ss" for a set of strings. `letter` names the type, and

@@ -15,8 +15,9 @@
 
 namespace dunlin {
 
-/// FNV-1a of "name:kind".
+/// FNV-1a of "name:kind". The member erase_wins has the id 0, so that it comes first.
 constexpr std::uint32_t field_id(std::string_view name, std::string_view kind) {
+    if (kind == "I") return 0;
     std::uint32_t h = 2166136261u;
     auto put = [&](char c) { h = (h ^ std::uint8_t(c)) * 16777619u; };
     for (char c : name) put(c);

@@ -27,6 +27,7 @@
 namespace dunlin {
 
 class kind_registry;
+class struct_ops;
 
 constexpr unsigned depth_max = 32; // the deepest allowed nesting of maps, lists and structs
 
@@ -170,6 +171,7 @@ struct state_reader {
     kind_registry const* kinds = nullptr;
     unsigned depth = 0;
     bool is_copy = false; // the bytes only serve to copy a value in memory; undeclared fields are then skipped
+    struct_ops const* within = nullptr; // the struct whose member is being read
 
     dot one() {
         auto index = in.u();

@@ -81,6 +81,8 @@ class register_body : public field {
         std::vector<write> losers;
         std::string exact; // the shown write's bytes, if the C++ type cannot represent them exactly
         bool near = false;
+        bool is_borrowed = false;               // the face has the value of an earlier field; `near` is set too
+        std::uint64_t least_stamp = 0;          // for the write of the running turn
         std::shared_ptr<void const> together{}; // for `joined`: the cached join of all writes
     };
     /// What the running turn has done to the register. It has 32 bits, because some CPUs store a single byte more

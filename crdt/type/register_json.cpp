@@ -26,7 +26,7 @@ void register_ops::to_json(void const* v, boost::json::value& out) const {
     if (view_ == register_view::expiry && deadline_ms(v, nullptr) == never_ms) return void(out = nullptr);
     auto other = view_ == register_view::presence ? at(v).shown_by_lease() : std::nullopt;
     if (live(v))
-        value_to_json(access_.kind, other ? std::string(*other) : bytes(v), out);
+        value_to_json(access_.kind, other ? std::string(*other) : is_borrowed(at(v)) ? shown(v) : bytes(v), out);
     else
         out = nullptr;
 }

@@ -39,6 +39,7 @@ bool register_ops::flush(void* v, delta_writer& f) const {
             replaces(l.at);
             seen = std::max(seen, l.stamp);
         }
+    auto const least = x.beside() ? std::max(x.beside()->least_stamp, f.stamp) : f.stamp;
     x.drop_beside();
     if (!stay.empty()) x.make_beside().losers = std::move(stay);
     if (!written) {
@@ -53,7 +54,7 @@ bool register_ops::flush(void* v, delta_writer& f) const {
     f.put(r);
     x.at_ = f.at;
     if (stamped()) {
-        x.shown_stamp() = std::max(f.stamp, first || seen == ~std::uint64_t(0) ? seen : seen + 1);
+        x.shown_stamp() = std::max(least, first || seen == ~std::uint64_t(0) ? seen : seen + 1);
         f.out.u(x.shown_stamp() - f.stamp);
     }
     put_own(v, f.out);
@@ -64,6 +65,21 @@ std::size_t register_ops::weigh(void const* v) const {
     auto& x = at(v);
     if (x.change_ == change::none) return 0;
     return 96 + heap_bytes(v) + (x.beside() ? 16 * x.beside()->losers.size() : 0);
+}
+
+void register_ops::borrow(void* v, std::optional<std::string> const& value) const {
+    auto own = bytes(v);
+    auto& kept = at(v).make_beside();
+    kept.exact = std::move(own);
+    kept.near = kept.is_borrowed = true;
+    access_.get(v, value ? *value : default_);
+}
+
+void register_ops::give_back(void* v) const {
+    auto& x = at(v);
+    if (!is_borrowed(x)) return;
+    x.at_ ? show(v, x.at_, x.shown_stamp(), bytes(v)) : show_nothing(v);
+    tidy(x);
 }
 
 void register_ops::collect(void const* v, removal& r) const {

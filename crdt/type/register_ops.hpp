@@ -20,6 +20,7 @@ class register_ops final : public type_ops {
     static body const& at(void const* v) { return *static_cast<body const*>(v); }
 
     static bool says(body const& x) { return x.change_ == change::written || x.change_ == change::added; }
+    static bool is_borrowed(body const& x) { return x.beside() && x.beside()->is_borrowed; }
     static bool settle(body& x, bool written) {
         x.change_ = change::none;
         x.settle();
@@ -42,6 +43,7 @@ class register_ops final : public type_ops {
         bool near = access_.get(v, value) != fit::exact;
         if (near) x.make_beside().exact.assign(value);
         if (x.beside()) x.beside()->near = near;
+        if (x.beside()) x.beside()->is_borrowed = false;
         if (x.beside() && !near) x.beside()->exact.clear();
     }
     void show_nothing(void* v) const {
@@ -49,7 +51,7 @@ class register_ops final : public type_ops {
         x.at_ = dot();
         x.shown_stamp() = 0;
         if (x.beside()) {
-            x.beside()->near = false;
+            x.beside()->near = x.beside()->is_borrowed = false;
             x.beside()->exact.clear();
         }
         access_.get(v, default_);
@@ -83,7 +85,7 @@ public:
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
     bool live(void const* v) const override {
         auto& x = at(v);
-        return x.change_ == change::none ? bool(x.at_) : says(x);
+        return x.change_ == change::none ? x.at_ || is_borrowed(x) : says(x);
     }
     bool vacant(void const* v) const override { return !at(v).at_ && !says(at(v)); }
     bool may_end() const override { return view_ == register_view::expiry || view_ == register_view::presence; }
@@ -92,7 +94,10 @@ public:
 
     bool flush(void* v, delta_writer& f) const override;
     std::size_t weigh(void const* v) const override;
-    void rollback(void* v) const override { settle(at(v), false); }
+    void rollback(void* v) const override {
+        settle(at(v), false);
+        if (at(v).beside()) at(v).beside()->least_stamp = 0;
+    }
     void erase(void* v) const override { access_.reset(v); }
     void collect(void const* v, removal& r) const override;
 
@@ -136,6 +141,21 @@ public:
         if (is_ordered && !exceeds(v, value)) return false;
         return write(v, value), true;
     }
+
+    // ---- for a latest with rules (field_rules.hpp)
+    /// True if the running turn has written it.
+    static bool is_written(void const* v) { return says(at(v)); }
+    /// These two leave out the running turn.
+    static bool has_write(void const* v) { return bool(at(v).at_); }
+    static std::uint64_t stamp(void const* v) { return at(v).shown_stamp(); }
+    /// The write of the running turn gets at least this stamp.
+    static void raise_stamp(void* v, std::uint64_t least) {
+        auto& own = at(v).make_beside().least_stamp;
+        own = std::max(own, least);
+    }
+    /// Shows this value, or else the default, in place of its own. That is no change, and no state has it.
+    void borrow(void* v, std::optional<std::string> const& value) const;
+    void give_back(void* v) const;
 
 private:
     class old_value;

@@ -1,18 +1,22 @@
 #include "struct.hpp"
 #include "../bounded_counter.hpp"
+#include "../erase_wins.hpp"
 #include "../expiry.hpp"
 
 namespace dunlin {
 
 void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, char const* name, std::size_t offset,
-                type_ops const& type, std::size_t size) {
+                type_ops const& type, std::size_t size, field_rules const* rules) {
     if (type.size() != size)
         throw_bad_struct("a class over a field has members of its own, which nobody would keep: give it fields in a "
                          "struct with DUNLIN_OBJECT instead");
     if (offset > 511 << 10 || to.size() >= 1024) // field::attach has no room for more
         throw_bad_struct("a struct of fields is at most 511 KiB and has at most 1,024 members; split it");
-    auto full = prefix + name;
-    to.push_back({full, field_id(full, type.kind()), offset, &type, unsigned(to.size())});
+    bool const is_life = &type == &erase_wins::of();
+    auto full = is_life ? erase_wins::name() : prefix + name;
+    auto const id = field_id(full, type.kind());
+    if (!id && !is_life) throw_bad_struct("the field " + full + " has a reserved id; rename it");
+    to.push_back({full, id, offset, &type, unsigned(to.size()), rules});
 }
 
 struct_ops::struct_ops(std::string name)
@@ -34,7 +38,12 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     for (auto& m : members_) {
         may_end_ = may_end_ || m.type->may_end();
         may_forget_ = may_forget_ || m.type->may_forget();
+        bool const had_another_type = m.rules && !m.rules->earlier.empty();
+        converts_ = converts_ || had_another_type;
+        converts_to_text_ = converts_to_text_ || (had_another_type && m.type->kind() == "A");
     }
+    is_plain_ = !may_end_ && !converts_ && !has_lives();
+    check_rules();
     std::uint32_t marks = 0; // the bits in header::dirty of the members that are not purely ephemeral
     for (auto& m : members_) {
         (m.type->ephemerals() == ephemerals_in::all ? ephemeral_marks_ : marks) |= header::bit(m.number);
@@ -42,6 +51,49 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     }
     ephemeral_marks_ &= ~marks;
     if (ephemeral_members_) ephemerals_in_ = ephemerals_in::some;
+}
+
+void struct_ops::check_rules() const {
+    for (auto const& m : members_) {
+        auto const refuse = [&](char const* why) { throw_bad_struct("the field " + m.name + " of " + name_ + why); };
+        auto const& kind = m.type->kind();
+        if (has_lives() && kind == "B")
+            refuse(" is a bounded_counter, so an erase cannot win: others may hold its rights");
+        if (auto const* const below = m.type->nested(); below && (below->has_lives() || below->converts_to_text_))
+            refuse(" has elements with erase_wins, or with a text that had another type; only whole objects can");
+        if (m.is_guarded() && !has_lives()) refuse(" is unique or has a cascade, so its struct needs erase_wins");
+        if (m.is_guarded() && kind[0] != 'R') refuse(" is unique or has a cascade, so it must have one value");
+        if (!m.rules) continue;
+        for (auto const& was : m.rules->earlier) {
+            if (kind[0] != 'R' && kind != "C" && kind != "A")
+                refuse(" has an earlier type; only a value, a counter or a text can");
+            if (find(field_id(m.name, std::string{'R', was.kind})))
+                refuse(" is stored like its earlier type, so it needs no conversion");
+        }
+    }
+}
+
+std::vector<std::pair<std::string, std::string>> struct_ops::own_fields() const {
+    std::vector<std::pair<std::string, std::string>> all;
+    for (auto const& m : members_) {
+        if (!m.rules) continue;
+        if (m.rules->is_unique) all.emplace_back(unique_line(m.name), "F");
+        if (!m.rules->cascade_from.empty()) all.emplace_back(cascade_lines(m.rules->cascade_from) + m.name, "Rs");
+        if (!m.rules->earlier.empty() && m.type->kind() == "A") all.emplace_back(seeds_line(m.name), "Ss");
+    }
+    return all;
+}
+
+void* struct_ops::own_field(void* v, kind_registry& kinds, std::string const& name, std::string_view kind) const {
+    auto const id = field_id(name, kind);
+    if (!kinds.add(name_, name, kind)) throw_bad_struct("the schema has no room for the field " + name);
+    auto const& line = *kinds.find(name_, id);
+    return unknown(v, true)->make(id, line.name, *line.type);
+}
+
+void const* struct_ops::find_own_field(void const* v, std::string const& name, std::string_view kind) {
+    auto const* const found = unknown(v) ? unknown(v)->find(field_id(name, kind)) : nullptr;
+    return found && found->type->kind() == kind && found->type->live(found->value) ? found->value : nullptr;
 }
 
 struct_ops::member const* struct_ops::find(std::uint32_t id) const {
@@ -76,6 +128,7 @@ void struct_ops::attach(void* v, header& h, unsigned) const {
 }
 
 bool struct_ops::live(void const* v) const {
+    if (has_lives() && is_ending(v)) return false;
     bool any = false;
     each(v, [&](type_ops const& p, void* x) { any = any || (is_life(p) && p.live(x)); });
     return any;
@@ -101,7 +154,7 @@ std::int64_t struct_ops::deadline_ms(void const* v, deadline_setters* set_by) co
 
 bool struct_ops::shows(void const* v, std::int64_t now_ms) const {
     if (!may_end_ && !unknown(v)) return live(v);
-    if (deadline_ms(v) <= now_ms) return false;
+    if (deadline_ms(v) <= now_ms || (life_in(v) && is_ending(v))) return false;
     bool any = false;
     each(v, [&](type_ops const& p, void* x) { any = any || (!is_deadline(p) && is_life(p) && p.shows(x, now_ms)); });
     return any;
@@ -137,6 +190,7 @@ void struct_ops::begin_anew(void* v) const {
 }
 
 bool struct_ops::has_begun(void const* v) const {
+    if (life_in(v) && is_ending(v)) return false;
     bool any = false;
     each(v, [&](type_ops const& p, void* x) {
         any = any || (is_deadline(p) ? p.deadline_ms(x) != never_ms : is_life(p) && p.live(x));
@@ -172,6 +226,9 @@ inline bool flush_member(std::uint32_t id, type_ops const& type, void* x, delta_
 bool struct_ops::flush(void* v, delta_writer& f) const {
     auto& h = head(v);
     bool erased = h.dirty & header::erased;
+    if (auto* const life = erased ? life_in(v) : nullptr; life && life->rare_ && !life->rare_->endings.empty())
+        return flush_endings(v, *life, f);
+    if (converts_ && !erased) write_back(v);
     auto start = f.out.size();
     removal gone;
     if (erased && !f.erased) collect(v, gone);
@@ -205,7 +262,11 @@ bool struct_ops::flush(void* v, delta_writer& f) const {
     }
     for (; x && other != x->end(); ++other) one_unknown(*other);
     if (x) x->tidy();
-    if (written && !erased && !f.is_sweep && (may_end_ || unknown(v))) say_deadline(v, f, from, written);
+    if (!is_plain_ || unknown(v)) {
+        if (written && !erased && !f.is_sweep) say_deadline(v, f, from, written);
+        if (written && gone.empty()) say_life(v, f, from, written);
+        if (converts_ && !left && unknown(v)) lend_all(v);
+    }
     f.erased = below;
     f.more = left;
     h.dirty = left;
@@ -269,6 +330,9 @@ std::size_t struct_ops::weigh(void const* v) const {
     if (h.dirty & header::erased) bytes += removal_bytes(*this, v);
     for (auto& m : members_)
         if (is_deadline(*m.type)) bytes += 32 + removal_bytes(*m.type, at(v, m.offset)); // flush rewrites deadlines
+    if (converts_)
+        for (auto& m : members_)
+            if (m.rules && m.type->kind()[0] == 'R') bytes += m.rules->earlier.size() * m.type->weigh(at(v, m.offset));
     each(v, [&](type_ops const& p, void const* x) { bytes += p.weigh(x) + 16; });
     return bytes;
 }
@@ -334,6 +398,12 @@ void struct_ops::check(delta_validator& c) const {
 }
 
 void struct_ops::join_delta(void* v, delta_reader& a) const {
+    decoder look(a.in);
+    bool const names_life = !(look.u() & 1) && look.u32() == 0;
+    names_life || life_in(v) ? join_delta_of_life(v, a) : join_members(v, a);
+}
+
+void struct_ops::join_members(void* v, delta_reader& a) const {
     auto head = a.in.u();
     if (head & 1) drop(v, a.pairs(a.in.u()));
     for (auto n = head / 2; n && a.in.ok(); --n) {
@@ -342,12 +412,15 @@ void struct_ops::join_delta(void* v, delta_reader& a) const {
         delta_reader inner{in, a.slots, a.at, a.stamp, a.self, a.kinds, a.table, a.tombstones, a.settled};
         if (auto m = find(id))
             m->type->join_delta(at(v, m->offset), inner);
-        else {
+        else if (id) {
             auto line = a.kinds->find(name_, id);
             line->type->join_delta(unknown(v, true)->make(id, line->name, *line->type), inner);
         }
     }
-    if (auto x = unknown(v)) x->tidy();
+    if (auto x = unknown(v)) {
+        x->tidy();
+        if (converts_) lend_all(v);
+    }
 }
 
 std::uint64_t struct_ops::touched_in(std::uint32_t dirty) {
@@ -362,7 +435,10 @@ std::uint64_t struct_ops::touched_by(bytes_view delta) const {
     if (head & 1) return all_members;
     std::uint64_t mask = 0;
     for (auto n = head / 2; n && in.ok(); --n) {
-        auto m = find(in.u32());
+        auto const id = in.u32();
+        if (!id && (begins_life(delta) || ends_life(delta))) return all_members;
+        auto m = id ? find(id) : nullptr;
+        if (!m && converts_) m = successor_of(id);
         in.bytes();
         if (m) mask |= bit(m->number);
     }
@@ -372,6 +448,7 @@ std::uint64_t struct_ops::touched_by(bytes_view delta) const {
 void struct_ops::drop(void* v, removal const& r) const {
     each(v, [&](type_ops const& p, void* x) { p.drop(x, r); });
     if (auto x = unknown(v)) x->tidy();
+    if (converts_) lend_all(v);
 }
 
 void struct_ops::fold(void* v, folded_runs const& d) const {

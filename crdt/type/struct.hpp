@@ -10,14 +10,18 @@
 // undeclared fields. They are joined, stored and erased like the others. Empty members are not encoded, so adding a
 // member to a program changes no state.
 //
-// struct.cpp has turns, deltas and deadlines. See also struct_state.cpp, struct_json.cpp and struct_ephemerals.cpp.
+// struct.cpp has turns, deltas and deadlines. The other files struct_*.cpp have states, JSON, ephemerals, lives and
+// conversions.
 #pragma once
+#include "field_rules.hpp"
 #include "kind_registry.hpp"
 #include "type_ops.hpp"
 #include "undeclared_fields.hpp"
 #include <vector>
 
 namespace dunlin {
+
+class erase_wins;
 
 class struct_ops final : public type_ops {
 public:
@@ -29,6 +33,9 @@ public:
         std::size_t offset;
         type_ops const* type;
         unsigned number; // position in the declaration; selects the bit in `dirty`
+        field_rules const* rules = nullptr;
+
+        bool is_guarded() const { return rules && rules->is_guarded(); }
     };
     /// A type without members of its own: all fields are undeclared.
     explicit struct_ops(std::string name);
@@ -101,12 +108,51 @@ public:
     /// Converts header::dirty to a mask for watches (see bit()): the members that the turn may have changed.
     static std::uint64_t touched_in(std::uint32_t dirty);
 
+    // ---- fields of dunlin's own (field_rules.hpp)
+    /// The names and kinds of those that the rules of the members need.
+    std::vector<std::pair<std::string, std::string>> own_fields() const;
+    /// Adds the field to the registry and to the value, where it is missing.
+    void* own_field(void* v, kind_registry& kinds, std::string const& name, std::string_view kind) const;
+    static void const* find_own_field(void const* v, std::string const& name, std::string_view kind);
+
+    // ---- lives (erase_wins.hpp)
+    bool has_lives() const { return !members_.empty() && !members_.front().id; }
+    /// The member, which may be undeclared. Null if there is none.
+    erase_wins* life_in(void const* v) const {
+        return has_lives() ? static_cast<erase_wins*>(at(v, members_.front().offset)) : undeclared_life(v);
+    }
+    /// The struct that holds this life, which may be hidden. Null if there is none.
+    void* find_life(void const* v, std::uint64_t id) const;
+    /// True if no life has anything, not even a tombstone.
+    bool is_blank(void const* v) const;
+    /// The value must be blank.
+    void begin_life(void* v, std::uint64_t id) const;
+    /// Ends the life, also if it has not begun here. The turn must make no other change in the value.
+    void bar_life(void* v, std::uint64_t id) const;
+
+    // ---- members that had another type (changed_from.hpp)
+    /// The member that the field with this id has become. Null if there is none.
+    member const* successor_of(std::uint32_t id) const;
+    /// Lets `to`, which is the member or a copy of it, show the value of its earlier field.
+    void lend(void const* v, member const& m, void* to) const;
+    void lend_all(void* v) const;
+    /// The kind and the bytes of the earlier value, if that was written last.
+    std::optional<std::pair<char, std::string>> earlier_value(void const* v, member const& m) const;
+    bool converts_to_text() const { return converts_to_text_; }
+    enum class seeding : std::uint8_t { done, missing, doubled };
+    /// That of the text that is worst off.
+    seeding seeding_of(void const* v) const;
+    /// This is a change of the running turn.
+    void seed_texts(void* v, kind_registry& kinds, writers const& table, std::uint32_t self) const;
+
 private:
     std::string name_;
     void (*make_)(void*);
     void (*destroy_)(void*);
     std::vector<member> members_;
     bool may_end_, may_forget_;
+    bool converts_ = false, converts_to_text_ = false;
+    bool is_plain_ = true; // no declared member is a deadline or a life, or has an earlier type
     std::uint32_t ephemeral_marks_ = 0;
     std::uint64_t ephemeral_members_ = 0;
 
@@ -125,10 +171,30 @@ private:
     static bool is_life(type_ops const& p) { return p.ephemerals() != ephemerals_in::all; }
     bool only_moves_rights(undeclared_fields const& others, bytes_view members) const;
     void say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const;
+    void check_rules() const;
+    void join_members(void* v, delta_reader& a) const;
+    void join_members(void* v, void const* other, join_context const& j) const;
+
+    static erase_wins* undeclared_life(void const* v);
+    erase_wins& make_life(void* v) const;
+    bool is_ending(void const* v) const;
+    bool flush_endings(void* v, erase_wins& life, delta_writer& f) const;
+    void say_life(void const* v, delta_writer& f, std::size_t from, std::uint64_t& written) const;
+    void wipe(void* v) const;
+    void copy_life(void* to, void const* from) const;
+    void* add_hidden(void* v, std::uint64_t id, dot beginning) const;
+    void add_life(void* v, std::uint64_t id, dot beginning) const;
+    void end_life(void* v, std::uint64_t id, bool bars) const;
+    void show_greatest(void* v) const;
+    void join_delta_of_life(void* v, delta_reader& a) const;
+    void join_lives(void* v, void const* other, join_context const& j) const;
+
+    void write_back(void* v) const;
+    std::optional<std::string> unseeded_text(void const* v, member const& m) const;
 };
 
 /// Appends the field called prefix + name to the members of a struct. `size` is the size of the field's C++ type.
 void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, char const* name, std::size_t offset,
-                type_ops const& type, std::size_t size);
+                type_ops const& type, std::size_t size, field_rules const* rules = nullptr);
 
 } // namespace dunlin

@@ -12,12 +12,18 @@ namespace dunlin {
 void struct_ops::to_json(void const* v, boost::json::value& out) const {
     auto& o = out.emplace_object();
     std::vector<member const*> declared;
-    for (auto& m : members_) declared.push_back(&m);
+    for (auto& m : members_)
+        if (m.id) declared.push_back(&m);
     std::sort(declared.begin(), declared.end(), [](auto a, auto b) { return a->number < b->number; });
-    for (auto m : declared) m->type->to_json(at(v, m->offset), o[m->name]);
+    for (auto m : declared) {
+        m->type->to_json(at(v, m->offset), o[m->name]);
+        if (auto const old = converts_to_text_ ? unseeded_text(v, *m) : std::nullopt) o[m->name] = *old;
+    }
     if (auto x = unknown(v))
         for (auto& i : *x) {
-            if (!i.type->live(i.value)) continue;
+            if (!i.type->live(i.value) || is_own_field(*i.name)) continue;
+            auto const* const now = converts_ ? successor_of(i.id) : nullptr;
+            if (now && (now->type->live(at(v, now->offset)) || !earlier_value(v, *now))) continue; // that shows it
             auto name = json_name(*i.name);
             // Two fields may have the same name and different kinds. The second one is then shown as "name:kind".
             if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind());
@@ -36,7 +42,7 @@ void struct_ops::apply(applying& a) const {
         auto each = [&](auto f) {
             if (a.kinds)
                 a.kinds->each_field(name_, [&](std::uint32_t id, kind_registry::line const& l) {
-                    if (!find(id)) f(id, l);
+                    if (!find(id) && !is_own_field(l.name)) f(id, l);
                 });
         };
         each([&](auto, auto& l) { ++named[l.name]; });
@@ -55,8 +61,11 @@ void struct_ops::apply(applying& a) const {
     for (std::string name; !a.at_end();) {
         name += (name.empty() ? "" : ".") + bytes_of_name(a.next()).value_or("");
         for (auto& m : members_) {
-            if (m.name != name) continue;
-            a.go_on([offset = m.offset](void* v) { return at(v, offset); });
+            if (m.name != name || !m.id) continue;
+            a.go_on([&m](void* v) {
+                if (m.is_guarded() && head(v).up) head(v).up->changes_guarded(head(v), m.name);
+                return at(v, m.offset);
+            });
             return m.type->apply(a);
         }
         if (undeclared.empty()) list_undeclared();
@@ -64,11 +73,14 @@ void struct_ops::apply(applying& a) const {
         if (it == undeclared.end()) it = shown_as(name);
         if (it == undeclared.end()) continue;
         auto [id, line] = it->second;
+        if (is_guarded_in(*a.kinds, name_, line->name))
+            a.fail("this field is unique or has a cascade; set it at a node whose program declares it");
         a.go_on([id = id, line = line](void* v) { return unknown(v, true)->make(id, line->name, *line->type); });
         return line->type->apply(a);
     }
     std::set<std::string> all;
-    for (auto& m : members_) all.insert(m.name);
+    for (auto& m : members_)
+        if (m.id) all.insert(m.name);
     for (auto& [name, field] : undeclared) all.insert(name);
     std::string text;
     for (auto& name : all) text += (text.empty() ? "" : ", ") + json_name(name);

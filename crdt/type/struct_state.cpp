@@ -4,6 +4,10 @@
 namespace dunlin {
 
 void struct_ops::join(void* v, void const* other, join_context const& j) const {
+    life_in(v) || (other && life_in(other)) ? join_lives(v, other, j) : join_members(v, other, j);
+}
+
+void struct_ops::join_members(void* v, void const* other, join_context const& j) const {
     for (auto& m : members_) m.type->join(at(v, m.offset), other ? at(other, m.offset) : nullptr, j);
     auto theirs = other ? unknown(other) : nullptr;
     if (theirs)
@@ -15,6 +19,7 @@ void struct_ops::join(void* v, void const* other, join_context const& j) const {
         i.type->join(i.value, t ? t->value : nullptr, j);
     }
     mine->tidy();
+    if (converts_) lend_all(v);
 }
 
 void struct_ops::encode(void const* v, state_writer& s) const {
@@ -22,7 +27,7 @@ void struct_ops::encode(void const* v, state_writer& s) const {
     s.out.u8(0);
     std::uint64_t n = 0;
     auto one = [&](std::uint32_t id, type_ops const& type, void* x) {
-        if (!is_life(type) || (s.live_only() ? !type.live(x) : type.vacant(x))) return;
+        if (!is_life(type) || (s.live_only() && !type.live(x)) || type.vacant(x)) return;
         s.out.u32(id);
         s.out.u8(0);
         auto body = s.out.size();
@@ -49,7 +54,7 @@ void struct_ops::decode(void* v, state_reader& l) const {
         if (!l.in.ok() || id < least) return l.in.fail();
         least = std::uint64_t(id) + 1;
         decoder in(state);
-        state_reader inner{in, l.slots, l.self, l.kinds, l.depth, l.is_copy};
+        state_reader inner{in, l.slots, l.self, l.kinds, l.depth, l.is_copy, this};
         auto m = find(id);
         if (!m && l.is_copy) continue;
         auto line = m || !l.kinds ? nullptr : l.kinds->find(name_, id);
@@ -63,6 +68,7 @@ void struct_ops::decode(void* v, state_reader& l) const {
         if (!in.finished() || (type->vacant(value) && !l.is_copy)) return l.in.fail();
     }
     --l.depth;
+    if (converts_ && unknown(v)) lend_all(v);
 }
 
 } // namespace dunlin

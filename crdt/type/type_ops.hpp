@@ -10,6 +10,7 @@
 //         | X value | N value        maximum, minimum
 //         | < name > kind            a kind that older nodes can keep and pass on; later_kind.hpp has the rules
 //         | A                        text
+//         | I                        the lives of an object whose erase wins
 //         | E i                      expiry
 //         | P value                  presence, of one name
 //         | T value                  ephemeral; deltas and states contain neither ephemerals nor maps of them
@@ -231,7 +232,8 @@ class shown_field {
 
     template <class F> static void print(std::ostream& out, void const* field) {
         auto& f = *static_cast<F const*>(field);
-        if constexpr (requires { out << f.value(); } && !requires { f.values(); })
+        if constexpr (
+            requires { out << f.value(); } && !requires { f.values(); })
             out << f.value();
         else
             out << json_text(F::of(), &f);
@@ -239,7 +241,7 @@ class shown_field {
 
 public:
     template <std::derived_from<field> F>
-        requires requires { F::of(); }
+    requires requires { F::of(); }
     shown_field(F const& f) : field_(&f), print_(print<F>) {}
     void print(std::ostream& out) const { print_(out, field_); }
 };

@@ -45,4 +45,11 @@ void undeclared_fields::tidy() {
     });
 }
 
+void undeclared_fields::keep_only(std::uint32_t id) {
+    std::erase_if(items_, [id](item& x) {
+        if (x.id != id) free_field(x);
+        return x.id != id;
+    });
+}
+
 } // namespace dunlin

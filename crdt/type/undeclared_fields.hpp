@@ -34,6 +34,7 @@ public:
     void rollback();
     /// Removes the fields in which nothing is left.
     void tidy();
+    void keep_only(std::uint32_t id);
     auto begin() const { return items_.begin(); }
     auto end() const { return items_.end(); }
 

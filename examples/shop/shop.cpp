@@ -21,11 +21,13 @@ using dunlin::awaitable;
 using std::chrono::system_clock;
 
 struct customer {
-    dunlin::latest<std::string> email, password_hash;
+    dunlin::unique<std::string> email;
+    dunlin::latest<std::string> password_hash;
     dunlin::map<std::string, dunlin::latest<std::int64_t>> cart;
     dunlin::map<std::string, dunlin::latest<std::string>> orders; // by number
+    dunlin::erase_wins life;
 };
-DUNLIN_OBJECT(customer, email, password_hash, cart, orders)
+DUNLIN_OBJECT(customer, email, password_hash, cart, orders, life)
 
 struct item {
     std::string good;
@@ -35,7 +37,7 @@ BOOST_DESCRIBE_STRUCT(item, (), (good, amount))
 
 /// A checkout that has begun. It exists until nothing is left to do for it.
 struct checkout {
-    dunlin::latest<std::string> user;
+    dunlin::reference<customer> user;
     dunlin::latest<std::vector<item>> items;
     dunlin::latest<system_clock::time_point> begun;
 };
@@ -100,12 +102,10 @@ class service {
     awaitable<json::object> sign_up(json::object body, dunlin::gateway_page& a) {
         std::string email = email_of(body), id = dunlin::random_id(); // the id is also the salt
         std::string hash = co_await password::hash(hashers_, text_of(body, "password", 8, 200), id);
-        dunlin::ref<customer> fresh = co_await node_.open<customer>(id);
-        dunlin::receipt made = node_.atomic([&] { fresh->email = email, fresh->password_hash = hash; });
-        co_await keep(made);
-        bool won = co_await node_.claim("email", email, id + made.token());
-        if (!won) {
-            fresh.erase();
+        try {
+            co_await node_.create<customer>(id, [&](customer& c) { c.email = email, c.password_hash = hash; });
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != dunlin::node_errc::taken) throw;
             throw refusal(409, "This address has an account. Please log in.");
         }
         co_await sign_in::begin(node_, id, a);
@@ -113,11 +113,14 @@ class service {
     }
 
     awaitable<json::object> log_in(json::object body, dunlin::gateway_page& a) {
-        std::optional<std::string> holder = co_await node_.holder_of("email", email_of(body));
-        if (!holder) throw refusal(401, "The address or the password is wrong.");
-        std::string id = holder->substr(0, sign_in::id_size), token = holder->substr(sign_in::id_size);
-        co_await node_.reach(token, 5s); // the account may still be on its way to this node
-        dunlin::ref<customer> known = co_await node_.open<customer>(id);
+        dunlin::ref<customer> known;
+        try {
+            known = co_await node_.get(&customer::email, email_of(body));
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != dunlin::node_errc::not_found) throw;
+            throw refusal(401, "The address or the password is wrong.");
+        }
+        std::string id = known.key();
         std::string hash = co_await password::hash(hashers_, text_of(body, "password", 1, 200), id);
         if (!password::same(hash, known->password_hash.value()))
             throw refusal(401, "The address or the password is wrong.");

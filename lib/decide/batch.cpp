@@ -62,6 +62,8 @@ result batch::run(request const& r) {
         return change_owned(r);
     case operation::find_owner:
         return find_owner(r);
+    case operation::replace:
+        return replace(r);
     }
     return {outcome::invalid}; // of a later release
 }
@@ -107,6 +109,12 @@ result batch::release(request const& r) {
     bool const holds = !r.value.empty() && get(r.key) == r.value;
     if (holds) put(r.key, {});
     return {yes_if(holds)};
+}
+
+/// Compare and swap. The result has the bytes that the record has afterwards.
+result batch::replace(request const& r) {
+    if (hash64(get(r.key)) == r.amount) put(r.key, r.value);
+    return {yes_if(get(r.key) == r.value), 0, std::string(get(r.key))};
 }
 
 /// Returns the first of `count` numbers that were never given before.

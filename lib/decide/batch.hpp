@@ -4,6 +4,7 @@
 //
 //   key             bytes                      operations
 //   claim/K/HASH    the holder                 claim, release, read
+//   unique/HASH     see lib/rules/names.hpp    replace, read
 //   sequence/NAME   u epoch, u last number     take_numbers; the record `token` has the same form
 //   stock/NAME      u count, u ever delivered  add_stock, take_stock, give_back, count_stock
 //   delivery/HASH   u amount                   add_stock
@@ -61,6 +62,7 @@ private:
     result run(request const& r);
     result claim(request const& r);
     result release(request const& r);
+    result replace(request const& r);
     std::uint64_t take_numbers(std::string const& key, std::uint64_t count);
     result add_stock(request const& r);
     result take_stock(request const& r);

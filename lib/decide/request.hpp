@@ -42,7 +42,8 @@ enum class operation : std::uint8_t {
     own,
     disown,
     store,
-    find_owner
+    find_owner,
+    replace
 };
 
 struct request {
@@ -50,7 +51,7 @@ struct request {
     std::string key{};        // the record that it is about; empty for leases
     std::string mark{};       // for stock: the record of the order or the delivery
     std::string value{};      // a holder, a node id, or the value of an owner
-    std::uint64_t amount = 0; // of numbers or of stock; or the token of an owner
+    std::uint64_t amount = 0; // of numbers or of stock; or the token of an owner; or the hash of what is replaced
     std::uint64_t lease = 0;
     std::optional<std::uint64_t> deadline{}; // on the clock of the decider
 

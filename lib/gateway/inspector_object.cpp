@@ -48,9 +48,10 @@ class inspected_object final : public object_feed {
     json::object fields(object& o) const {
         json::object out;
         for (auto& m : o.made_by->members())
-            out[m.name] = field(*m.type, static_cast<char const*>(o.value()) + m.offset);
+            if (m.id) out[m.name] = field(*m.type, static_cast<char const*>(o.value()) + m.offset);
         if (o.undeclared)
             for (auto& x : *o.undeclared) {
+                if (is_own_field(*x.name)) continue;
                 auto name = json_name(*x.name);
                 // If two fields have the same name, add the kind to the second, as the object's JSON does.
                 if (out.contains(name)) name += ":" + x.type->kind();

@@ -1,5 +1,6 @@
 // Object changes: answers the requests PATCH and DELETE, which change or erase an object.
 #include "../node/node_body.hpp"
+#include "../rules.hpp"
 #include "../space/space_body.hpp"
 #include "conditions.hpp"
 #include "kept_reply.hpp"
@@ -57,6 +58,12 @@ std::vector<operation> operations_of(request const& q) {
     return q.method == verb::patch ? read_operations(q.body) : std::vector<operation>();
 }
 
+bool sets_guarded_field(object_type const& type, std::vector<operation> const& all) {
+    return type.has_lives && std::ranges::any_of(all, [&](operation const& one) {
+               return !one.path.empty() && rules::is_guarded(*type.ops, one.path.front());
+           });
+}
+
 /// Throws if the program refuses the change. Returns whether the answer may show the object.
 awaitable<bool> require_change(permit& asks, request const& q, bool is_edit) {
     co_await asks.require();
@@ -86,6 +93,7 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
     if (!found || wanted.copies > 0 || wanted.rights || !q.idempotency_key.empty()) return outcome::waits;
     try {
         auto all = operations_of(q);
+        if (sets_guarded_field(*type, all)) return outcome::waits;
         body->objects().pin(*found);
         any_ref object(body, *found);
         if (all.size() > 1)
@@ -181,6 +189,29 @@ public:
     /// True if the change needs no atomic, and so can share an entry with other requests.
     bool is_single() const { return !edit_ && !keeps_ && !c_.q.is_conditional && operations_.size() <= 1; }
 
+    /// Only a request with `If-None-Match: *` creates an object whose erase wins.
+    bool creates() const { return !edit_ && c_.q.method == verb::patch && c_.q.field("If-None-Match") == "*"; }
+    bool needs_rules() const {
+        auto const& type = *space_.body()->find_type(object_.type());
+        return type.has_lives && !edit_ && !(keeps_ && kept_.has_answer()) &&
+               (creates() || sets_guarded_field(type, operations_));
+    }
+    /// Like make(). A condition is checked again after each wait.
+    awaitable<receipt> make_by_rules(std::size_t kept_max) {
+        before_ = last_entry();
+        if (!is_allowed(kept_max)) co_return receipt();
+        auto const make = [&] {
+            if (!creates() && !is_allowed(kept_max)) throw refused();
+            change_and_keep();
+        };
+        rules::change const what{object_.type(), object_.key(), make, creates()};
+        try {
+            auto const made = co_await rules::write(space_, what);
+            finish();
+            co_return made;
+        } catch (refused const&) { co_return receipt(); }
+    }
+
     awaitable<void> make_and_wait(bool needs_disk) {
         change_and_keep();
         describe_answer(c_.q, c_.a);
@@ -207,17 +238,27 @@ public:
     bool has_made_entry() const { return last_entry() > before_; }
 
 private:
+    struct refused : std::exception {};
+
+    auto now() const { return space_.body()->context().setup.clock->wall_now(); }
+    /// Writes the answer if it returns false.
+    bool is_allowed(std::size_t kept_max) {
+        if (c_.q.is_conditional && !check_conditions(c_.q, object_.exists(), entity_tag(object_.json()), c_.a))
+            return false;
+        bool const is_full = keeps_ && c_.s.kept.sum(now()) > kept_max;
+        if (is_full) reply_keeper::refuse_more(c_.a);
+        return !is_full;
+    }
+    void finish() {
+        auto& a = c_.a;
+        if (keeps_) c_.s.kept.add(reply_keeper::size_of(a), now());
+        if (keeps_ && repeats_current() && a.status < 300) show_changed(object_, c_.q, !may_read_, a);
+    }
     /// Returns nothing if the request should wait for rights.
     std::optional<receipt> attempt(std::size_t kept_max, rights_wait const* waiting) {
         auto& a = c_.a;
         if (keeps_ && kept_.has_answer()) return repeat();
-        if (c_.q.is_conditional && !check_conditions(c_.q, object_.exists(), entity_tag(object_.json()), a))
-            return receipt();
-        auto now = space_.body()->context().setup.clock->wall_now();
-        if (keeps_ && c_.s.kept.sum(now) > kept_max) {
-            reply_keeper::refuse_more(a);
-            return receipt();
-        }
+        if (!is_allowed(kept_max)) return receipt();
         receipt made;
         try {
             made = space_.atomic([&] { change_and_keep(); });
@@ -236,8 +277,7 @@ private:
             a.problem(why);
             made = space_.atomic([&] { kept_.keep(a); });
         }
-        if (keeps_) c_.s.kept.add(reply_keeper::size_of(a), now);
-        if (keeps_ && repeats_current() && a.status < 300) show_changed(object_, c_.q, !may_read_, a);
+        finish();
         return made;
     }
 };
@@ -255,12 +295,14 @@ awaitable<void> objects::change(call& c) const {
     co_await one.prepare();
     if (c.ticket && !c.ticket->may_begin(c.s.all.space().body()->context().now())) co_return; // the disk was slow
     bool const has_own_wait = wanted.copies || wanted.rights || c.earlier.has_deadline() || !c.earlier.empty();
-    if (one.is_single() && !has_own_wait && c.s.is_here) {
+    if (one.is_single() && !one.needs_rules() && !has_own_wait && c.s.is_here) {
         co_await one.make_and_wait(wanted.saved);
         co_return;
     }
     receipt made;
-    if (wanted.rights)
+    if (one.needs_rules())
+        made = co_await one.make_by_rules(options_.kept_max());
+    else if (wanted.rights)
         made = co_await one.make_with_rights(options_.kept_max());
     else
         made = one.make(options_.kept_max());

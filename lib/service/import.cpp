@@ -12,11 +12,13 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/parse_json.hpp"
 #include "../call/awaited.hpp"
+#include "../rules.hpp"
 #include "../space/core/schema/declared_value.hpp"
 #include "../space/core/schema/filling.hpp"
 #include "../space/space_body.hpp"
 #include "in_space.hpp"
 #include "row_pieces.hpp"
+#include "shard_survey.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
@@ -66,22 +68,33 @@ awaitable<std::vector<any_ref>> open_rows(space const& in, object_type& type, bo
 
 /// Checks or writes rows. It throws if a row is wrong.
 struct importer {
-    space const& in;
+    space const in;
     object_type& type;
     space_body& body = *in.body();
     struct_shapes const shapes = shapes_of(body.types().registry, *type.ops);
     std::size_t created = 0, skipped = 0, empty = 0;
     std::string field{}; // that is being filled
 
+    std::vector<rules::wanted_name> names{}; // of the rows that were checked, and make an object
+
+    /// The schema of a new cluster lacks the earlier fields that an export may have.
+    void add_earlier_field() {
+        for (auto const& m : type.ops->members())
+            for (auto const& was : m.rules ? std::span(m.rules->earlier) : std::span<earlier_type const>())
+                if (std::string const kind{'R', was.kind}; field == m.name + ":" + kind)
+                    body.types().schema.add_own_field(type, m.name, kind);
+    }
+
     void fill(boost::json::value const& row, std::function<void(operation const&)> const& make) {
         for (auto const& [name, value] : row.at(1).get_object()) {
             field = name;
+            if (field.find(':') != std::string::npos) add_earlier_field();
             fill_field(shapes, type.name, field, value, make);
         }
         field.clear();
     }
 
-    void check(boost::json::value const& row, any_ref const& o) {
+    void check(std::size_t k, boost::json::value const& row, any_ref const& o) {
         constexpr std::size_t key_max = 512;
         constexpr std::size_t atomic_bytes = 2 << 20; // an atomic has room for that, and the schema
         std::string const key(row.at(0).get_string());
@@ -97,7 +110,8 @@ struct importer {
             throw std::runtime_error("the large object '" + key +
                                      "' exists, but has less than this row. If its node crashed during an import, "
                                      "erase it; otherwise delete the row");
-        ++(o.exists() ? skipped : trial->live() ? created : empty);
+        if (!o.exists()) rules::add_names(k, *type.ops, trial->value(), names);
+        ++(o.exists() ? skipped : trial->live() || type.has_lives ? created : empty);
     }
 
     void write(boost::json::value const& row, any_ref const& o) {
@@ -113,6 +127,36 @@ struct importer {
         ++(!is_new ? skipped : o.exists() ? created : empty);
     }
 };
+
+/// Writes the rows of a type with lives, several at a time, because each name waits for a decision and for the disk.
+struct ruled_import {
+    importer to;
+    boost::json::array rows;
+    std::vector<any_ref> opened;
+    std::size_t next = 0;
+    std::map<std::size_t, std::string> problems{}; // by row
+
+    static awaitable<void> write_some(std::shared_ptr<ruled_import> all) {
+        auto& to = all->to;
+        while (all->next < all->rows.size() && all->problems.empty()) {
+            auto const k = all->next++;
+            auto const& o = all->opened[k];
+            auto const fill = [&] { to.fill(all->rows[k], [&](operation const& one) { o.change(one); }); };
+            rules::change const what{to.type.name, o.key(), fill, true, true};
+            auto const wait_for_room = [&](auto done) { to.body.waits().for_room(done); };
+            try {
+                if (to.body.overloaded()) co_await awaited(wait_for_room);
+                bool const is_new = !o.exists();
+                if (is_new) co_await rules::write(to.in, what);
+                ++(is_new ? to.created : to.skipped);
+            } catch (std::runtime_error const& e) { all->problems[k] = text_of(e); }
+        }
+    }
+};
+
+std::string wrong_row(std::size_t row, std::string const& field, std::string const& problem) {
+    return json_text(boost::json::object{{"row", row}, {"field", field}, {"problem", problem}});
+}
 
 /// Stores a piece, and leaves a row without values. Or replaces the last part by the whole row. False if it is damaged.
 bool join_pieces(boost::json::value& values) {
@@ -160,17 +204,31 @@ awaitable<std::string> import_rows(space in, import_request r) {
     bool const writes = r.how == "write";
     auto const rows = read_rows(r.rows);
     auto opened = co_await open_rows(in, to.type, rows, writes);
-    for (std::size_t k = 0; k < rows.size();) {
+    bool const has_rules = writes && to.type.has_lives;
+    if (has_rules) {
+        constexpr std::size_t at_once = 64;
+        auto const all = std::make_shared<ruled_import>(ruled_import{to, rows, opened});
+        std::vector<awaitable<void>> writers;
+        while (writers.size() < std::min(at_once, rows.size())) writers.push_back(ruled_import::write_some(all));
+        co_await sharding::run_together(in.executor(), std::move(writers));
+        if (!all->problems.empty())
+            co_return wrong_row(all->problems.begin()->first, "", all->problems.begin()->second);
+        to.created = all->to.created;
+        to.skipped = all->to.skipped;
+    }
+    for (std::size_t k = 0; k < rows.size() && !has_rules;) {
         try {
-            for (; k < rows.size(); ++k) writes ? to.write(rows[k], opened[k]) : to.check(rows[k], opened[k]);
+            for (; k < rows.size(); ++k) writes ? to.write(rows[k], opened[k]) : to.check(k, rows[k], opened[k]);
         } catch (std::runtime_error const& e) {
             auto const* const coded = dynamic_cast<boost::system::system_error const*>(&e);
             if (!writes || !coded || coded->code() != node_errc::overloaded)
-                co_return json_text(boost::json::object{{"row", k}, {"field", to.field}, {"problem", text_of(e)}});
+                co_return wrong_row(k, to.field, text_of(e));
         }
         if (k < rows.size()) co_await awaited([&](auto done) { to.body.waits().for_room(done); });
     }
     opened.clear();
+    auto const taken = co_await rules::first_taken(in, *to.type.ops, to.names);
+    if (taken) co_return wrong_row(taken->row, taken->field, "another object has this value of a unique field");
     auto const save = [&body = to.body](auto done) {
         body.waits().for_saving(dot(body.self(), body.known().applied()[body.self()]), done);
     };

@@ -4,6 +4,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
+#include "../rules.hpp"
 #include "../space/core/schema/shapes.hpp"
 #include "../space/listing.hpp"
 #include "scan.hpp"
@@ -264,10 +265,16 @@ awaitable<std::string> change(space in, change_request r) {
     auto const all = read_operations(r.operations);
     error_code no_json;
     auto const words = parse_json(r.words, no_json);
-    auto const made = in.atomic([&] {
+    auto const make = [&] {
         for (std::size_t k = 0; k < all.size(); ++k)
             change_or_take_word(o, all[k], words.is_array() ? words.get_array().if_contains(k) : nullptr);
-    });
+    };
+    rules::change const by_rules{r.type, r.key, make};
+    receipt made;
+    if (type_named(in, r.type).has_lives)
+        made = co_await rules::write(in, by_rules);
+    else
+        made = in.atomic(make);
     co_await confirm(made);
     co_return json_of(o);
 }

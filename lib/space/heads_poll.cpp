@@ -25,6 +25,14 @@ heads_poll::standing heads_poll::look(space_body& s, bool repeats) {
     return now;
 }
 
+bool heads_poll::all_had(id_vector const& entries) const {
+    return std::ranges::all_of(answers_, [&](auto const& answer) {
+        std::map<writer_id, std::uint64_t> has;
+        for (auto const& one : answer.second) has[one.writer] = std::max(has[one.writer], one.number);
+        return std::ranges::all_of(entries, [&](auto const& one) { return has[one.writer] >= one.number; });
+    });
+}
+
 bool heads_poll::receive(peer_number from, space_message& content) {
     auto const s = space_.lock();
     auto const node = s ? s->machine().node_at(from) : std::nullopt;

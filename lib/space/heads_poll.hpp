@@ -25,6 +25,8 @@ public:
 
     /// Asks the peers that were not asked yet. With `repeats`, it asks again.
     standing look(space_body& s, bool repeats);
+    /// True if each peer that has answered had these entries.
+    bool all_had(id_vector const& entries) const;
     /// From now on, heads count without a ticket. Call it when old answers have had time to arrive.
     void waive_tickets() { needs_ticket_ = false; }
 

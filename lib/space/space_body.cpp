@@ -16,7 +16,8 @@ space_body::space_body(space_setup setup)
       catch_up_(context_, file_, types_, log_, gossip_, objects_, turns_, lister_),
       intake_(context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checks_, checkpoints_),
       recovery_(context_, file_, types_, log_, gossip_, objects_, turns_, applier_, checkpoints_, intake_),
-      features_({context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checkpoints_, lister_}) {}
+      features_({context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checkpoints_, lister_},
+                [this](struct_ops const& ops) -> object_type& { return type_of(ops, true); }) {}
 
 // ---- work for several parts
 
@@ -184,6 +185,16 @@ std::int64_t space_body::lease_ms(std::uint32_t writer, std::uint64_t stamp) con
 void space_body::changes_sequence() const {
     auto& older = features_.closer.cluster().older;
     if (!older.empty()) throw boost::system::system_error(explained(node_errc::older_member, older));
+}
+
+void space_body::changes_guarded(object const& o, std::string_view field) const {
+    if (turns_.may_change_guarded) return;
+    throw_bad_call((field.empty() ? "this field" : "the field " + printable(field)) + " of " + printable(o.type->name) +
+                   " is unique or has a cascade, so setting it must wait; set it with update() or create()");
+}
+
+bool space_body::schema_has(std::string_view type, std::uint32_t field) const {
+    return types_.registry.kinds().find(type, field) != nullptr;
 }
 
 void space_body::show_undeclared_ephemerals(object const& o, boost::json::object& out) const {

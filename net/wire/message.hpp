@@ -52,9 +52,9 @@ constexpr std::size_t held_spaces_max = 1u << 16;
 
 /// Which kinds of fields and records a release knows. Each level includes the ones below it. The first release has 0.
 constexpr std::uint64_t kinds_with_sequences = 1; // texts and lists
-constexpr std::uint64_t kinds_with_holders =
-    2; // the holders of each space, decisions, and the messages from `hurry` on
-constexpr std::uint64_t kinds_known = kinds_with_holders;
+constexpr std::uint64_t kinds_with_holders = 2;   // the holders of each space, decisions, and messages from `hurry` on
+constexpr std::uint64_t kinds_with_lives = 3;     // objects whose erase wins, and unique fields
+constexpr std::uint64_t kinds_known = kinds_with_lives;
 
 /// What a node says about itself in the handshake (link.hpp: `hello`), before any message.
 struct hello {

@@ -3,8 +3,10 @@
 docs/python.md is the manual. This package only translates: the C++ library does the work.
 """
 
+from ._changes import check_classes
 from ._collections import List, Map, Set
 from ._decisions import Ownership, Stock
+from ._declarations import field
 from ._errors import (
     BadCall,
     BadType,
@@ -13,9 +15,11 @@ from ._errors import (
     Error,
     NoHolder,
     NoMajority,
+    NotFound,
     NotOwner,
     Overloaded,
     Stopped,
+    Taken,
     TimedOut,
     TooFewRights,
     UnknownOutcome,
@@ -26,11 +30,24 @@ from ._life import fresh_nodes
 from ._middleware import AsgiMiddleware, WsgiMiddleware
 from ._native import Counter
 from ._node import Node
-from ._object import Flag, Indexed, Maximum, Minimum, Object, erase, exists, key
+from ._object import (
+    Flag,
+    Indexed,
+    Maximum,
+    Minimum,
+    Object,
+    Unique,
+    erase,
+    exists,
+    key,
+    ref,
+    snapshot,
+)
 from ._plain import plain
-from ._query import Condition, Counted, Objects, Query, Row, Rows
+from ._query import Condition, Counted, Objects, Page, Query, Row, Rows
 from ._receipt import Atomic, Receipt
-from ._sharded import Sharded, ShardFunction
+from ._references import Ref
+from ._sharded import Sharded, ShardFunction, method
 from ._space import Space
 from ._values import Json, Places, UInt
 from ._watch import Change, Watch
@@ -60,15 +77,18 @@ __all__ = [
     "NoHolder",
     "NoMajority",
     "Node",
+    "NotFound",
     "NotOwner",
     "Object",
     "Objects",
     "Overloaded",
     "Ownership",
+    "Page",
     "Places",
     "Query",
     "Queue",
     "Receipt",
+    "Ref",
     "Row",
     "Rows",
     "Set",
@@ -77,16 +97,23 @@ __all__ = [
     "Space",
     "Stock",
     "Stopped",
+    "Taken",
     "Text",
     "TimedOut",
     "TooFewRights",
     "UInt",
+    "Unique",
     "UnknownOutcome",
     "Watch",
     "WsgiMiddleware",
+    "check_classes",
     "erase",
     "exists",
+    "field",
     "fresh_nodes",
     "key",
+    "method",
     "plain",
+    "ref",
+    "snapshot",
 ]

@@ -1,5 +1,10 @@
 """Errors: the exceptions of dunlin. Those that programs often handle have a class of their own."""
 
+import re
+
+FIELD_NAMES: dict[tuple[str, str], str] = {}
+"""The names that fields have in their classes, by the stored names of their types and of themselves."""
+
 
 class Error(Exception):
     """Any error of dunlin."""
@@ -56,6 +61,21 @@ class CallFailed(Error):
     """The function of a sharded space has raised an exception."""
 
 
+class _AboutObject(Error):
+    type: str = ""
+    """The stored name of the class."""
+    field: str | None = None
+    """The unique field. None if this is about the key."""
+
+
+class NotFound(_AboutObject, LookupError):
+    """The object does not exist, as far as this node knows."""
+
+
+class Taken(_AboutObject):
+    """Another object has this key, or this value of a unique field."""
+
+
 _CODES: dict[type[Error], tuple[str, ...]] = {
     BadCall: ("bad_call", "forked", "read_only", "not_indexed"),
     BadType: ("bad_struct",),
@@ -69,6 +89,8 @@ _CODES: dict[type[Error], tuple[str, ...]] = {
     NoHolder: ("no_holder",),
     UnknownOutcome: ("unknown_outcome",),
     CallFailed: ("call_failed",),
+    NotFound: ("not_found",),
+    Taken: ("taken",),
 }
 _CLASSES = {code: kind for kind, codes in _CODES.items() for code in codes}
 
@@ -76,6 +98,9 @@ _CLASSES = {code: kind for kind, codes in _CODES.items() for code in codes}
 def error(code: str, text: str) -> Error:
     made = _CLASSES.get(code, Error)(text)
     made.code = code
+    if isinstance(made, _AboutObject) and (named := re.match(r"([^ .]+)(?:\.(\S+))? ", text)):
+        made.type = named[1]
+        made.field = FIELD_NAMES.get((named[1], named[2]), named[2])
     return made
 
 

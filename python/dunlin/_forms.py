@@ -22,6 +22,7 @@ class Form:
     is_view = True  # what `read` gives follows the field
     has_origin = True  # it knows where it was read from; see _origins.py
     codec: Codec | None = None  # of the values that an index has
+    rules = ""  # the words behind its type
 
     def __init__(self, name: str, read: Callable[[_native.Field], Any], advice: str = "") -> None:
         self.name = name
@@ -30,7 +31,7 @@ class Form:
 
     def declaration(self) -> str:
         """As in docs/dynamic.md."""
-        return self.name
+        return self.name + self.rules
 
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
         """Reads the field as it was when it had this state."""
@@ -68,6 +69,8 @@ class SetForm(Form):
         super().__init__(f"set<{codec.name}>", lambda field: Set(field, keys), "use add(), discard() or clear()")
 
     def _state_of(self, value: Any) -> Any:
+        if isinstance(value, str | bytes):
+            raise TypeError("a Set takes several values; put this one in a list")
         return dict.fromkeys(map(self._keys.codec.to_native, value))
 
 
@@ -154,6 +157,9 @@ class BoundedCounterForm(Form):
     def __init__(self) -> None:
         super().__init__("bounded_counter", BoundedCounter._of, "use deposit() and spend()")
 
+    def _state_of(self, value: Any) -> Any:
+        return self.codec.to_native(value)
+
 
 class TextForm(Form):
     is_view = False
@@ -194,7 +200,7 @@ class ValueForm(Form):
         super().__init__(name, lambda field: watched.from_native(field.get()))
 
     def declaration(self) -> str:
-        return self.name if self._default is None else f"{self.name} = {self._default}"
+        return super().declaration() + ("" if self._default is None else f" = {self._default}")
 
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
         return self.watched.from_native(state)

@@ -15,7 +15,7 @@ from . import _native
 from ._caller import warn
 from ._errors import BadValue
 from ._snapshot import Snapshot
-from ._values import SURELY_FITS, Codec
+from ._values import SURELY_FITS, Codec, Reference
 
 _FIELDS_MAX = 4096  # whose aliases are remembered, for each declaration
 _ALWAYS_SEARCHED = 100  # elements
@@ -148,4 +148,4 @@ def keys_of(codec: Codec, *, is_map: bool = False) -> Keys:
         is_generated = getattr(getattr(struct.__eq__, "__code__", None), "co_filename", "") == "<string>"
         if not is_generated or any(f.init and not f.compare for f in dataclasses.fields(struct)):
             warn(f"a Set or a Map compares all members of a {struct.__name__}, and ignores its own rule for ==")
-    return Keys(codec) if type(codec) is Codec else _AliasedKeys(codec, is_map)
+    return Keys(codec) if type(codec) in (Codec, Reference) else _AliasedKeys(codec, is_map)

@@ -66,6 +66,7 @@ class Life:
     def __init__(self, texts: dict[str, str], numbers: dict[str, float], workers: int | None) -> None:
         self.node: _native.Node | None = None
         self.spaces = {"main"}
+        self.after_start: Callable[[_native.Node], None] = lambda _: None
         self._texts = texts
         self._numbers = numbers
         self._is_script = workers == 0
@@ -224,6 +225,7 @@ class Life:
                 self._settle_in(self._folder, node, self._dispatcher)
             if self._is_script and (join := texts.get("join", "").strip()):
                 wait(_meet_server(node, join, max(_WAIT_FOR_SERVER, self._numbers.get("sync_deadline", 0))))
+            self.after_start(node)
         except BaseException:
             wait(only(node.stop()))  # parts still hold the node, which must let go of its file and port
             raise

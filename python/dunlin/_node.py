@@ -9,6 +9,7 @@ from typing import Any, Self, SupportsFloat, TypeVar
 
 from . import _native
 from ._caller import warn
+from ._changes import look_at_stored
 from ._decisions import Decisions
 from ._dispatcher import Dispatcher, Handler, log
 from ._errors import Error, error
@@ -71,6 +72,7 @@ class Node(Space, Decisions):
         if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():
             warn("workers=0 without `data` or `join` makes an empty cluster; name the folder or address of your server")
         self._life = Life(texts, numbers, workers)
+        self._life.after_start = look_at_stored
         self._handles: dict[tuple[object, ...], Any] = {}
         super().__init__(Part(self._life, lambda node: node.space("main")))
 

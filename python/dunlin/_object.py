@@ -4,13 +4,16 @@ import functools
 import inspect
 import reprlib
 import typing
+import weakref
 from collections.abc import Iterator
-from typing import Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
 
 from . import _native
 from ._caller import warn
 from ._collections import List, Map, Set
-from ._errors import error
+from ._declarations import NO_DEFAULT, Declared, rules_of, target_of
+from ._dispatcher import log
+from ._errors import FIELD_NAMES, error
 from ._fields import BoundedCounter, Expiry, Text
 from ._forms import (
     BoundedCounterForm,
@@ -24,13 +27,18 @@ from ._forms import (
     TextForm,
     ValueForm,
 )
-from ._origins import note_removal, read_from
+from ._origins import note_removal, origin, read_from
 from ._plain import View, plain
 from ._pydantic import schema_of
+from ._references import Later, Ref, refs_to
 from ._snapshot import are_equal
-from ._values import FIELD_MARKS, codec_of, warn_of_marks
+from ._values import FIELD_MARKS, UNIQUE, codec_of, warn_of_marks
+
+if TYPE_CHECKING:
+    from ._sharded import Sharded
 
 T = TypeVar("T")
+Stored = TypeVar("Stored", bound="Object")
 
 Flag: TypeAlias = Annotated[bool, "flag"]
 """If one node sets it while another clears it, it is set."""
@@ -40,18 +48,19 @@ Minimum: TypeAlias = Annotated[T, "minimum"]
 """Keeps the least value that was assigned."""
 Indexed: TypeAlias = Annotated[T, "indexed"]
 """Queries can select and order by this field. A Set selects its object by each element."""
+Unique: TypeAlias = Annotated[T, UNIQUE]
+"""No other object of the class has this value, unless it is None. Set it with `create` and `update`. It is indexed."""
 
-
-_NO_DEFAULT = object()
+classes: "weakref.WeakSet[type[Object]]" = weakref.WeakSet()
+"""All that have fields."""
 
 
 class _Member:
-    __slots__ = ("default", "form", "name")
+    __slots__ = ("form", "name")
 
-    def __init__(self, name: str, form: Form, default: object) -> None:
+    def __init__(self, name: str, form: Form) -> None:
         self.name = name
         self.form = form
-        self.default = default
 
     def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
         if instance is None:
@@ -71,6 +80,32 @@ class _Member:
         note_removal(field)
 
 
+class _ConvertedMember(_Member):
+    """Python converts its earlier values, because the thread of the node cannot call Python."""
+
+    __slots__ = ("_convert", "_was")
+
+    def __init__(self, name: str, form: Form, declared: Declared) -> None:
+        super().__init__(name, form)
+        assert declared.convert
+        self._convert = declared.convert
+        [self._was] = declared.earlier()
+
+    def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
+        is_stored = instance is not None and isinstance(instance._field, _native.Field)
+        old = _native.earlier(instance._field, self.name) if instance is not None and is_stored else None
+        if old is None:
+            return super().__get__(instance, owner)
+        try:
+            return self._convert(self._was.from_native(old))
+        except (ValueError, ArithmeticError) as problem:
+            assert instance is not None
+            assert isinstance(self.form, ValueForm)
+            where = f"{type(instance).__name__}.{self.name}"
+            log.warning("convert= of %s of the key %r failed, so it reads as its default: %r", where, key(instance), problem)
+            return self.form.watched.from_native(None)
+
+
 class _WithoutDict(type):
     """So assigning to a misspelt field raises, instead of being forgotten."""
 
@@ -82,6 +117,8 @@ class Object(View, metaclass=_WithoutDict):
     """The base of your classes. Each annotation is a field. `del` empties it, and it then reads as its default.
 
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
+    With `erase_wins`, only `create` makes an object, and no concurrent change brings an erased one back. A Unique field
+    and a cascade imply that. With `sharded`, the objects are in that sharded space.
     """
 
     __slots__ = ("_field",)
@@ -89,30 +126,44 @@ class Object(View, metaclass=_WithoutDict):
     _type: ClassVar[_native.Type | None] = None
     _name: ClassVar[str]
     _forms: ClassVar[dict[str, Form]] = {}
+    _declared: ClassVar[dict[str, Declared]] = {}
+    _erase_wins: ClassVar[bool] = False
+    _sharded: ClassVar[Any] = None
+    _followers: ClassVar[list[Any]] = []  # their objects are erased with those of this class
 
-    def __init_subclass__(cls, name: str | None = None, **options: Any) -> None:
+    def __init_subclass__(
+        cls, name: str | None = None, erase_wins: bool = False, sharded: "Sharded | None" = None, **options: Any
+    ) -> None:
         super().__init_subclass__(**options)
         cls._name = name or cls.__name__
         structs: dict[str, type[Object]] = {}
-        cls._forms = _forms_of(cls, structs)
+        hints = _hints_of(cls)
+        cls._declared = {field: _declared_of(cls, field) for field in hints}
+        cls._erase_wins = cls._erase_wins or erase_wins or any(one.cascade for one in cls._declared.values())
+        cls._forms = _forms_of(cls, hints, structs)
+        cls._erase_wins = cls._erase_wins or any(form.rules.startswith(" unique") for form in cls._forms.values())
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
         declared = [(field, form.declaration()) for field, form in cls._forms.items()]
-        cls._type = _native.Type(cls._name, declared, list(map(type_of, structs.values()))) if declared else None
+        lives = [("", "erase_wins")] * cls._erase_wins
+        cls._type = _native.Type(cls._name, declared + lives, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
             if isinstance(form, CounterForm):
                 setattr(cls, field, _native.CounterMember(type_of(cls), field))
+            elif cls._declared[field].convert:
+                setattr(cls, field, _ConvertedMember(field, form, cls._declared[field]))
             else:
-                setattr(cls, field, _Member(field, form, _default_of(cls, field)))
+                setattr(cls, field, _Member(field, form))
+        _register(cls, sharded or cls._sharded)
 
     @classmethod
     def __get_pydantic_core_schema__(cls, _: object, handler: Any) -> Any:
         """So the class can be the `response_model` of FastAPI, or a member of a model."""
-        return schema_of(cls, cls._forms, handler)
+        return schema_of(cls, _hints_of(cls), handler)
 
     def __new__(cls, *_: object, **__: object) -> Self:
-        raise TypeError(f"objects come from a node: use node.open({cls.__name__}, key)")
+        raise TypeError(f"objects come from a node: use node.open({cls.__name__}, key), or node.create({cls.__name__})")
 
     @classmethod
     def _of(cls, field: _native.Field) -> Self:
@@ -123,6 +174,8 @@ class Object(View, metaclass=_WithoutDict):
     def __eq__(self, other: object) -> bool:
         if isinstance(other, dict):
             return self._plain_copy() == other
+        if isinstance(other, Ref):
+            return other == self
         return isinstance(other, Object) and are_equal(self._field, other._field)
 
     def __hash__(self) -> int:
@@ -131,10 +184,13 @@ class Object(View, metaclass=_WithoutDict):
     def __iter__(self) -> Iterator[tuple[str, Any]]:
         """So dict() takes an object, and FastAPI can return one."""
         state = self._field.state() or {}
-        return (
-            (name, plain(form.read_state(functools.partial(self._field.member, name), state.get(name))))
-            for name, form in self._forms.items()
-        )
+
+        def read(name: str, form: Form) -> Any:
+            if self._declared[name].convert:
+                return getattr(self, name)
+            return form.read_state(functools.partial(self._field.member, name), state.get(name))
+
+        return ((name, plain(read(name, form))) for name, form in self._forms.items())
 
     def _plain_copy(self) -> dict[str, Any]:
         return dict(iter(self))  # dict(self) would call a field that is named `keys`
@@ -147,6 +203,37 @@ def type_of(cls: type[Object]) -> _native.Type:
     if not (isinstance(cls, _WithoutDict) and cls._type):
         raise TypeError(f"{cls!r} is no subclass of dunlin.Object with fields")
     return cls._type
+
+
+def _register(cls: type[Object], sharded: "Sharded | None") -> None:
+    cls._followers = []
+    cls._sharded = sharded
+    if sharded is not None and not hasattr(sharded, "_adopt"):
+        raise error("bad_struct", f"'{cls.__name__}' has sharded={sharded!r}; pass the result of node.sharded(name)")
+    if not cls._type:
+        return
+    classes.add(cls)
+    for name, declared in cls._declared.items():
+        if declared.stored_as:
+            FIELD_NAMES[cls._name, declared.stored_as] = name
+        if declared.cascade:
+            target = target_of(cls._forms[name])
+            target._followers.append(cls)
+            if target._sharded and not sharded:
+                target._sharded._declare_in_main(cls)
+    if sharded:
+        sharded._adopt(cls)
+
+
+def declare_followers(cls: type[Object], space: _native.Space) -> None:
+    """A node erases the children of an object only if it knows their classes."""
+    if cls._sharded:
+        return
+    todo = [cls]
+    for one in todo:
+        todo += [other for other in one._followers if other not in todo and not other._sharded]
+    for one in todo[1:]:
+        space.declare(type_of(one))
 
 
 def _set_or_warn(self: Object, name: str, value: object) -> None:
@@ -173,62 +260,87 @@ def _warn_of_ignored_members(cls: type[Object]) -> None:
 
 def _is_field_type(value: object) -> bool:
     kind = typing.get_origin(value) or (value if isinstance(value, type) else type(value))
-    return kind in (_native.Counter, BoundedCounter, Text, Expiry, Set, Map, List, Annotated)
+    return kind in (_native.Counter, BoundedCounter, Text, Expiry, Set, Map, List, Annotated, Ref, Declared)
 
 
-def _forms_of(cls: type[Object], structs: dict[str, type[Object]]) -> dict[str, Form]:
-    try:
-        hints = typing.get_type_hints(cls, include_extras=True)
-    except NameError as unknown:
-        raise error("bad_struct", f"a field of '{cls.__name__}': {unknown}; define it before the class") from None
+def hints_of(annotated: Any, cls: type) -> dict[str, Any]:
+    """For a class, or one of its methods. An annotation may name the class itself, and a Ref a later one."""
+    names: dict[str, Any] = {}
+    while True:
+        try:
+            return typing.get_type_hints(annotated, localns=names or None, include_extras=True)
+        except NameError as unknown:
+            name = unknown.name or ""
+            if name in names:
+                raise error("bad_struct", f"a field of '{cls.__name__}': {unknown}; define it before the class") from None
+            later = type(name, (Later,), {"name": name, "__module__": cls.__module__})
+            names[name] = cls if name == cls.__name__ else vars(cls).get(name, later)
+
+
+def _hints_of(cls: type[Object]) -> dict[str, Any]:
+    own = inspect.get_annotations(Object)
+    hints = hints_of(cls, cls).items()
+    return {name: hint for name, hint in hints if name not in own and ClassVar not in (hint, typing.get_origin(hint))}
+
+
+def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[Object]]) -> dict[str, Form]:
     forms = {}
     for name, hint in hints.items():
-        if name == "_field" or ClassVar in (hint, typing.get_origin(hint)):
-            continue
+        declared = cls._declared[name]
         try:
             if name.startswith("_"):
                 raise TypeError("its name begins with an underscore")
+            if inspect.isroutine(declared.default):
+                raise TypeError("its default is a function; write dunlin.field(default_factory=...)")
             if isinstance(hint, _WithoutDict):
-                raise TypeError("an Object can be an element of a Map or a List; elsewhere, use a frozen dataclass")
-            default = _default_of(cls, name)
-            form = forms[name] = _form_of(hint, structs, default, is_field=True)
+                raise TypeError(
+                    f"an Object can be an element of a Map or a List; elsewhere, use dunlin.Ref[{hint.__name__}], "
+                    "or a frozen dataclass"
+                )
+            form = forms[name] = _form_of(hint, structs, declared.default, is_field=True)
+            is_unique = typing.get_origin(hint) is Annotated and UNIQUE in typing.get_args(hint)[1:]
+            form.rules = rules_of(form, declared, is_unique=is_unique)
         except (TypeError, ValueError, OverflowError) as problem:
             raise error("bad_struct", f"the field '{name}' of '{cls.__name__}': {problem}") from None
-        if default is _NO_DEFAULT and form.is_value and form.codec and form.codec.needs_default:
+        has_default = declared.default is not NO_DEFAULT or declared.default_factory
+        if not has_default and form.is_value and form.codec and form.codec.needs_default:
             warn(
                 f"'{cls.__name__}.{name}' reads as {form.codec.decode(b'', '')!r} until it is written; "
-                "give it a default with '=', or add '| None' in a new field"
+                "give it a default with '=', or add '| None'"
             )
     return forms
 
 
-def _default_of(cls: type[Object], name: str) -> object:
+def _declared_of(cls: type[Object], name: str) -> Declared:
     """A class inherits a default, unless it annotates the field anew."""
     if name in vars(cls):
-        return vars(cls)[name]
-    inherited = None if name in inspect.get_annotations(cls) else getattr(cls, name, None)
-    return inherited.default if isinstance(inherited, _Member) else _NO_DEFAULT
+        given = vars(cls)[name]
+        return given if isinstance(given, Declared) else Declared(given)
+    bases = [] if name in inspect.get_annotations(cls) else cls.__mro__[1:]
+    return next((base._declared[name] for base in bases if issubclass(base, Object) and name in base._declared), Declared())
 
 
-def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = _NO_DEFAULT, *, is_field: bool = False) -> Form:
+def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_DEFAULT, *, is_field: bool = False) -> Form:
     """`is_field` is false for the elements of a map or a list."""
     base, *marks = typing.get_args(hint) if typing.get_origin(hint) is Annotated else (hint,)
     form = _merging_form(base, structs)
     view = next((mark for mark in marks if mark in ("maximum", "minimum")), None)
     if form and view:
         raise TypeError(f"a {form.name} cannot be a {view}")
-    if default is not _NO_DEFAULT and (form or "flag" in marks):
+    if default is not NO_DEFAULT and (form or "flag" in marks):
         raise TypeError(f"a {form.name if form else 'flag'} has no default value; it begins empty")
     used = [] if form else ["flag" if "flag" in marks else view]
     of_value = [] if form else [mark for mark in marks if mark not in FIELD_MARKS]
-    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, *of_value, "indexed")])
+    indexing = ("indexed", UNIQUE) if is_field else ("indexed",)
+    is_indexed = any(mark in indexing for mark in marks)
+    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, *of_value, *indexing)])
     if form is None:
         codec = codec_of(Annotated[base, *of_value] if of_value else base)
-        if not codec.has_order and (view or "indexed" in marks):
+        if not codec.has_order and (view or is_indexed):
             raise TypeError("JSON has no order; copy the part that you need to a field of its own")
-        empty = (codec.empty if is_field else None) if default is _NO_DEFAULT else codec.to_native(default)
+        empty = (codec.empty if is_field else None) if default is NO_DEFAULT else codec.to_native(default)
         form = ValueForm("flag" if "flag" in marks else f"{view}<{codec.name}>" if view else codec.name, codec, empty)
-    if "indexed" in marks:
+    if is_indexed or (is_field and target_of(form)):
         if form.name.startswith("vector<"):
             warn(f"{hint!r}: the index finds equal tuples, but does not order them as Python does; index a str")
         form.name = f"indexed<{form.name}>"
@@ -273,7 +385,7 @@ def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
             f"'{cls._name}'; give one another name, as in class {cls.__name__}(dunlin.Object, name=...)"
         )
     for name, kind in declared.items():
-        if kind.startswith("indexed<"):
+        if kind.startswith("indexed<") and not target_of(cls._forms[name]):
             warn(
                 f"'{cls.__name__}.{name}' is not indexed in the elements of a Map or a List; queries find only objects"
             )
@@ -281,9 +393,37 @@ def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
     return ObjectForm(cls._name, cls._of, cls._forms)
 
 
+def require_object(given: object, call: str) -> None:
+    if isinstance(given, Object):
+        return
+    if inspect.iscoroutine(given):
+        advice = "; await the call that gives it"
+    elif isinstance(given, Ref):
+        advice = "; get it with node.get(ref)"
+    else:
+        advice = f"; get one with node.get({given.__name__}, key)" if isinstance(given, _WithoutDict) else ""
+    raise TypeError(f"{call}() takes an object, and got {given!r:.80}{advice}")
+
+
 def key(of: Object) -> str:
     """The key with which the object was opened."""
     return of._field.key()
+
+
+def ref(to: Stored) -> Ref[Stored]:
+    """Its key, as a field of the type Ref has it."""
+    return refs_to(type(to))(key(to))
+
+
+def snapshot(of: Stored) -> Stored:
+    """A copy that later changes and an erase do not affect. It refuses changes. Raises NotFound for a missing object."""
+    require_object(of, "snapshot")
+    copy: Stored = read_from(origin(of)[0], of._of(_native.freeze(of._field)))
+    return copy
+
+
+def is_snapshot(of: Object) -> bool:
+    return isinstance(of._field, _native.Field) and _native.is_frozen(of._field)
 
 
 def exists(of: Object) -> bool:
@@ -292,6 +432,10 @@ def exists(of: Object) -> bool:
 
 
 def erase(of: Object) -> None:
-    """Empties all fields. Changes that this node has not seen yet stay."""
+    """Empties all fields. Changes that this node has not seen yet stay, unless the class has `erase_wins`."""
+    if is_snapshot(of):
+        raise error("bad_call", "this is a snapshot of an object; erase the object with node.erase() or node.aerase()")
+    if of._followers and isinstance(space := origin(of)[0], _native.Space):
+        declare_followers(type(of), space)
     of._field.erase()
     note_removal(of._field, only_parts=True)

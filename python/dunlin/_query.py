@@ -14,7 +14,8 @@ from typing import (
     overload,
 )
 
-from . import _native
+from . import _native, _rules
+from ._caller import warn
 from ._collections import Set
 from ._errors import error
 from ._fields import BoundedCounter
@@ -23,7 +24,7 @@ from ._loops import Loop, Pages, Seen
 from ._object import Object, type_of
 from ._origins import read_from
 from ._values import Codec, require
-from ._waiting import Steps, twins, wait
+from ._waiting import Steps, await_, twins, wait
 from ._watch import Watch
 
 T = TypeVar("T", bound=Object)
@@ -57,6 +58,20 @@ class Rows(list[Row]):
         def __getattr__(self, name: str) -> NoReturn:
             why = "; the query has without_total(), so use has_more" if name in ("first", "total") else ""
             raise AttributeError(f"these rows have no {name!r}{why}")
+
+
+class Page(list[T]):
+    """Snapshots of the objects of some rows. An object that was erased since its row was read is left out."""
+
+    rows: Rows
+
+    @property
+    def total(self) -> int:
+        return self.rows.total
+
+    @property
+    def has_more(self) -> bool:
+        return self.rows.has_more
 
 
 class Counted(NamedTuple):
@@ -132,8 +147,13 @@ class _Selection(Generic[T]):
     count_by, acount_by = twins(_count_by)
 
     def objects(self) -> Loop[T]:
-        """For a loop over the objects themselves, which are read a page at a time. Use `json` in a sharded space."""
+        """For a loop over the objects themselves, which are read a page at a time.
+
+        A class that names its sharded space gives snapshots. For other objects in a sharded space, use `json`.
+        """
         source = self._source
+        if source.is_sharded and source.cls._sharded:
+            return Loop(self._pages_of_snapshots)
         if source.is_sharded:
             raise error("bad_call", "the objects of a sharded space are on other nodes; use json(), or a shard function")
 
@@ -152,6 +172,22 @@ class _Selection(Generic[T]):
             return read
 
         return Loop(begin)
+
+    def _pages_of_keys(self) -> Pages[str]:
+        raise NotImplementedError
+
+    def _pages_of_snapshots(self) -> Pages[T]:
+        next_keys = self._pages_of_keys()
+
+        def read() -> Steps[list[T] | None]:
+            keys = yield from next_keys()
+            return None if keys is None else (yield from self._snapshots(keys))
+
+        return read
+
+    def _snapshots(self, keys: list[str]) -> Steps[list[T]]:
+        found = yield from _rules.load(self._source.cls, (yield from self._source.scope()), keys)
+        return list(found.values())
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         name = f"{field}__{how}" if how else field
@@ -213,6 +249,10 @@ class _Selection(Generic[T]):
             elif not name.startswith("_") and hasattr(Objects, name):
                 advice = "; call it right after all(...)"
             raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}{advice}")
+
+    def __bool__(self) -> bool:
+        warn("a query is always true; test its count(), or its rows()")
+        return True
 
     def _make(self) -> Steps[_native.Query]:
         scope = yield from self._source.scope()
@@ -421,6 +461,28 @@ class Query(_Selection[T]):
 
     def _rows(self) -> Steps[Rows]:
         return self._converted((yield (yield from self._make()).read()))
+
+    def _pages_of_keys(self) -> Pages[str]:
+        cursor = _Cursor(self._source, self._make)
+
+        def read() -> Steps[list[str] | None]:
+            rows = yield from cursor.rows()
+            return None if rows is None else [row.key for row in rows]
+
+        return read
+
+    def _page(self) -> Steps[Page[T]]:
+        rows = yield from self._rows()
+        page = Page((yield from self._snapshots([row.key for row in rows])))
+        page.rows = rows
+        return page
+
+    def page(self) -> Page[T]:
+        """The objects of `rows`, as snapshots."""
+        return wait(self._page())
+
+    async def apage(self) -> Page[T]:
+        return await await_(self._page())
 
     def _count(self) -> Steps[int]:
         """How many rows there are, whatever `after`, `skip` and `limit` say."""

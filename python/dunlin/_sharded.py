@@ -9,9 +9,10 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from . import _native
 from ._dispatcher import Dispatcher, Handler
-from ._errors import error
+from ._errors import Error, error
 from ._life import Life, Part, running_loop
-from ._object import Object, type_of
+from ._object import Object, hints_of, is_snapshot, key, type_of
+from ._origins import origin
 from ._query import Objects, Source
 from ._space import Space
 from ._values import Codec, Duration, Reader, codec_of, seconds
@@ -21,6 +22,7 @@ from ._watch import Change, Watch
 P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T", bound=Object)
+F = TypeVar("F", bound=Callable[..., Any])
 
 
 def _encoded(codecs: Sequence[Codec], values: Sequence[object]) -> bytes:
@@ -106,8 +108,97 @@ class ShardFunction(Generic[P, R]):
         return typing.cast(R, next(iter(_decoded(self._result, answer)), None))
 
 
+class _RemoteMethod:
+    """Runs a method at a holder. Its answer comes when the changes are saved there, and the other holders have them."""
+
+    def __init__(self, sharded: "Sharded", cls: type[Object], code: Callable[..., Any]) -> None:
+        parameters = list(inspect.signature(code).parameters.values())[1:]
+        self._signature = inspect.Signature(parameters)
+        hints = hints_of(code, cls)
+        try:
+            if "return" not in hints or any(one.name not in hints or one.kind in _VARIADIC for one in parameters):
+                raise TypeError("each parameter and the result need a type, because they travel to a holder")
+            self._arguments = {one.name: codec_of(hints[one.name]) for one in parameters}
+            self._result = [] if hints["return"] is type(None) else [codec_of(hints["return"])]
+        except TypeError as problem:
+            raise error("bad_struct", f"the method '{code.__name__}' of '{cls.__name__}': {problem}") from None
+
+        def plain(here: Space, key: str, arguments: bytes) -> bytes:
+            try:
+                with here._as_shard_of_method():
+                    result = code(here.get(cls, key), **self._values(arguments))
+                return wait(self._answer(here, result))
+            except Error as failure:
+                return _encoded(_FAILURE, [failure.code or "call_failed", str(failure)])
+
+        async def coroutine(here: Space, key: str, arguments: bytes) -> bytes:
+            try:
+                with here._as_shard_of_method():
+                    result = await code(await here.aget(cls, key), **self._values(arguments))
+                return await await_(self._answer(here, result))
+            except Error as failure:
+                return _encoded(_FAILURE, [failure.code or "call_failed", str(failure)])
+
+        runner: Callable[..., Any] = coroutine if inspect.iscoroutinefunction(code) else plain
+        runner.__name__ = f"{cls._name}.{code.__name__}"
+        self._function = sharded.function(runner)
+
+    def call(self, of: Object, arguments: tuple[object, ...], named: dict[str, object]) -> Steps[Any]:
+        bound = self._signature.bind(*arguments, **named)
+        bound.apply_defaults()
+        data = _encoded(list(self._arguments.values()), list(bound.arguments.values()))
+        answer = yield from self._function._call(key(of), data)
+        if answer.startswith(b"s"):
+            raise error(*_decoded(_FAILURE, answer))
+        return next(iter(_decoded(self._result, answer[1:])), None)
+
+    def _values(self, data: bytes) -> dict[str, object]:
+        return dict(zip(self._arguments, _decoded(list(self._arguments.values()), data), strict=True))
+
+    def _answer(self, here: Space, result: object) -> Steps[bytes]:
+        data = b"=" + _encoded(self._result, [result] if self._result else [])
+        shard = here._now()
+        yield shard.seal().saved()
+        yield _native.spread(shard)
+        return data
+
+
+_VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD, inspect.Parameter.POSITIONAL_ONLY)
+_FAILURE = [codec_of(str)] * 2  # the code and the text
+
+
+def method(code: F) -> F:
+    """Marks a method that changes its object. Called on a snapshot, it runs on the object itself.
+
+    If the class names a sharded space, it runs at a holder. Its parameters and its result must then be values.
+    """
+    remotes: dict[type, _RemoteMethod] = {}
+
+    def stored(of: Object) -> Steps[Object]:
+        return Space(origin(of)[0])._find(type(of), key(of), {})
+
+    def plain(self: Object, *arguments: object, **named: object) -> Any:
+        if not is_snapshot(self):
+            return code(self, *arguments, **named)
+        if remote := remotes.get(type(self)):
+            return wait(remote.call(self, arguments, named))
+        return code(wait(stored(self)), *arguments, **named)
+
+    async def coroutine(self: Object, *arguments: object, **named: object) -> Any:
+        if not is_snapshot(self):
+            return await code(self, *arguments, **named)
+        if remote := remotes.get(type(self)):
+            return await await_(remote.call(self, arguments, named))
+        return await code(await await_(stored(self)), *arguments, **named)
+
+    marked: Any = functools.wraps(code)(coroutine if inspect.iscoroutinefunction(code) else plain)
+    marked.dunlin_remotes = remotes
+    return typing.cast(F, marked)
+
+
 class Sharded:
     def __init__(self, life: Life, name: str, shards: int, copies: int) -> None:
+        self._name = name
         self._part = Part(life, lambda node: node.sharded(name, shards, copies))
         life.set_up_shards(lambda node, _: self._part.of(node))
 
@@ -124,6 +215,21 @@ class Sharded:
         kind = type_of(cls)
         self._part.life.set_up_shards(lambda node, _: self._part.of(node).declare(kind))
         return cls
+
+    def _adopt(self, cls: type[Object]) -> None:
+        """For a class that names this space."""
+        self.declare(cls)
+        self._part.life.set_up_shards(lambda node, _: _native.offer_writes(self._part.of(node), type_of(cls)))
+        for _, member in inspect.getmembers_static(cls, inspect.isfunction):
+            if (remotes := getattr(member, "dunlin_remotes", None)) is not None:
+                remotes[cls] = _RemoteMethod(self, cls, inspect.unwrap(member))
+
+    def _declare_in_main(self, cls: type[Object]) -> None:
+        """For a class whose objects are erased with those of this space."""
+        self._part.life.set_up_shards(lambda node, _: node.space("main").declare(type_of(cls)))
+
+    def _scope(self) -> Steps[_native.Sharded]:
+        return self._part.get()
 
     def all(self, cls: type[T]) -> Objects[T]:
         type_of(cls)  # refuses what is no class of objects

@@ -1,18 +1,24 @@
 """Spaces: where objects live."""
 
-from typing import TypeVar
+import contextlib
+from collections.abc import Iterable, Iterator
+from contextvars import ContextVar
+from typing import Any, TypeVar, overload
 
-from . import _native
+from . import _native, _rules
+from ._errors import error
 from ._life import Part
-from ._object import Object, type_of
-from ._origins import read_from
+from ._object import Object, require_object, type_of
+from ._origins import origin, read_from
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt
+from ._references import Ref
 from ._values import Duration, require, seconds
 from ._waiting import Steps, await_, only, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
+_shard_of_method: ContextVar["Space | None"] = ContextVar("dunlin.shard", default=None)
 
 
 class Space:
@@ -33,9 +39,57 @@ class Space:
         """`open` for asyncio."""
         return self._local(cls, key) or await await_(self._open(cls, key))
 
+    def create(self, cls: type[T], key: str | None = None, /, **fields: object) -> T:
+        """Makes an object with these values and the defaults, in one atomic. Without a key, it gets a UUID.
+
+        Raises Taken if the key or a Unique value is in use, and NotFound if the target of a cascade is missing.
+        """
+        return wait(self._create(cls, key, fields))
+
+    async def acreate(self, cls: type[T], key: str | None = None, /, **fields: object) -> T:
+        return await await_(self._create(cls, key, fields))
+
+    def get(self, what: type[T] | Ref[T], key: str | None = None, /, **unique: object) -> T:
+        """The object with this key, or with this value of a Unique field, or that a Ref names. Raises NotFound."""
+        return wait(self._find(what, key, unique))
+
+    async def aget(self, what: type[T] | Ref[T], key: str | None = None, /, **unique: object) -> T:
+        return await await_(self._find(what, key, unique))
+
+    def update(self, of: T, /, **fields: object) -> T:
+        """Sets these fields in one atomic, also Unique ones, and returns the object. `of` may be a snapshot."""
+        return wait(self._update(of, fields))
+
+    async def aupdate(self, of: T, /, **fields: object) -> T:
+        return await await_(self._update(of, fields))
+
+    def erase(self, of: Object, /) -> None:
+        """Like `dunlin.erase`, but also for a snapshot, and for a class with a sharded space."""
+        wait(self._erase(of))
+
+    async def aerase(self, of: Object, /) -> None:
+        await await_(self._erase(of))
+
+    @overload
+    def load(self, refs: Iterable[Ref[T] | None], /) -> dict[str, T]: ...
+    @overload
+    def load(self, cls: type[T], keys: Iterable[str], /) -> dict[str, T]: ...
+    def load(self, what: Any, keys: Iterable[str] | None = None, /) -> dict[str, Any]:
+        """Snapshots of many objects, by their keys. Missing ones are left out."""
+        return wait(self._load(what, keys))
+
+    @overload
+    async def aload(self, refs: Iterable[Ref[T] | None], /) -> dict[str, T]: ...
+    @overload
+    async def aload(self, cls: type[T], keys: Iterable[str], /) -> dict[str, T]: ...
+    async def aload(self, what: Any, keys: Iterable[str] | None = None, /) -> dict[str, Any]:
+        return await await_(self._load(what, keys))
+
     def declare(self, cls: type[T]) -> type[T]:
         """Makes a type known before its first `open`, so that its objects expire. It can decorate the class."""
         of, kind = self._of, type_of(cls)
+        if self._is_elsewhere(cls):
+            return cls
         if isinstance(of, Part):
             of.life.set_up(lambda *_: of.native.declare(kind))
         else:
@@ -44,11 +98,14 @@ class Space:
 
     def all(self, cls: type[T]) -> Objects[T]:
         type_of(cls)  # refuses what is no class of objects
-        return Objects(Source(cls, self._get))
+        found: Objects[T] = cls._sharded.all(cls) if self._is_elsewhere(cls) else Objects(Source(cls, self._get))
+        return found
 
     def atomic(self) -> Atomic:
         """For a with statement. Inside, you may open objects, but not wait for anything else."""
-        space = self._now()
+        space, shard = self._now(), _shard_of_method.get()
+        if shard and space.name() == "main":  # so a method is the same with shards and without
+            space = shard._now()
         if not space.is_synced():  # open() cannot wait for the cluster inside
             wait(only(space.sync()))
         return Atomic(space)
@@ -66,6 +123,10 @@ class Space:
             raise TypeError("watch() takes a class or an object; to watch a query, call its own watch()")
         if isinstance(what, Object):
             return Watch(_native.watch_object(what._field, saved), Change._make)
+        if type_of(what) and self._is_elsewhere(what) and not saved:
+            changes: Watch[Change] = what._sharded.watch(what)
+            return changes
+        self._refuse_sharded(what)
         return Watch(self._now().watch(type_of(what), saved), Change._make)
 
     def _reach(self, token: str | None, timeout: Duration = 5) -> Steps[None]:
@@ -82,6 +143,69 @@ class Space:
     def _get(self) -> Steps[_native.Space]:
         return (yield from self._of.get()) if isinstance(self._of, Part) else self._of
 
+    @contextlib.contextmanager
+    def _as_shard_of_method(self) -> Iterator[None]:
+        before = _shard_of_method.set(self)
+        try:
+            yield
+        finally:
+            _shard_of_method.reset(before)
+
+    def _is_elsewhere(self, cls: type[Object]) -> bool:
+        """A shard itself is no Part."""
+        return cls._sharded is not None and isinstance(self._of, Part)
+
+    def _refuse_sharded(self, cls: type[Object]) -> None:
+        if self._is_elsewhere(cls):
+            raise error(
+                "bad_call",
+                f"the objects of '{cls.__name__}' are in a sharded space, perhaps on other nodes; read one with get(), "
+                "and change it with update() or in a method that has @dunlin.method",
+            )
+
+    def _scope(self, cls: type[Object]) -> Steps[_rules.Scope]:
+        type_of(cls)  # refuses what is no class of objects
+        scope: _rules.Scope = yield from (cls._sharded._scope() if self._is_elsewhere(cls) else self._get())
+        return scope
+
+    def _scope_of(self, of: Object, call: str) -> Steps[_rules.Scope]:
+        require_object(of, call)
+        scope = yield from self._scope(type(of))
+        came_from = origin(of)[0]
+        if isinstance(scope, _native.Space) and came_from not in (scope, None):
+            is_same = isinstance(came_from, _native.Space) and came_from.name() == scope.name()
+            if not is_same:
+                raise error("bad_call", f"this {type(of).__name__} is no object of the space '{scope.name()}'")
+        return scope
+
+    def _create(self, cls: type[T], key: str | None, fields: dict[str, object]) -> Steps[T]:
+        return (yield from _rules.create(cls, (yield from self._scope(cls)), key, fields))
+
+    def _find(self, what: type[T] | Ref[T], key: str | None, unique: dict[str, object]) -> Steps[T]:
+        if what is None:
+            raise TypeError("get() got None; test an optional Ref before you follow it")
+        if isinstance(key, Ref) and not issubclass(key.target(), what):  # type: ignore[arg-type]
+            raise TypeError(f"get() of {what!r} got a Ref[{key.target().__name__}]")
+        cls: type[T] = what.target() if isinstance(what, Ref) else what
+        key = str(what) if isinstance(what, Ref) else key
+        return (yield from _rules.get(cls, (yield from self._scope(cls)), key, unique))
+
+    def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
+        return (yield from _rules.update(of, (yield from self._scope_of(of, "update")), fields))
+
+    def _erase(self, of: Object) -> Steps[None]:
+        yield from _rules.erase_stored(of, (yield from self._scope_of(of, "erase")))
+
+    def _load(self, what: Any, keys: Iterable[str] | None) -> Steps[dict[str, Any]]:
+        if keys is None:
+            keys = refs = [] if isinstance(what, type) else [one for one in what if one is not None]
+            if not refs and not isinstance(what, type):
+                return {}
+            what = _rules.class_of(refs)
+        if isinstance(keys, str):
+            raise TypeError("load() takes several keys; for one, use get()")
+        return (yield from _rules.load(what, (yield from self._scope(what)), keys))
+
     def _now(self) -> _native.Space:
         return self._of.now() if isinstance(self._of, Part) else self._of
 
@@ -90,7 +214,7 @@ class Space:
         of = self._of
         try:
             if isinstance(of, Part):
-                if not of.life.node:
+                if not of.life.node or cls._sharded:
                     return None
                 of = of.native
             field = of.local(cls._type, key)  # type: ignore[arg-type]
@@ -100,6 +224,7 @@ class Space:
 
     def _open(self, cls: type[T], key: str) -> Steps[T]:
         kind = type_of(cls)
+        self._refuse_sharded(cls)
         require(key, str)
         key.encode()  # names a lone surrogate
         space = yield from self._get()

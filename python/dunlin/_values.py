@@ -17,6 +17,7 @@ from uuid import UUID
 from . import _native
 from ._caller import is_adding, warn
 from ._plain import Marked, frozen
+from ._references import Later, Ref, key_of, refs_to
 
 UInt: TypeAlias = Annotated[int, "unsigned"]
 """An unsigned number of C++."""
@@ -104,7 +105,8 @@ class Codec:
 
     def decode(self, data: bytes, kind: str) -> Any:
         """Another program may have written another kind. That reads like a value that was never set."""
-        return self.from_native(_native.decode(self.kind, data if kind == self.kind else b""))
+        data = data if kind == self.kind else b""
+        return self.from_native(_native.decode(self.kind, data) if data or self.kind != "d" else 0.0)
 
     def framed(self, value: object) -> bytes:
         return _native.frame(self.kind, self.encode(value))
@@ -261,6 +263,30 @@ class _Uuid(Codec):
             if str(value := UUID(native)) == native:
                 return value
         return native or UUID(int=0)
+
+
+class Reference(Codec):
+    def __init__(self, target: object) -> None:
+        super().__init__("string", "s")
+        if not (isinstance(target, type) and (hasattr(target, "_forms") or issubclass(target, Later))):
+            raise TypeError(f"a Ref names a subclass of dunlin.Object, and not {target!r}")
+        self.refs = refs_to(target)
+
+    def to_native(self, value: object) -> str:
+        if type(value) is self.refs:
+            return str(value)
+        target = self.refs.target()
+        if isinstance(value, target):
+            return key_of(value)
+        if not isinstance(value, str) or (isinstance(value, Ref) and not issubclass(value.target(), target)):
+            given = f"Ref[{value.target().__name__}]" if isinstance(value, Ref) else type(value).__name__
+            raise TypeError(f"a {target.__name__} or its key is needed here, not {given}")
+        return str(value)
+
+    sought = to_native
+
+    def from_native(self, native: str) -> object:
+        return self.refs(native)
 
 
 class _Enum(Codec):
@@ -531,7 +557,8 @@ class Watched(Codec):
 
 
 _CONVERTED = {datetime: _Time(), date: _Date(), timedelta: _TimeSpan(), Decimal: _Decimal(), UUID: _Uuid()}
-FIELD_MARKS = ("flag", "maximum", "minimum", "indexed")
+UNIQUE = "dunlin.unique"  # a plain "unique" may be a comment of an earlier program
+FIELD_MARKS = ("flag", "maximum", "minimum", "indexed", UNIQUE)
 
 
 def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
@@ -541,8 +568,14 @@ def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
             warn(f"{annotation!r}: Places has no effect here; it must enclose a Decimal, without | None")
         elif not isinstance(mark, str):
             warn(f"{annotation!r}: dunlin ignores {mark!r}; check values before you store them")
+        elif mark == UNIQUE:
+            raise TypeError("Unique must enclose a whole field, as in Unique[str | None]")
         elif mark in FIELD_MARKS:
             warn(f"{annotation!r}: {mark.title()} has no effect here; it must enclose a whole field, without | None")
+
+
+def inside_optional(codec: Codec) -> Codec | None:
+    return codec.of if isinstance(codec, _Optional) else None
 
 
 def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
@@ -556,6 +589,10 @@ def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
         if places:
             return _Decimal(places.count)
         return _COUNT if "unsigned" in marks else _Json() if base is Any and "json" in marks else codec_of(base, outer)
+    if Ref in (origin, annotation):
+        return Reference(arguments[0] if arguments else None)
+    if isinstance(annotation, type) and issubclass(annotation, Later):
+        raise TypeError(f"name '{annotation.name}' is not defined; define it before the class")
     if origin is Literal:
         choices = _Literal(tuple(choice for choice in arguments if choice is not None))
         return _Optional(choices) if None in arguments else choices

@@ -73,5 +73,6 @@ NB_MODULE(_native, m) {
     bind_values(m);
     bind_fields(m);
     bind_spaces(m);
+    bind_rules(m);
     bind_nodes(m);
 }

@@ -22,6 +22,9 @@ void write_value(dynamic_field const& field, dynamic_value const& value) {
     case 'C':
         field.as<counter>() += value.as<std::int64_t>();
         break;
+    case 'B':
+        field.as<bounded_counter>().deposit(value.as<std::int64_t>());
+        break;
     case 'A':
         field.as<text>() = value.bytes();
         break;
@@ -39,8 +42,8 @@ void write_value(dynamic_field const& field, dynamic_value const& value) {
 void fill_field(dynamic_field const& field, field_state const& state) {
     auto const letter = letter_of(field.form());
     for (std::size_t at = 0; at < state.parts.size(); ++at) {
-        auto const part = letter == '{'   ? field[field.form().members[at]]
-                          : letter == 'M' ? field.at(state.values[at])
+        auto const part = letter == '{'   ? field[field.form().members.at(at)]
+                          : letter == 'M' ? field.at(state.values.at(at))
                                           : field.insert_field(at);
         fill_field(part, state.parts[at]);
     }
@@ -78,7 +81,7 @@ field_state read_state(any_field const& owner, dynamic_field const& field) {
 }
 
 void write_state(dynamic_field const& field, field_state const& state) {
-    if (!is_one_of(letter_of(field.form()), "RXNFA")) field.erase();
+    if (!is_one_of(letter_of(field.form()), "RXNFAB")) field.erase();
     fill_field(field, state);
 }
 

@@ -109,15 +109,15 @@ TEST(later_kind, is_a_name_and_a_kind_or_a_new_letter_of_a_value) {
 }
 
 // A kind that is added after the first release must not get a capital letter, because older nodes would refuse it. The
-// kinds 'A' (text) and 'L' (list) are exceptions, so they can be used only if no node of the cluster is too old for
-// them.
+// kinds 'A' (text), 'I' (life) and 'L' (list) are exceptions, so they can be used only if no node of the cluster is too
+// old for them.
 TEST(later_kind, has_no_capital_letter) {
     dunlin::kind_registry s;
     std::string letters;
     for (char c = 'A'; c <= 'Z'; ++c)
         for (auto more : {"", "i", "iC"})
             if (s.kind(c + std::string(more))) letters += c;
-    EXPECT_EQ(letters, "ABCDEFGLMNPRSTVWX")
+    EXPECT_EQ(letters, "ABCDEFGILMNPRSTVWX")
         << "older nodes refuse a new letter: give the kind a name (crdt/type/later_kind.hpp)";
 }
 

@@ -2,6 +2,7 @@
 #include "golden_kinds.hpp"
 #include "golden_lists.hpp"
 #include "golden_space.hpp"
+#include <dunlin/crdt/erase_wins.hpp>
 
 using namespace golden;
 
@@ -184,7 +185,41 @@ std::vector<std::string> type_names() {
     return all;
 }
 
+struct post {
+    latest<std::string> title;
+    erase_wins life;
+};
+DUNLIN_OBJECT_AS("golden.post", post, title, life)
+
 } // namespace
+
+TEST(golden, has_deltas_states_and_rows_of_lives) {
+    golden::file file("lives.txt");
+    lone::space a(1), b(2), fresh(3), stranger(4);
+    for (auto* const s : {&a, &b, &fresh}) (void)s->of<post>();
+    golden::record all(file, {"post"}, a, b, fresh, stranger);
+    auto const create = [](lone::space& s, std::uint64_t life, std::string const& title) {
+        s.body->turns().begin_life(s.of<post>(), life);
+        s.get<post>().title = title;
+        return s.seal();
+    };
+    auto const share = [&](std::string const& name, lone::space& to, std::string const& what, series const& made) {
+        absorb(to, made);
+        all.said({{name, what, made}});
+    };
+    auto const lesser = create(b, 5, "lesser");
+    share("a1", b, "begins life 9", create(a, 9, "greater"));
+    share("b1", a, "begins life 5 at the same time", lesser);
+    a.get<post>().title = "changed";
+    share("a2", b, "a change in life 9", a.seal());
+    a.body->turns().bar_life(a.of<post>(), 7);
+    share("a3", b, "bars life 7", a.seal());
+    EXPECT_EQ(all.came_of_it("both", "with a hidden and a barred life").get<post>().title, "changed");
+    EXPECT_EQ(all.rows("both").get<post>().life.all(), (std::vector<std::uint64_t>{9, 5}));
+    a.body->turns().erase(a.of<post>());
+    share("a4", b, "ends both lives, and leaves a note", a.seal());
+    EXPECT_FALSE(all.came_of_it("end", "after the erase").all.at("golden.post")->live());
+}
 
 TEST(golden, has_deltas_states_and_rows_of_the_other_kinds) {
     golden::file file("kinds.txt");
@@ -216,9 +251,9 @@ TEST(golden, has_deltas_states_and_rows_of_the_other_kinds) {
     }
 }
 
-// Every kind letter that kind_registry accepts must have a sample in objects.txt, kinds.txt or lists.txt.
+// Every kind letter that kind_registry accepts must have a sample in objects.txt, kinds.txt, lists.txt or lives.txt.
 TEST(golden, has_every_kind_and_every_kind_of_value) {
-    std::set<char> fields, values, known_fields;
+    std::set<char> fields{'I'}, values, known_fields; // schema_lines() leaves out the life
     auto sampled = [&]<class T>(std::type_identity<T>) {
         for (auto& text : schema_lines(struct_of<T>())) {
             schema_line line;

@@ -26,5 +26,5 @@ if [ "$1" = hosts ]; then
     check 'a short routine' "${routine[@]}" --seconds 40 --seed 1 --only leave rolling_restart fewer_workers reload script
     return
 fi
-check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin examples/python/pages.py
+check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin examples/python/pages.py examples/python/conduit/*.py
 run_pytest python tests/python --ignore tests/python/hosts

@@ -129,8 +129,8 @@ TEST(kinds, of_one_name_are_kept_apart_and_told_with_both_nodes) {
     for (std::size_t i : {0, 1, 2}) {
         ASSERT_EQ(told(c, i).size(), 1u) << "node " << i;
         auto said = told(c, i)[0];
-        for (auto& part : {std::string("bag"), std::string("schema.basket"), std::string("MsC"), std::string("MsRi"),
-                           id(c, 0), id(c, 1)})
+        for (auto& part : {std::string("bag"), std::string("schema.basket"), std::string("map<string, counter>"),
+                           std::string("map<string, latest<int>>"), id(c, 0), id(c, 1)})
             EXPECT_NE(said.find(part), said.npos) << part << " is not in: " << said;
     }
     edit_old(c, 0, 0);

@@ -42,9 +42,10 @@ TEST(heavy_seeds, reach_every_rare_path) {
     auto missed = [] {
         std::string names;
         for (auto m = path_mark::first; m; m = m->next)
-            // index_histories_test.cpp and open_now_test.cpp reach these
-            if (std::string const name = m->name;
-                !m->count && !name.starts_with("index:") && !name.starts_with("open_now:"))
+            // index_histories_test.cpp, open_now_test.cpp and rules_test.cpp reach these
+            if (std::string const name = m->name; !m->count && !name.starts_with("index:") &&
+                                                  !name.starts_with("open_now:") && !name.starts_with("names:") &&
+                                                  !name.starts_with("cleanup:"))
                 names += name + "\n";
         return names;
     };

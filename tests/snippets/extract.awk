@@ -93,7 +93,7 @@ FNR == 1 {
     else if (kind == "output") { target = out "/" word ".out"; printf "" > target }
     else if (cpp) fail("a C++ block without <!-- run: NAME --> or <!-- fragment: WRAPPER --> before it")
     if (target ~ /\.cpp$/) printf "#line %d \"%s\"\n", FNR + 1, FILENAME > target
-    if (kind != "" && kind != "output" && !cpp) fail("marked as a snippet, but no C++ block")
+    if ((kind == "run" || kind == "fragment") && !cpp) fail("marked as a snippet, but no C++ block")
     kind = ""
     next
 }

@@ -1,5 +1,6 @@
 #include "space_set.hpp"
 #include "../../../net/explain.hpp"
+#include "../../rules.hpp"
 #include "../../space/core/entries/log_row.hpp"
 #include "../context/environment.hpp"
 
@@ -143,6 +144,11 @@ void space_set::route_to_node(space_setup& setup) {
     };
     setup.alarm = [this, on_node](node_alarm a) {
         on_node([this, a = std::move(a)] { node_.alarms.report(a, node_.seams.clock); });
+    };
+    setup.clean_up = [this, on_node, name] {
+        on_node([this, name] {
+            if (auto const it = open_.find(name); it != open_.end()) rules::begin_cleanup({it->second, node_.body});
+        });
     };
     setup.on_long_log = [this, on_node] {
         on_node([this] {

@@ -57,6 +57,8 @@ struct space_setup {
     std::function<void()> renew_links;
     /// Asks the other spaces of the file to checkpoint too. Until they do, the checkpoint row may be unable to rise.
     std::function<void()> on_long_log;
+    /// Asks the node to do the work that the feature `cleanups` has.
+    std::function<void()> clean_up;
     std::shared_ptr<void const> keep; // owns what the pointers above point to, if the space outlives its node
     /// The store calls this to run a function on the space's executor. Empty if store and space share an executor.
     std::function<void(std::function<void()>)> on_executor;

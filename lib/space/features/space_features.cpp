@@ -2,10 +2,12 @@
 
 namespace dunlin {
 
-space_features::space_features(space_parts const& parts)
+space_features::space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
     : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
       silence(parts, leases, sweeper), ephemerals(parts), witnesses(parts), rights(parts, witnesses),
-      pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts), watches(parts, sweeper) {
+      pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts),
+      cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }), seeds(parts),
+      watches(parts, sweeper) {
     parts.context.observe_with(*this);
 }
 
@@ -24,6 +26,8 @@ template <class F> void space_features::each(F f) {
     f(tombstones);
     f(cleaner);
     f(comparisons);
+    f(cleanups);
+    f(seeds);
     f(watches);
     for (auto& weak : attached_)
         if (auto observer = weak.lock()) f(*observer);

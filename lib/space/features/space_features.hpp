@@ -14,6 +14,7 @@
 //
 // Folder lib/space/features/: what a space does beyond keeping and replicating objects. Read next: watch_notifier.hpp.
 #pragma once
+#include "cleanups.hpp"
 #include "comparison_runner.hpp"
 #include "ended_pockets.hpp"
 #include "ephemeral_exchange.hpp"
@@ -21,6 +22,7 @@
 #include "indexes.hpp"
 #include "row_cleaner.hpp"
 #include "run_closer.hpp"
+#include "seed_mender.hpp"
 #include "silent_runs.hpp"
 #include "space_waits.hpp"
 #include "tombstone_collector.hpp"
@@ -30,7 +32,8 @@ namespace dunlin {
 
 class space_features final : public space_observer {
 public:
-    explicit space_features(space_parts const& parts);
+    /// `declare` declares a type of dunlin's own.
+    space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare);
 
     space_waits waits;              // callers that wait for a save, for copies, for the cluster or for room
     run_closer closer;              // agrees with the other nodes on the runs that have ended
@@ -45,6 +48,8 @@ public:
     tombstone_collector tombstones; // frees what resets leave in counters
     row_cleaner cleaner;            // takes erased objects out of the file
     comparison_runner comparisons;  // checks that peers have the same objects
+    dunlin::cleanups cleanups;      // notes what must follow an erase or a rename
+    seed_mender seeds;              // keeps one copy of a string that became a text
     watch_notifier watches;         // tells the program of changes
 
     /// Adds an observer from outside of the space, such as the node or a test. It comes after all features, and gets

@@ -1,5 +1,7 @@
 #include "space_turns.hpp"
+#include "../../../crdt/erase_wins.hpp"
 #include "../../../crdt/set.hpp"
+#include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../context/space_texts.hpp"
 #include "../core/entries/entry_delta.hpp"
@@ -46,6 +48,7 @@ void space_turns::touched(object& o) {
     // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
     if (lacks_room(as_erase) && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
+    if (o.has_lives() && &o != with_new_lives_ && !o.live()) throw_not_found(o.type->name, o.key);
     take_in_turn(o);
 }
 
@@ -73,9 +76,69 @@ void space_turns::erase(object& o) {
     thread_check::scope inside(context_.threads());
     if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
     if (o.fields().holds_sequence(o.value())) o.host.changes_sequence();
+    if (!o.has_lives()) {
+        if (has_cascade_in(types_.registry.kinds(), o.type->name) && o.live()) note_ending(o); // for newer programs
+        return erase_fields(o);
+    }
+    auto const* const life = o.made_by->life_in(o.value());
+    if (o.made_by->is_blank(o.value()) || (life && life->is_ending() && (!o.past || o.past_kept))) return;
+    change_lives(o, [&] {
+        note_ending(o);
+        is_erase_ = true;
+        if (!life) o.made_by->bar_life(o.value(), 0); // only the schema has the member
+        erase_fields(o);
+    });
+}
+
+void space_turns::note_ending(object& o) {
+    is_erase_ = true; // a full disk must not refuse it
+    auto const end = [](bool* is) { *is = false; };
+    std::unique_ptr<bool, decltype(end)> const erasing(&is_erase_, end);
+    before_ending(o);
+}
+
+template <class F> void space_turns::change_lives(object& o, F f) {
+    require_lives_known();
+    types_.schema.add_own_field(*o.type, erase_wins::name(), "I");
+    with_new_lives_ = &o;
+    try {
+        f();
+    } catch (...) {
+        with_new_lives_ = nullptr;
+        is_erase_ = false;
+        throw;
+    }
+    with_new_lives_ = nullptr;
+}
+
+void space_turns::require_lives_known() const {
+    auto const& older = context_.cluster.without_lives;
+    if (older.empty()) return;
+    throw boost::system::system_error(
+        reworded(node_errc::older_member, "the node " + older +
+                                              " has an older release, which would break erase_wins, unique fields and "
+                                              "cascades; update it, or `dunlin remove` it if it will never return"));
+}
+
+void space_turns::begin_life(object& o, std::uint64_t id) {
+    change_lives(o, [&] { o.made_by->begin_life(o.value(), id); });
+}
+
+void space_turns::bar_life(object& o, std::uint64_t id) {
+    change_lives(o, [&] { o.made_by->bar_life(o.value(), id); });
+}
+
+/// A read must not fail, so it leaves the texts as they are if the space takes no change.
+void space_turns::seed_texts(object& o) {
+    if (o.made_by->seeding_of(o.value()) == struct_ops::seeding::done || overloaded() || turn_.is_applying()) return;
+    if ((atomic_now && atomic_now != &context_) || !context_.cluster.older.empty() || context_.is_forked()) return;
+    if (o.shows()) o.made_by->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
+}
+
+void space_turns::erase_fields(object& o) {
     auto const bytes = types_.codec.has_file() && o.live() ? o.bytes() : 0;
     is_erase_ = !o.head().dirty;
-    o.fields().erase(o.value());
+    o.made_by->erase(o.value());
     is_erase_ = false;
     o.past_kept = true;
     if (bytes) context_.observer().object_erased(o, bytes);

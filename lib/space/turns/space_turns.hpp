@@ -40,6 +40,17 @@ public:
     bool may_begin_anew(object& o) const;
     /// Throws rights_elsewhere if a bounded counter in the object has rights that are not in this run's pocket.
     void erase(object& o);
+    void seed_texts(object& o);
+
+    // ---- lives (crdt/erase_wins.hpp). These throw older_member while a node of release 0.3 is in the cluster
+    void require_lives_known() const;
+    /// The object must be blank.
+    void begin_life(object& o, std::uint64_t id);
+    void bar_life(object& o, std::uint64_t id);
+    /// Called before an erase ends lives. It may change other objects, and may throw.
+    std::function<void(object&)> before_ending;
+    /// While this is set, guarded fields (crdt/type/field_rules.hpp) may be changed.
+    bool may_change_guarded = false;
 
     // ---- the end of a turn
     /// Ends the running turn and makes its entry. Returns the number of the entry, or 0 if nothing was changed.
@@ -83,9 +94,13 @@ private:
     bool holds_entry_ = false; // inside of seal_and_hold()
     bool is_erase_ = false;    // erase() causes the next call of touched()
     bool is_favoured_ = false;
+    object const* with_new_lives_ = nullptr; // this call of touched() may find the object missing
 
     bool lacks_room(bool as_erase) const { return as_erase ? log_.is_full_for_erases() : log_.is_full(); }
     void require_own_atomic() const;
+    template <class F> void change_lives(object& o, F f);
+    void erase_fields(object& o);
+    void note_ending(object& o);
     void end_turn();
     void describe_types();
     std::uint64_t seal_turn(std::size_t entry_bytes);

@@ -34,6 +34,12 @@ struct purse {
 };
 DUNLIN_OBJECT(purse, coins)
 
+struct post {
+    dunlin::counter n;
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(post, n, life)
+
 /// The fault that the test injects while a coroutine of the gateway is suspended.
 enum class event { none, stop, destroy, clients_leave, fails, is_aborted, no_memory };
 

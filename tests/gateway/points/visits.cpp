@@ -106,8 +106,10 @@ awaitable<bool> scene::asks(tcp::socket& s) {
     }
     std::string const key = "Idempotency-Key: " + std::to_string(chance_.next()) + "\r\n";
     std::string const token = "Dunlin-Token: " + node_->seal().token() + "\r\n";
+    node_->declare<post>();
     auto all =
         request("PATCH", "/v1/main/purse/p?wait=rights&deadline=20", R"({"op":"spend","path":"/coins","value":1})") +
+        request("PATCH", "/v1/main/post/" + std::to_string(chance_.next()), add, "If-None-Match: *\r\n") +
         request("GET", small, {}, token) + request("PATCH", small, add, token) + request("GET", "/parts") +
         request("GET", "/inspector/node") + request("PATCH", small, add) +
         request("PATCH", small + "?copies=2&deadline=20", add) + request("PATCH", small, add, key) +
@@ -119,7 +121,7 @@ awaitable<bool> scene::asks(tcp::socket& s) {
         request("GET", "/v1/main/thing?usage") + request("GET", "/v1/side/thing/small") +
         request("GET", "/v1", {}, "Connection: close\r\n");
     co_await send(s, all);
-    bool answered = co_await read(s, "HTTP/1.1 ", 23);
+    bool answered = co_await read(s, "HTTP/1.1 ", 24);
     char byte[1];
     for (boost::system::error_code ec; !ec;) {
         auto [failed, n] = co_await s.async_read_some(asio::buffer(byte), asio::as_tuple(asio::use_awaitable));

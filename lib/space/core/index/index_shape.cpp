@@ -53,7 +53,10 @@ std::string definition_of(index_shape const& shape, struct_ops const& type) {
             if (!one.is_storable) return {};
             out.bytes(type.at_offset(one.offset).name);
             out.bytes(one.type->kind());
-            out.bytes(reading_of(*one.type));
+            auto reading = reading_of(*one.type);
+            if (auto const* const rules = type.at_offset(one.offset).rules)
+                for (auto const& was : rules->earlier) reading += std::string(" was ") + was.kind;
+            out.bytes(reading);
         }
     }
     return out.take();

@@ -90,6 +90,7 @@ struct cluster_view {
     std::set<node_id> older_nodes{};        // the nodes whose release does not list the spaces that it holds
     std::set<node_id> without_address{};    // the nodes that do not listen, and so have no links to each other
     std::map<node_id, std::string> disks{}; // of the nodes that name one (options::disk)
+    std::string without_lives{};            // like `older`, for a release that lacks erase_wins
 
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked

@@ -46,6 +46,11 @@ public:
     virtual void announced() = 0;
     /// Throws if a node of the cluster cannot read texts and lists.
     virtual void changes_sequence() const {}
+    /// Throws unless create() or update() is making the change.
+    virtual void changes_guarded(object const&, std::string_view /*field*/) const {}
+    virtual bool schema_has(std::string_view /*type*/, std::uint32_t /*field*/) const { return false; }
+    /// Fills the texts that were strings before (crdt/changed_from.hpp), if the object may be changed now.
+    virtual void seed_texts(object&) {}
     /// The ids of the writers whose changes are in the objects.
     virtual writers& table() = 0;
     /// Adds the ephemeral fields that the schema names but the program's struct does not have.
@@ -71,6 +76,7 @@ struct object_type {
     std::uint32_t number = 0;                  // the number of this type in the file; 0: none yet
     boost::intrusive_ptr<watch_group> watches; // watches of the type; null: none
     bool holds_rights = false;                 // the struct or the schema has bounded counters
+    bool has_lives = false;                    // the struct has erase_wins; without a struct, the schema
     std::vector<std::size_t> rights;           // offsets of the bounded counters in the program's struct
     /// `may_end`: an object of this type may have a deadline (crdt/expiry.hpp), at any depth. `may_end_below`: it may
     /// have one in an element of a map.
@@ -133,6 +139,12 @@ public:
     /// Empties an expired object when the program uses it. If the program does not write to the object in the same
     /// turn, the emptying is undone at the end of the turn, and no entry is made.
     void begin_anew();
+    /// Called before the program uses the fields.
+    void prepare() {
+        begin_anew();
+        if (undeclared && made_by->converts_to_text()) host.seed_texts(*this);
+    }
+    bool has_lives() const { return type->has_lives || (undeclared && made_by->life_in(value())); }
     /// True if this turn has changed a field that is not ephemeral.
     bool makes_entry() { return head().dirty & ~made_by->ephemeral_marks(); }
     bool was_only_looked_at() const;
@@ -148,6 +160,8 @@ public:
     std::int64_t lease_ms(header& of, std::uint32_t writer, std::uint64_t stamp) override;
     void announced(header& of) override;
     void changes_sequence(header& of) override;
+    void changes_guarded(header& of, std::string_view name) override;
+    bool schema_has(header& of, std::string_view of_type, std::uint32_t id) override;
     writers const* writer_ids(header& of) override;
 
 private:

@@ -33,6 +33,7 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
         adopt(*t, *ops);
     else {
         t->ops = static_cast<struct_ops const*>(kinds_.object(name));
+        t->has_lives = kinds_.find(name, 0) != nullptr;
         find_deadlines(*t);
     }
     return *types_.emplace(t->name, std::move(t)).first->second;
@@ -41,6 +42,8 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
 void type_registry::adopt(object_type& type, struct_ops const& ops) {
     type.ops = &ops;
     type.known = true;
+    type.described = false;
+    type.has_lives = ops.has_lives();
     type.rights = bounded_counters_in(ops);
     type.holds_rights = type.holds_rights || !type.rights.empty();
     find_deadlines(type);
@@ -63,6 +66,7 @@ bool type_registry::add_line(bytes_view text) {
     ++lines_added_;
     if (l.kind == bounded_counter::of().kind() && with_rights_.emplace(l.type).second)
         if (auto t = find(l.type)) t->holds_rights = true;
+    if (auto t = l.kind == "I" ? find(l.type) : nullptr; t && !t->known) t->has_lives = true;
     auto kind = kinds_.kind(l.kind);
     auto below = kind->nested();
     // Texts (kind A) and lists (kind L) keep markers. The search in the kind stops at '{', where a nested struct

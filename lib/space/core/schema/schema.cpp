@@ -10,7 +10,11 @@ struct_ops const* struct_below(type_ops const& p) { return p.nested(); }
 
 void collect(struct_ops const& ops, std::vector<std::string>& lines, unsigned depth) {
     if (depth > depth_max) return;
+    for (auto& [name, kind] : ops.own_fields()) lines.push_back(ops.name() + '\0' + name + '\0' + kind);
     for (auto& m : ops.members()) {
+        if (m.rules && !m.rules->cascade_from.empty())
+            lines.push_back(std::string(cascade_targets) + '\0' + m.rules->cascade_from + '\0' + 'F');
+        if (!m.id) continue; // release 0.3 refuses the line of erase_wins, so it comes with the first life
         auto line = ops.name() + '\0' + m.name + '\0' + m.type->kind();
         if (std::find(lines.begin(), lines.end(), line) != lines.end()) continue;
         lines.push_back(std::move(line));

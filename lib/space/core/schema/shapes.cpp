@@ -1,6 +1,7 @@
 #include "shapes.hpp"
 #include "../../../../crdt/bytes/value.hpp"
 #include "../../../../crdt/json/json_text.hpp"
+#include "../../../../crdt/type/register_ops.hpp"
 #include "declared_value.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
@@ -38,37 +39,58 @@ char kind_in_optional(type_ops const& ops) {
     return kinds.size() == 1 ? kinds[0] : '\0';
 }
 
+bool holds_time(type_ops const& ops) { return ops.is_time() && ops.kind().ends_with('i'); }
+
 void describe_values(struct_ops const& type, struct_ops::member const& m, field_shape& shape) {
     if (auto const declared = declared_value_of(type, m.name)) {
         if (!declared->sample.empty() && declared->kind != 'v') shape.inner = declared->inner;
-        shape.has_times = declared->has_times && !shape.is_time;
+        shape.has_times = declared->has_times && !holds_time(*m.type);
     } else if (m.type->kind() == "Ra") {
         shape.inner = kind_in_optional(*m.type);
         shape.has_times = m.type->is_time();
     }
+    if (!m.rules) return;
+    shape.is_unique = m.rules->is_unique;
+    for (auto const& was : m.rules->earlier) shape.was += was.kind;
+    if (shape.was.empty() || !std::ranges::all_of(m.rules->earlier, &earlier_type::is_usual)) return;
+    auto const& kind = m.type->kind();
+    char const to = kind == "A" ? 's' : kind == "C" ? 'i' : kind == "Ra" ? shape.inner : kind[1];
+    if (std::string_view("siudbn").find(to) != std::string_view::npos) shape.converts_to = to;
 }
 
 void add_shapes(kind_registry const& kinds, struct_ops const& type, struct_shapes& all) {
     auto const [it, is_new] = all.try_emplace(type.name());
     if (!is_new) return;
     auto declared = type.members();
+    if (type.has_lives()) declared.erase(declared.begin());
     std::ranges::sort(declared, {}, &struct_ops::member::number);
     std::vector<std::pair<std::string, type_ops const*>> fields;
     std::map<std::string, int> uses; // of each name
     for (auto const& m : declared) fields.emplace_back(m.name, m.type);
     kinds.each_field(type.name(), [&](std::uint32_t id, kind_registry::line const& l) {
-        if (std::ranges::count(declared, id, &struct_ops::member::id) == 0) fields.emplace_back(l.name, l.type);
+        if (std::ranges::count(declared, id, &struct_ops::member::id) == 0 && !is_own_field(l.name))
+            fields.emplace_back(l.name, l.type);
     });
+    std::vector<field_shape> described(declared.size());
+    for (std::size_t k = 0; auto const& m : declared) {
+        auto& shape = described[k++];
+        describe_values(type, m, shape);
+        for (auto const was : shape.converts_to ? std::string() : shape.was)
+            if (auto const& ops = raw_register(was); !kinds.find(type.name(), field_id(m.name, ops.kind())))
+                fields.emplace_back(m.name, &ops);
+    }
     std::sort(fields.begin() + std::ssize(declared), fields.end(), [](auto const& a, auto const& b) {
         return std::tie(a.first, a.second->kind()) < std::tie(b.first, b.second->kind());
     });
     for (auto const& [name, ops] : fields) ++uses[name];
-    for (auto const& [name, ops] : fields) {
-        bool const is_plain = it->second.size() < declared.size() || uses[name] == 1;
-        it->second.push_back({json_name(is_plain ? name : name + ":" + ops->kind()),
-                              std::string(plain_kind(ops->kind())), ops->is_time() && ops->kind().ends_with('i')});
+    described.resize(fields.size());
+    for (std::size_t k = 0; auto const& [name, ops] : fields) {
+        auto& shape = described[k];
+        shape.name = json_name(k++ < declared.size() || uses[name] == 1 ? name : name + ":" + ops->kind());
+        shape.kind = plain_kind(ops->kind());
+        shape.is_time = holds_time(*ops);
     }
-    for (std::size_t k = 0; k < declared.size(); ++k) describe_values(type, declared[k], it->second[k]);
+    it->second = std::move(described);
     for (auto const& [name, ops] : fields)
         if (auto const* below = ops->nested()) add_shapes(kinds, *below, all);
 }
@@ -99,9 +121,20 @@ std::string shapes_json(struct_shapes const& all) {
                 {"name", f.name}, {"kind", json_name(f.kind)}, {"type", json_name(type)}, {"time", f.is_time}});
             if (f.inner) list.back().get_object()["inner"] = std::string(1, f.inner);
             if (f.has_times) list.back().get_object()["times"] = true;
+            if (f.is_unique) list.back().get_object()["unique"] = true;
+            if (!f.was.empty()) list.back().get_object()["was"] = f.was;
+            if (f.converts_to) list.back().get_object()["to"] = std::string(1, f.converts_to);
         }
     }
     return json_text(std::move(out));
+}
+
+std::string advice_for_kinds(std::string_view stored, std::string_view declared) {
+    bool const can_convert =
+        stored.size() == 2 && stored[0] == 'R' && (declared.starts_with('R') || declared == "C" || declared == "A");
+    if (!can_convert) return "Give the new one another name, unless a newer program converts it";
+    return "If this program is the newer one, declare it as dunlin::changed_from<" + value_name(stored[1]) + ", " +
+           kind_name(declared) + ">";
 }
 
 std::string_view plain_kind(std::string_view kind) {

@@ -10,17 +10,23 @@ struct field_shape {
     bool is_time = false;
     char inner = 0;         // the kind of the value in an optional or a vector, if the program has declared it
     bool has_times = false; // the values in an optional or a collection are times
+    bool is_unique = false;
+    std::string was{};    // the kinds of its earlier types (crdt/changed_from.hpp)
+    char converts_to = 0; // the kind that a usual_conversion() makes of them; 0: only the program can convert
 };
-/// By the name of the struct. The fields that the program declares come first, in its order.
+/// By the name of the struct. The fields that the program declares come first, in its order. An earlier field that only
+/// the program can convert is always listed, so that an import can fill it.
 using struct_shapes = std::map<std::string, std::vector<field_shape>, std::less<>>;
 
 struct_shapes shapes_of(type_registry const& types, struct_ops const& type);
 /// {"player":[{"name":"bag","kind":"MsC","type":"map<string, counter>","time":false}]}
-/// If they are set, a field also has "inner":"i" and "times":true.
+/// If they are set, a field also has "inner":"i", "times":true, "unique":true, "was":"si" and "to":"n".
 std::string shapes_json(struct_shapes const& all);
 
 /// The kind as a C++ programmer knows it: "MsC" is "map<string, counter>".
 std::string kind_name(std::string_view kind);
+/// What a C++ programmer should do about a field that was `stored` with another kind than it is `declared` with.
+std::string advice_for_kinds(std::string_view stored, std::string_view declared);
 /// The kind that a kind of a later release falls back to. Other kinds stay as they are.
 std::string_view plain_kind(std::string_view kind);
 /// The kind of the elements of a map, or of a list of fields. Empty for all other kinds.

@@ -2,6 +2,7 @@
 #include "../../../../crdt/type/struct.hpp"
 #include "../../../../net/explain.hpp"
 #include "schema.hpp"
+#include "shapes.hpp"
 #include <boost/json/object.hpp>
 
 namespace dunlin {
@@ -24,7 +25,23 @@ void add_known(kind_registry const& kinds, std::string const& type, std::vector<
 
 void space_schema::own(node_id const& self) { self_ = hex_of(self); }
 
+void space_schema::note_conversions(struct_ops const& ops, unsigned depth) {
+    for (auto const& m : ops.members()) {
+        if (auto const* const below = depth < depth_max ? m.type->nested() : nullptr)
+            note_conversions(*below, depth + 1);
+        if (m.rules)
+            for (auto const& was : m.rules->earlier) names_[{ops.name(), m.name}].converted.insert({'R', was.kind});
+    }
+}
+
+void space_schema::add_own_field(object_type& type, std::string const& name, std::string_view kind) {
+    if (!types_.kinds().find(type.name, field_id(name, kind)))
+        types_.add_line(type.name + '\0' + name + '\0' + std::string(kind));
+    if (type.described_at != types_.lines_added()) type.described = false;
+}
+
 void space_schema::declare(struct_ops const& ops) {
+    note_conversions(ops);
     for (auto& l : schema_lines(ops)) note(l, {}, source::program);
 }
 
@@ -82,8 +99,8 @@ void space_schema::note(bytes_view line, std::string const& node, source from) {
     auto one = [&](std::string_view name, std::string_view kind) {
         auto& kinds = names_[{std::string(l.type), std::string(name)}];
         bool is_new = kinds.nodes.emplace(kind, node).second;
-        kinds.is_declared = kinds.is_declared || from == source::program;
-        if (kinds.is_declared || (is_new && from == source::new_line)) warn_of_two_kinds(l.type, name, kinds);
+        if (from == source::program) kinds.declared = kind;
+        if (!kinds.declared.empty() || (is_new && from == source::new_line)) warn_of_two_kinds(l.type, name, kinds);
     };
     one(l.name, l.kind);
     auto dot_at = l.name.find('.');
@@ -95,15 +112,19 @@ void space_schema::note(bytes_view line, std::string const& node, source from) {
 
 /// Raises an alarm, once, if programs give one name to fields of different kinds. Both fields are kept.
 void space_schema::warn_of_two_kinds(std::string_view type, std::string_view name, kinds_of_name& kinds) {
-    if (std::exchange(kinds.warned, kinds.nodes.size()) == kinds.nodes.size()) return;
-    std::string all;
+    std::erase_if(kinds.nodes, [&](auto const& one) { return kinds.converted.contains(one.first); });
+    if (std::exchange(kinds.warned, kinds.nodes.size()) >= kinds.nodes.size()) return;
+    std::string all, hidden;
     for (auto& [kind, node] : kinds.nodes) {
         auto& who = node.empty() ? self_ : node;
-        all += (all.empty() ? "" : ", ") + json_name(kind) + (who.empty() ? " says this node" : " says node " + who);
+        all += (all.empty() ? "" : ", ") + json_name(kind_name(kind)) +
+               (who.empty() ? " says this node" : " says node " + who);
+        if (kind != kinds.declared) hidden = kind;
     }
-    alarm_(
-        "the field " + json_name(name) + " of " + json_name(type) + " has another kind than before: " + all +
-        ". Each kind is a field of its own, and does not show the values of the others. Give the new one another name");
+    auto const text = "the field " + json_name(name) + " of " + json_name(type) +
+                      " has another kind than before: " + all + ". Each kind is a field of its own. " +
+                      advice_for_kinds(hidden, kinds.declared);
+    alarm_({text, json_name(type), json_name(name), kinds.declared.empty() ? "" : json_name(hidden)});
 }
 
 bool space_schema::names_program_types() const {

@@ -1,8 +1,8 @@
 // Space schema: reads and extends the schema object of a space (schema.hpp). Through this object, nodes tell each other
 // the fields of their types.
 //
-// A field whose kind has changed is a new, empty field. So an alarm says when one name has two kinds: as soon as the
-// program declares one of them, or a node adds the second one to the schema.
+// A field whose kind has changed is a new, empty field, unless it names its earlier type. So an alarm says when one
+// name has two kinds: as soon as the program declares one of them, or a node adds the second one to the schema.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../object/type_registry.hpp"
@@ -15,7 +15,12 @@ class space_schema {
 public:
     static constexpr char const *type_name = "dunlin.schema", *key = "schema";
 
-    space_schema(type_registry& types, writers const& table, std::function<void(std::string const&)> alarm)
+    /// `hidden` is a kind that the program does not show. It is empty if the program does not declare the field.
+    struct two_kinds {
+        std::string text, type, field, hidden;
+    };
+
+    space_schema(type_registry& types, writers const& table, std::function<void(two_kinds const&)> alarm)
         : types_(types), table_(table), alarm_(std::move(alarm)) {}
 
     /// Sets the id of this node, for alarms.
@@ -38,6 +43,8 @@ public:
     bool learn(bytes_view delta, node_id const& by);
     /// Adds all fields that a schema object declares to the type registry. `o` is our own schema object, or a peer's.
     void learn_all(object const& o);
+    /// Makes sure that the next entry with an object of the type has this field of dunlin's own in its schema.
+    void add_own_field(object_type& type, std::string const& name, std::string_view kind);
     /// True once some node has changed an object of a type that is not dunlin's own.
     bool names_program_types() const;
     void to_json(boost::json::object& out) const;
@@ -45,19 +52,21 @@ public:
 private:
     type_registry& types_;
     writers const& table_;
-    std::function<void(std::string const&)> alarm_;
+    std::function<void(two_kinds const&)> alarm_;
     object* object_ = nullptr;
 
     /// The kinds of one name, in the schema and in the program.
     struct kinds_of_name {
         std::map<std::string, std::string> nodes; // kind -> the id of the node that gave it; empty: this node
-        bool is_declared = false;
-        std::size_t warned = 1; // the number of kinds at the last alarm
+        std::string declared;                     // the kind that the program has; empty if it has none
+        std::set<std::string> converted;          // the earlier kinds that it names
+        std::size_t warned = 1;                   // the number of kinds at the last alarm
     };
     std::map<std::pair<std::string, std::string>, kinds_of_name> names_; // by type and name
     std::string self_;
 
     enum class source { program, new_line, stored_line };
+    void note_conversions(struct_ops const& ops, unsigned depth = 0);
     void note(bytes_view line, std::string const& node, source from);
     void warn_of_two_kinds(std::string_view type, std::string_view name, kinds_of_name& kinds);
 };

@@ -13,7 +13,7 @@ namespace dunlin {
 std::string change_json(struct_ops const& type, change_record const& c) {
     std::map<unsigned, std::string const*> names; // in the order of declaration
     for (auto& m : type.members())
-        if (c.members & struct_ops::bit(m.number)) names[m.number] = &m.name;
+        if (m.id && c.members & struct_ops::bit(m.number)) names[m.number] = &m.name;
     boost::json::object out;
     out["type"] = type.name();
     if (c.key.empty())

@@ -1,0 +1,43 @@
+// Reference: the key of an object of the type T (docs/rules.md). It is indexed.
+//
+//   struct comment {
+//       dunlin::reference<user> author;
+//       dunlin::reference<article, dunlin::cascade> on;      the comment is erased with its article
+//       dunlin::erase_wins life;
+//   };
+//
+// It has the bytes and the kind of latest<std::string>. An empty key names no object.
+// Errors  Setting one with `cascade` outside of create() and update() throws bad_call.
+#pragma once
+#include "unique.hpp"
+
+namespace dunlin {
+
+/// What the erase of the target does to the object that refers to it.
+enum class on_erase : bool { nothing, cascade };
+inline constexpr auto cascade = on_erase::cascade;
+
+template <class T> class ref;
+
+template <class T, on_erase Then> class key_of
+    : public std::conditional_t<Then == cascade, guarded_latest<std::string>, latest<std::string>> {
+    using base = std::conditional_t<Then == cascade, guarded_latest<std::string>, latest<std::string>>;
+
+public:
+    using target = T;
+    using base::operator=;
+    key_of& operator=(ref<T> const& object) {
+        base::operator=(object.key());
+        return *this;
+    }
+    static field_rules const& rules() requires(Then == cascade) {
+        static_assert(holds<erase_wins, T>(), "the target of a cascade needs a member dunlin::erase_wins");
+        static field_rules const one{.cascade_from = public_name<T>()};
+        return one;
+    }
+};
+template <class T, on_erase Then> constexpr bool has_own_value<key_of<T, Then>> = false;
+
+template <class T, on_erase Then = on_erase::nothing> using reference = indexed<key_of<T, Then>>;
+
+} // namespace dunlin

@@ -1,0 +1,64 @@
+// Field rules: what a declaration says of a field besides its type. They do not change its kind or its bytes.
+//
+// Some rules need fields of dunlin's own. These are undeclared fields, whose names begin with "dunlin.". JSON leaves
+// them out, and no operation can name them:
+//
+//   dunlin.life               I    the lives of the object (erase_wins.hpp)
+//   dunlin.created            F    lets a created object exist that has no single value
+//   dunlin.unique FIELD       F    is never written. Its line in the schema tells other programs of the rule
+//   dunlin.cascade TYPE FIELD Rs   the life of the target (8 bytes), and a hash of its space and key (8 bytes)
+//   dunlin.seeds FIELD        Ss   the copies that nodes have made of a string that became a text
+//
+// The type dunlin.cascades has no objects. The schema gives it a flag for each type that is the target of a cascade.
+#pragma once
+#include "../json/value_from_json.hpp"
+#include <vector>
+
+namespace dunlin {
+
+class kind_registry;
+class register_ops;
+class undeclared_fields;
+
+/// Gives nothing for a value that the other type cannot hold.
+using conversion = std::function<std::optional<std::string>(bytes_view)>;
+
+/// The field was a latest<T> before.
+struct earlier_type {
+    char kind;             // of T
+    conversion forth{};    // null: the program converts, when it reads
+    conversion back{};     // null: older programs do not see new writes
+    bool is_usual = false; // `forth` is a usual_conversion(), so a tool can do it too
+};
+
+struct field_rules {
+    bool is_unique = false;
+    std::string cascade_from{}; // the object is erased with the object of this type whose key the field has
+    std::vector<earlier_type> earlier{};
+
+    /// Only create() and update() may set such a field.
+    bool is_guarded() const { return is_unique || !cascade_from.empty(); }
+};
+
+/// Converts by way of JSON: 5 becomes "5", 5.0 or an optional 5, and the reverse. `like` is as in value_hint.
+conversion usual_conversion(char from, char to, std::string like);
+
+inline bool is_own_field(std::string_view name) { return name.starts_with("dunlin."); }
+inline std::string unique_line(std::string const& field) { return "dunlin.unique " + field; }
+inline std::string cascade_lines(std::string const& target) { return "dunlin.cascade " + target + " "; }
+inline std::string seeds_line(std::string const& field) { return "dunlin.seeds " + field; }
+inline constexpr std::string_view cascade_targets = "dunlin.cascades";
+/// True if some program of the cluster erases objects with those of this type.
+bool has_cascade_in(kind_registry const& schema, std::string const& type);
+/// True if some program of the cluster has declared this field with a guard.
+bool is_guarded_in(kind_registry const& schema, std::string_view type, std::string const& field);
+
+/// For a reader that lacks the struct. Returns the kind and the bytes of the earlier value that a field shows, or that
+/// a counter adds to. `earlier` has the kinds of the earlier types.
+std::optional<std::pair<char, std::string>> earlier_value_in(undeclared_fields const& all, std::string const& name,
+                                                             std::string const& kind, std::string_view earlier);
+
+/// The operations of an undeclared latest<T>, by the kind of T.
+register_ops const& raw_register(char kind);
+
+} // namespace dunlin

@@ -1,0 +1,48 @@
+"""The state of Conduit, the blog of the RealWorld project. docs/python_tutorial.md explains it."""
+
+import os
+from datetime import UTC, datetime
+
+import dunlin
+from dunlin import Indexed, Ref, Unique
+
+node = dunlin.Node(data=os.environ.get("DUNLIN_DATA", "state/"))
+
+
+def now() -> datetime:
+    return datetime.now(UTC)
+
+
+class User(dunlin.Object):
+    username: Unique[str]
+    email: Unique[str]
+    password_hash: str
+    bio: str | None
+    image: str | None
+    following: dunlin.Set[Ref["User"]]
+
+
+class Article(dunlin.Object):
+    slug: Unique[str]
+    author: Ref[User]
+    title: str
+    description: str
+    body: str
+    tags: Indexed[dunlin.Set[str]]
+    fans: Indexed[dunlin.Set[Ref[User]]]
+    created: Indexed[datetime] = dunlin.field(default_factory=now)
+    updated: datetime = dunlin.field(default_factory=now)
+
+    @dunlin.method
+    async def favor(self, user: Ref[User], is_fan: bool) -> None:
+        if is_fan:
+            self.fans.add(user)
+        else:
+            self.fans.discard(user)
+
+
+class Comment(dunlin.Object):
+    article: Ref[Article] = dunlin.field(cascade=True)
+    author: Ref[User]
+    body: str
+    created: Indexed[datetime] = dunlin.field(default_factory=now)

@@ -1,0 +1,116 @@
+// Rules: creating, finding and changing objects that exist or do not, with unique fields and references. space.hpp
+// describes the calls, and docs/rules.md explains them.
+//
+//   auto ada = co_await node.create<user>([&](user& u) { u.email = email; });       throws `taken`
+//   auto again = co_await node.get(&user::email, email);                            throws not_found
+//   co_await node.update(ada, [&](user& u) { u.email = other; });
+//
+// Errors  A call that sets a unique field needs most voters, and fails after 10 s. If it fails with no_majority,
+//         timed_out or unsaved, it may have taken effect.
+#pragma once
+#include "query.hpp"
+
+namespace dunlin {
+
+/// The parts that do not depend on a type. Await them on the executor of the space or the scope.
+namespace rules {
+
+using filler = std::function<void(pinned const&)>;
+
+awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill);
+pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill);
+awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change);
+/// In a sharded space, these two return snapshots. `value` has the bytes of the field with this name.
+awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
+awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
+awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys);
+
+/// A change of an object that the caller keeps in memory, by the name of its type.
+struct change {
+    std::string type, key;
+    std::function<void()> make; // runs in an atomic
+    bool creates = false;
+    bool is_import = false; // a reference may name a missing object, and a guarded field may be empty
+};
+awaitable<receipt> write(space in, change what);
+/// True if only write() can make a change in an object of this type that concerns such a field.
+bool is_guarded(struct_ops const& type, std::string_view field);
+
+/// For the check of an import: the value of a unique field in one of its rows.
+struct wanted_name {
+    std::size_t row;
+    std::string field, value;
+};
+void add_names(std::size_t row, struct_ops const& type, void const* fields, std::vector<wanted_name>& to);
+/// The first that an object has.
+awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& type, std::vector<wanted_name> all);
+
+/// Waits until the linked peers have all entries of the space, for at most a second.
+awaitable<void> spread(space in);
+/// The node calls this when the space has notes (lib/space/features/cleanups.hpp).
+void begin_cleanup(space const& in);
+
+template <class T, class F> filler filler_of(F f) {
+    return [kept = std::make_shared<F>(std::move(f))](pinned const& object) { (*kept)(*ref<T>(pinned(object))); };
+}
+
+template <class T> awaitable<ref<T>> as_ref(awaitable<pinned> finding) {
+    auto object = co_await std::move(finding);
+    co_return ref<T>(std::move(object));
+}
+
+template <class T> awaitable<std::vector<ref<T>>> as_refs(awaitable<std::vector<pinned>> loading) {
+    auto found = co_await std::move(loading);
+    std::vector<ref<T>> all;
+    all.reserve(found.size());
+    for (auto& one : found) all.emplace_back(std::move(one));
+    co_return all;
+}
+
+template <class T, class M> awaitable<ref<T>> get_by(query_scope in, M T::*member, typename M::value_type const& v) {
+    encoder bytes;
+    value_codec<typename M::value_type>::put(bytes, v);
+    auto const& field = struct_of<T>().at_offset(indexed_field_of(member).offset);
+    return as_ref<T>(get(std::move(in), struct_of<T>(), field.name, bytes.take()));
+}
+
+} // namespace rules
+
+template <class T, class F> awaitable<ref<T>> space::create(F fill) const {
+    return rules::as_ref<T>(rules::create(*this, struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
+}
+template <class T, class F> awaitable<ref<T>> space::create(std::string key, F fill) const {
+    if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
+    return rules::as_ref<T>(rules::create(*this, struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
+}
+template <class T, class F> ref<T> space::create_now(std::string const& key, F fill) const {
+    return ref<T>(rules::create_now(*this, struct_of<T>(), key, rules::filler_of<T>(std::move(fill))));
+}
+template <class T, class F> awaitable<receipt> space::update(ref<T> const& object, F change) const {
+    auto const make = [live = local<T>(object.key()), kept = std::make_shared<F>(std::move(change))] {
+        (*kept)(*live);
+    };
+    if (local<T>(object.key()) != object) throw_bad_call("update() takes an object of its own space, and no snapshot");
+    return rules::write(*this, {public_name<T>(), object.key(), make});
+}
+template <class T> awaitable<ref<T>> space::get(std::string key) const {
+    return rules::as_ref<T>(rules::get(*this, struct_of<T>(), std::move(key)));
+}
+template <class T, class M> awaitable<ref<T>> space::get(M T::*member, typename M::value_type value) const {
+    return rules::get_by(*this, member, value);
+}
+template <class T> awaitable<std::vector<ref<T>>> space::load(std::vector<std::string> keys) const {
+    return rules::as_refs<T>(rules::load(*this, struct_of<T>(), std::move(keys)));
+}
+
+template <class T> awaitable<ref<T>> sharded::get(std::string key) const {
+    return rules::as_ref<T>(rules::get(scope(), struct_of<T>(), std::move(key)));
+}
+template <class T, class M> awaitable<ref<T>> sharded::get(M T::*member, typename M::value_type value) const {
+    return rules::get_by(scope(), member, value);
+}
+template <class T> awaitable<std::vector<ref<T>>> sharded::load(std::vector<std::string> keys) const {
+    return rules::as_refs<T>(rules::load(scope(), struct_of<T>(), std::move(keys)));
+}
+
+} // namespace dunlin

@@ -1,0 +1,207 @@
+// Cleanup: does the work of the notes that erases and renames leave (lib/space/features/cleanups.hpp).
+//
+// Each node erases the children that it has when it sees a note. A node that has the erase cannot make further ones. So
+// when all nodes have the note, and this one has all their changes, one more round finds the last children. Then the
+// names are freed, and the note is erased. While a node is away, notes stay.
+//
+// Errors   A failure leaves the note, so its work is done again later.
+// Threads  It runs on the executor of the space, and ends when that stops.
+#include "../../crdt/type/index_values.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
+#include "../decide/names.hpp"
+#include "../service/in_space.hpp"
+#include "references.hpp"
+#include <boost/asio/co_spawn.hpp>
+
+namespace dunlin::rules {
+
+using namespace std::chrono_literals;
+
+namespace {
+constexpr std::size_t notes_at_once = 256;
+
+struct note_content {
+    std::string own_key, type;
+    ended_target target;
+    cleanups::names names;
+    std::int64_t made_ms = 0;
+};
+
+awaitable<std::optional<note_content>> read_note(space in, std::string key) {
+    auto const o = co_await held_object::open(in, public_name<cleanup_note>(), key);
+    if (!o->live()) co_return std::nullopt;
+    auto const& fields = *static_cast<cleanup_note const*>(o->value());
+    note_content made{key, fields.type.value(), {fields.key.value(), {}}, {}, fields.made_ms};
+    for (auto const life : fields.lives) made.target.lives.push_back(life);
+    for (auto const [field, hash] : fields.names) made.names.emplace(field, hash.value());
+    co_return made;
+}
+
+awaitable<key_page> notes_after(space in, std::string after) {
+    service::keys_request const next{public_name<cleanup_note>(), {}, std::move(after), false, notes_at_once};
+    co_return co_await service::in_space::keys(in, next);
+}
+
+/// Returns false if children may be left, because this program does not declare their type.
+awaitable<bool> cascade(space in, note_content note) {
+    if (note.target.lives.empty()) co_return true;
+    auto const children = co_await followers_of(in, note.type);
+    if (children.known.empty()) co_return children.is_complete;
+    auto const here = co_await scope_of(in);
+    auto const of_targets = co_await scope_of_target(in, note.type);
+    note.target.space = name_of(here);
+    if (name_of(of_targets) != note.target.space) co_return true; // the type has moved to shards, and this was left
+    auto const o = co_await held_object::open(in, note.type, note.target.key);
+    in.body()->turns().try_seal();
+    // A large turn has several entries, and a crash may have lost the one with the erase.
+    std::erase_if(note.target.lives, [&](std::uint64_t life) {
+        auto const* const fields = o->made_by->find_life(o->value(), life);
+        return fields && o->made_by->live(fields);
+    });
+    note.target.exists = o->shows();
+    auto const is_elsewhere = [&](scoped_field const& one) { return name_of(one.in) != in.name(); };
+    if (std::ranges::any_of(children.known, is_elsewhere)) co_await save_all(in); // the erase must outlast its effects
+    for (auto const& one : children.known) co_await erase_children(in, one, note.target);
+    co_return children.is_complete;
+}
+
+awaitable<void> cascade_all(space in, std::vector<std::string> keys) {
+    for (auto const& key : keys) {
+        auto const note = co_await read_note(in, key);
+        if (note) co_await cascade(in, *note);
+    }
+}
+
+/// The unsharded space in which children of this space's objects may be.
+awaitable<space> space_of_children(space in) {
+    auto const scope = co_await scope_of_target(in, std::string());
+    co_return scope.in();
+}
+
+/// Returns false if some of the notes must stay.
+awaitable<bool> finish(space in, std::vector<note_content> notes) {
+    auto& body = *in.body();
+    auto const scope = co_await scope_of(in);
+    std::vector<name_claim> names;
+    for (auto const& note : notes)
+        for (auto const& one : note.names) {
+            name_claim claim(in, scope, note.type, one.first, one.second, body.context().now() + 1min);
+            bool const is_free = co_await claim.is_left_by(note.target.key);
+            if (is_free) names.push_back(std::move(claim));
+        }
+    auto const beside = co_await space_of_children(in);
+    bool is_level = co_await level_with_all(in);
+    if (is_level && beside.name() != in.name())
+        is_level = co_await run_at(in, beside.executor(), level_with_all(beside));
+    if (!is_level) co_return false;
+    for (auto& claim : names) co_await claim.release();
+    std::vector<std::string> done;
+    for (auto const& note : notes) {
+        bool const is_complete = co_await cascade(in, note);
+        if (is_complete) done.push_back(note.own_key);
+    }
+    if (beside.name() != in.name()) co_await run_at(in, beside.executor(), save_all(beside));
+    for (auto const& key : done) {
+        auto const o = co_await held_object::open(in, public_name<cleanup_note>(), key);
+        body.turns().erase(*o);
+        rare_path<"cleanup: a note is finished">();
+    }
+    co_return done.size() == notes.size();
+}
+
+/// A note must be old, so that a child in another space has had time to be written.
+awaitable<bool> finish_old(space in) {
+    auto& body = *in.body();
+    if (!body.context().cluster.absent.empty()) co_return false;
+    auto const age = body.features().cleanups.is_alone() ? -24h : cleanups::old_after;
+    auto const newest_ms = body.context().now_ms() - std::chrono::milliseconds(age).count();
+    bool is_complete = true;
+    for (std::string after;;) {
+        auto const page = co_await notes_after(in, after);
+        std::vector<note_content> old;
+        for (auto const& key : page.keys) {
+            auto note = co_await read_note(in, key);
+            if (note && note->made_ms > newest_ms) is_complete = false;
+            if (note && note->made_ms <= newest_ms) old.push_back(std::move(*note));
+        }
+        bool are_finished = true;
+        if (!old.empty()) are_finished = co_await finish(in, old);
+        is_complete = is_complete && are_finished;
+        if (!page.has_more) co_return is_complete;
+        after = page.keys.back();
+    }
+}
+
+// ---- duplicates from before a rule
+
+awaitable<index_page> most_frequent(scoped_field where) {
+    auto plan = conditions().plan_counts(indexed_field_named(*where.type, where.member->name));
+    plan.range.limit = 11;
+    query_body const asked(where.in, *where.type, std::move(plan));
+    auto reading = wait_for<void(boost::system::error_code, index_page)>(boost::asio::use_awaitable, asked.reading());
+    co_return co_await std::move(reading);
+}
+
+awaitable<void> report_duplicates(space in, struct_ops const& type, struct_ops::member const& m) {
+    auto const& context = in.body()->context();
+    auto const scope = co_await scope_of(in);
+    if (scope.shards()) { // each shard would ask all others
+        auto const once = deciding::claim_request(deciding::operation::claim, "dunlin.unique",
+                                                  sharding::encoded(name_of(scope), type.name(), m.name), in.name());
+        auto const answer = co_await decide(in, once, context.now() + 1min);
+        if (!answer.is_yes()) co_return;
+    }
+    scoped_field const where{scope, &type, &m};
+    auto const page = co_await run_at(in, scope.executor(), most_frequent(where));
+    std::string list;
+    for (auto const& row : page.rows)
+        if (auto const value = plain_value(m.type->kind()[1], row.value);
+            count_in(row) > 1 && !hash_of_name(m, value).empty())
+            list +=
+                (list.empty() ? "" : ", ") + value_text(m, value) + " (" + std::to_string(count_in(row)) + " objects)";
+    if (list.empty()) co_return;
+    context.setup.alarm({alarm_kind::setting, printable(type.name() + "." + m.name) +
+                                                  " is unique now, but has duplicates: " + list +
+                                                  ". Change or erase these objects; count_by() finds all of them"});
+}
+
+awaitable<void> do_work(space in, cleanups::work work) {
+    co_await cascade_all(in, work.notes);
+    for (std::string after; work.has_more;) {
+        auto const page = co_await notes_after(in, after);
+        co_await cascade_all(in, page.keys);
+        work.has_more = page.has_more;
+        if (page.has_more) after = page.keys.back();
+    }
+    for (auto const* const type : work.types)
+        for (auto const& m : type->members())
+            if (m.rules && m.rules->is_unique) co_await report_duplicates(in, *type, m);
+    if (!work.finishes) co_return;
+    bool const is_complete = co_await finish_old(in);
+    if (!is_complete) in.body()->features().cleanups.finish_later();
+}
+
+awaitable<void> clean_up(space in) {
+    auto& body = *in.body();
+    while (auto work = body.features().cleanups.take()) try {
+            co_await do_work(in, std::move(*work));
+        } catch (std::exception const& e) {
+            auto const* const coded = dynamic_cast<boost::system::system_error const*>(&e);
+            if (body.context().ended() || (coded && coded->code() == node_errc::stopped)) co_return;
+            body.features().cleanups.finish_later();
+            node_alarm late("children of erased objects, or their names, are left: " + service::text_of(e),
+                            severity::warning, "cleanup", 60s);
+            late.kind = alarm_kind::job;
+            body.context().setup.alarm(late);
+        }
+}
+} // namespace
+
+void begin_cleanup(space const& in) {
+    boost::asio::co_spawn(in.executor(), clean_up(in), [](std::exception_ptr const& defect) {
+        if (defect) std::rethrow_exception(defect);
+    });
+}
+
+} // namespace dunlin::rules

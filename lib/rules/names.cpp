@@ -1,0 +1,272 @@
+#include "names.hpp"
+#include "../../crdt/erase_wins.hpp"
+#include "../../crdt/type/register_ops.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
+#include "../decide/names.hpp"
+#include <boost/asio/as_tuple.hpp>
+
+namespace dunlin::rules {
+
+using namespace std::chrono_literals;
+
+namespace {
+constexpr std::size_t holdings_max = 32;
+constexpr std::chrono::seconds unfinished_for{5};
+
+/// What a step is told of a holding.
+struct holding_question {
+    std::string type, field, hash;
+    holding of;
+    bool catches_up = false;
+
+    std::string bytes() const { return sharding::encoded(type, of.key, field, hash, holdings_bytes({of}), catches_up); }
+    static holding_question read(bytes_view bytes) {
+        using text = std::string;
+        auto [type, key, field, hash, one, catches_up] = sharding::decoded<text, text, text, text, text, bool>(bytes);
+        auto const all = read_holdings(one);
+        if (all.size() != 1) sharding::throw_other_types();
+        return {std::move(type), std::move(field), std::move(hash), all.front(), catches_up};
+    }
+};
+
+/// Null unless the life has begun here, and has not ended.
+void const* fields_of(object const& o, std::uint64_t life) {
+    auto const* const fields = o.made_by->find_life(o.value(), life);
+    return fields && o.made_by->live(fields) ? fields : nullptr;
+}
+
+standing standing_in(space_body& body, object const& o, holding_question const& q) {
+    body.turns().try_seal();
+    bool const is_confirmed = q.of.at == holding::stage::confirmed, has_token = has_entry(body, q.of.token);
+    bool is_over = false;
+    if (auto const* const fields = fields_of(o, q.of.life)) {
+        if (q.field.empty()) return standing::held;
+        auto const& m = member_of(o, q.field);
+        if (m.type->live(field_in(fields, m)) && hash_of_name(m, value_in(fields, m)) == q.hash) return standing::held;
+        is_over = register_ops::stamp(field_in(fields, m)) > q.of.version || (has_token && is_confirmed);
+    } else {
+        auto const* const life = o.made_by->life_in(o.value());
+        is_over = has_token || (life && life->is_barred(q.of.life));
+    }
+    return is_over ? standing::over : is_confirmed ? standing::held : standing::unfinished;
+}
+
+/// A proof must not be lost in a crash, because what relies on it may be in another shard.
+awaitable<std::string> tell_standing(space here, std::string arguments) {
+    auto const q = holding_question::read(arguments);
+    auto const o = co_await held_object::open(here, q.type, q.of.key);
+    if (q.catches_up) {
+        bool const is_level = co_await catch_up(here);
+        if (!is_level || !here.synced())
+            throw boost::system::system_error(reworded(
+                node_errc::timed_out, "a node has not caught up, so it cannot tell whether a name is free; try again"));
+    }
+    if (q.of.at == holding::stage::confirmed && !has_entry(*here.body(), q.of.token)) {
+        // The object is probably on its way. A caller that is refused should find it.
+        auto const arrival = co_await here.reach(q.of.token, 1s, boost::asio::as_tuple(boost::asio::use_awaitable));
+        if (auto const failed = std::get<0>(arrival); failed && failed != node_errc::timed_out)
+            throw boost::system::system_error(failed);
+    }
+    auto const found = standing_in(*here.body(), *o, q);
+    if (found == standing::over) co_await save_all(here);
+    co_return sharding::encoded(std::uint8_t(found));
+}
+
+/// Writes the present name again, with a greater version than the rename has. That needs a holding like any write.
+awaitable<void> outrank_rename(space here, held_object o, holding_question q) {
+    auto& body = *here.body();
+    auto const& m = member_of(*o, q.field);
+    auto const value = value_in(o->value(), m), hash = hash_of_name(m, value);
+    auto const scope = co_await scope_of(here);
+    name_claim again(here, scope, q.type, q.field, hash, body.context().now() + usual_decision_deadline);
+    holding const mine{.key = q.of.key, .life = q.of.life, .version = q.of.version + 1, .token = q.of.token};
+    if (!hash.empty()) {
+        bool const is_ours = co_await again.take(mine, true);
+        if (!is_ours) co_return;
+    }
+    auto const version = hash.empty() ? mine.version : again.version();
+    body.turns().try_seal();
+    auto* const field = field_in(o->value(), m);
+    if (fields_of(*o, q.of.life) != o->value() || register_ops::stamp(field) >= version) co_return;
+    auto const made = here.atomic([&] {
+        static_cast<register_ops const*>(m.type)->offer(field, value);
+        register_ops::raise_stamp(field, version);
+    });
+    co_await save_all(here);
+    if (!hash.empty()) co_await again.confirm(made.token());
+}
+
+awaitable<std::string> make_void(space here, std::string arguments) {
+    auto const q = holding_question::read(arguments);
+    auto const o = co_await held_object::open(here, q.type, q.of.key);
+    auto& body = *here.body();
+    if (standing_in(body, *o, q) != standing::unfinished) co_return std::string();
+    auto const* const fields = fields_of(*o, q.of.life);
+    if (rare_path<"names: a rename is outranked">(fields == o->value())) {
+        co_await outrank_rename(here, o, q);
+    } else if (rare_path<"names: a creation is barred">(!fields && q.of.token.empty())) {
+        here.atomic([&] {
+            body.features().cleanups.note(*o, {q.of.life}, {});
+            body.turns().bar_life(*o, q.of.life);
+        });
+    }
+    co_return std::string();
+}
+} // namespace
+
+step const standing_step{"dunlin.standing", tell_standing}, voiding_step{"dunlin.void", make_void};
+
+std::string holdings_bytes(std::vector<holding> const& all) {
+    encoder out;
+    for (auto const& one : all) {
+        out.u8(std::uint8_t(one.at));
+        out.u64(one.nonce);
+        out.bytes(one.key);
+        out.u64(one.life);
+        out.u64(one.version);
+        out.bytes(one.token);
+    }
+    return out.take();
+}
+
+std::vector<holding> read_holdings(bytes_view bytes) {
+    std::vector<holding> all;
+    for (decoder in(bytes); !in.done();) {
+        holding one{holding::stage(std::min(in.u8(), std::uint8_t(holding::stage::revoked))), in.u64(),
+                    std::string(in.bytes())};
+        one.life = in.u64();
+        one.version = in.u64();
+        one.token = in.bytes();
+        if (in.ok()) all.push_back(std::move(one));
+    }
+    return all;
+}
+
+awaitable<standing> standing_of(space in, query_scope there, std::string type, holding one, std::string field,
+                                std::string hash, bool catches_up) {
+    holding_question const q{std::move(type), std::move(field), std::move(hash), std::move(one), catches_up};
+    auto const answer = co_await run_step(in, there, standing_step, q.of.key, q.bytes());
+    co_return standing(std::get<0>(sharding::decoded<std::uint8_t>(answer)));
+}
+
+/// It follows the clock, so that the later of two concurrent renames wins.
+std::uint64_t next_version(space_context const& in, std::uint64_t seen) {
+    auto const by_clock = std::uint64_t(1) << 63 | hybrid_clock::of(std::chrono::milliseconds(in.now_ms()));
+    return std::max(by_clock, seen + 2) + in.setup.chance->next() % 0x10000;
+}
+
+// ---- claims
+
+name_claim::name_claim(space in, query_scope scope, std::string type, std::string field, std::string hash,
+                       instant deadline)
+    : in_(std::move(in)), scope_(std::move(scope)), type_(std::move(type)), field_(std::move(field)),
+      hash_(std::move(hash)),
+      key_(deciding::hashed_key("unique/", name_of(scope_), sharding::encoded(type_, field_, hash_))),
+      deadline_(deadline) {}
+
+awaitable<void> name_claim::read() {
+    deciding::request const what{deciding::operation::read, key_};
+    auto answer = co_await decide(in_, what, deadline_);
+    record_ = std::move(answer.value);
+}
+
+/// Returns false if the record has changed since it was last seen.
+awaitable<bool> name_claim::replace(std::vector<holding> all) {
+    deciding::request const what{deciding::operation::replace, key_, {}, holdings_bytes(all), hash64(record_)};
+    auto answer = co_await decide(in_, what, deadline_);
+    if (answer.outcome == deciding::outcome::invalid)
+        throw boost::system::system_error(
+            reworded(node_errc::older_member, "the decider has an older release; update it"));
+    record_ = std::move(answer.value);
+    co_return answer.is_yes();
+}
+
+awaitable<void> name_claim::void_write(holding dead) {
+    auto all = read_holdings(record_);
+    if (dead.at != holding::stage::revoked) {
+        auto const found = co_await standing_of(in_, scope_, type_, dead, field_, hash_, true);
+        if (found != standing::unfinished) co_return;
+        std::ranges::find(all, dead.nonce, &holding::nonce)->at = holding::stage::revoked;
+        bool const is_revoked = co_await replace(all);
+        if (!is_revoked) co_return;
+    }
+    holding_question const q{type_, field_, hash_, dead};
+    co_await run_step(in_, scope_, voiding_step, dead.key, q.bytes());
+}
+
+awaitable<bool> name_claim::take(holding mine, bool only_renews) {
+    mine_ = std::move(mine);
+    mine_.nonce = in_.body()->context().setup.chance->next();
+    std::optional<std::pair<std::uint64_t, instant>> watched; // an unfinished holding, and since when we know it
+    while (now() < deadline_) {
+        auto all = read_holdings(record_);
+        if (std::ranges::count(all, mine_.nonce, &holding::nonce)) co_return true;
+        std::optional<holding> unfinished;
+        for (auto const& other : all) {
+            if (other.is_of_same_object(mine_)) {
+                mine_.version = std::max(mine_.version, other.version + 2);
+                continue;
+            }
+            if (only_renews) co_return false;
+            auto const found = co_await standing_of(in_, scope_, type_, other, field_, hash_);
+            if (found == standing::held) co_return false;
+            if (found == standing::unfinished && !unfinished) unfinished = other;
+        }
+        if (!unfinished) {
+            if (all.size() >= holdings_max) all.erase(all.begin());
+            all.push_back(mine_);
+            bool const is_added = co_await replace(all);
+            if (is_added) co_return true;
+            continue;
+        }
+        if (!watched || watched->first != unfinished->nonce) watched.emplace(unfinished->nonce, now());
+        auto const waited = now() - watched->second;
+        if (waited >= unfinished_for || unfinished->at == holding::stage::revoked) co_await void_write(*unfinished);
+        auto const time = std::clamp<std::chrono::nanoseconds>(waited / 4, 2ms, 100ms);
+        co_await pause(in_, time);
+        co_await read();
+    }
+    throw boost::system::system_error(reworded(node_errc::timed_out, "another call is taking this value of " +
+                                                                         printable(type_ + "." + field_) +
+                                                                         ", so nothing was changed; try again"));
+}
+
+/// The holdings before ours are over, or are outranked by ours. A later confirmation may have dropped ours likewise.
+awaitable<bool> name_claim::confirm(std::string token) {
+    for (;;) {
+        auto all = read_holdings(record_);
+        auto const own = std::ranges::find(all, mine_.nonce, &holding::nonce);
+        if (own == all.end()) co_return !all.empty() && all.front().is_of_same_object(mine_);
+        if (own->at != holding::stage::pending) co_return own->at == holding::stage::confirmed;
+        own->at = holding::stage::confirmed;
+        own->token = token;
+        all.erase(all.begin(), own);
+        co_await replace(all);
+    }
+}
+
+awaitable<void> name_claim::withdraw() {
+    deadline_ = now() + 1s; // otherwise the next caller voids it
+    for (auto all = read_holdings(record_); std::erase_if(all, [&](auto& one) { return one.nonce == mine_.nonce; });
+         all = read_holdings(record_))
+        co_await replace(all);
+}
+
+awaitable<bool> name_claim::is_left_by(std::string key) {
+    co_await read();
+    auto const all = read_holdings(record_);
+    for (auto const& one : all) {
+        if (one.key != key) co_return false;
+        auto const found = co_await standing_of(in_, in_, type_, one, field_, hash_);
+        if (found != standing::over) co_return false;
+    }
+    co_return !all.empty();
+}
+
+awaitable<void> name_claim::release() {
+    std::vector<holding> const none;
+    co_await replace(none);
+}
+
+} // namespace dunlin::rules

@@ -1,0 +1,78 @@
+// Places: where the objects of a type are, and how the rules wait there.
+//
+// A reference names an object in the sharded space that declares the type of its target. If there is none, the target
+// is in the space of the reference, or in `main` if that space is a shard.
+// Threads  Await these on the executor of the space `in`.
+//
+// Folder lib/rules/: create, get and update, unique names and cascades. Read next: write.cpp (the order of the steps),
+// names.hpp (why a name has one object) and cleanup.cpp (what follows an erase).
+#pragma once
+#include "../any_objects.hpp"
+#include "../call/run_on.hpp"
+#include "../decide/request.hpp"
+#include "../rules.hpp"
+#include "../space/space_body.hpp"
+
+namespace dunlin::rules {
+
+struct insider {
+    static std::weak_ptr<node_body> const& node_of(space const& in) { return in.node_; }
+    static awaitable<pinned> open(space const& in, struct_ops const& type, std::string key);
+    static pinned open_now(space const& in, struct_ops const& type, std::string const& key) {
+        return in.load_now(type, key);
+    }
+};
+
+/// Keeps an object in memory. Its address may change at each wait, if the program has no struct for it yet.
+class held_object {
+public:
+    held_object() = default;
+    /// Waits for the cluster, and loads the object.
+    static awaitable<held_object> open(space in, std::string type, std::string key);
+
+    object& operator*() const { return *body_->find(*type_, ref_.key()); }
+    object* operator->() const { return &**this; }
+
+private:
+    std::shared_ptr<space_body> body_;
+    object_type* type_ = nullptr;
+    any_ref ref_;
+};
+
+/// The space itself, or the sharded space if it is a shard.
+awaitable<query_scope> scope_of(space in);
+awaitable<query_scope> scope_of_target(space in, std::string type);
+std::string name_of(query_scope const& in);
+
+struct scoped_field {
+    query_scope in;
+    struct_ops const* type;
+    struct_ops::member const* member;
+};
+/// The references whose objects are erased with a target.
+struct followers {
+    std::vector<scoped_field> known;
+    bool is_complete = true; // false if only other programs declare some
+};
+awaitable<followers> followers_of(space in, std::string target);
+
+/// A page of the keys of the objects whose field has this value. Await it on the executor of `where`.
+awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string value, std::size_t limit,
+                                              std::string after = "");
+awaitable<deciding::result> decide(space in, deciding::request what, instant deadline);
+
+// ---- waits. They throw when the space stops
+awaitable<void> pause(space in, std::chrono::nanoseconds time);
+/// Waits until all that the space has applied is on this node's disk.
+awaitable<void> save_all(space in);
+/// Waits until the space has the entries of its linked peers. Those that do not answer in a second count as away.
+awaitable<bool> catch_up(space in);
+/// Waits until all nodes that hold the space have its present entries, and it has theirs. False if that takes long.
+awaitable<bool> level_with_all(space in);
+
+/// Runs `work` on the executor `there`, for a coroutine on the executor of `in`.
+template <class T> awaitable<T> run_at(space const& in, any_io_executor const& there, awaitable<T> work) {
+    return there == in.executor() ? std::move(work) : run_on(there, std::move(work));
+}
+
+} // namespace dunlin::rules

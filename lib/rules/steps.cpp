@@ -1,0 +1,49 @@
+#include "steps.hpp"
+#include "../../crdt/type/register_ops.hpp"
+#include "../../net/explain.hpp"
+#include "../call/change_token.hpp"
+#include "../service/shard_survey.hpp"
+#include <boost/json/value.hpp>
+
+namespace dunlin::rules {
+
+awaitable<std::string> run_step(space in, query_scope there, step const& what, std::string key, std::string arguments) {
+    auto const& shards = there.shards();
+    auto work = shards
+                    ? sharding::read_shard(*shards, sharding::shard_of(*shards, key), what.name, std::move(arguments))
+                    : what.run(there.in(), std::move(arguments));
+    return run_at(in, there.executor(), std::move(work));
+}
+
+void offer_steps(sharding::offers& to) {
+    for (auto const* const one : {&snapshot_step, &standing_step, &voiding_step, &life_step, &orphan_erase_step})
+        to.functions.emplace(one->name, one->run);
+}
+
+struct_ops::member const& member_of(object const& o, std::string const& field) {
+    for (auto const& m : o.made_by->members())
+        if (m.name == field && m.is_guarded()) return m;
+    throw boost::system::system_error(node_errc::unknown_type, "the rule of " + printable(o.type->name + "." + field) +
+                                                                   " at a holder; declare it on every node");
+}
+
+std::string value_in(void const* fields, struct_ops::member const& m) {
+    return static_cast<register_ops const*>(m.type)->shown(field_in(fields, m));
+}
+
+std::string value_text(struct_ops::member const& m, bytes_view value) {
+    boost::json::value json;
+    value_to_json(m.type->kind()[1], value, json);
+    return json.is_string() ? "'" + printable(json.get_string()) + "'" : short_json(json);
+}
+
+std::string token_of(space_body& in, dot entry) {
+    return entry ? change_token{in.table().id(entry.slot()), entry.number()}.text(in.name()) : std::string();
+}
+
+bool has_entry(space_body& in, std::string const& token) {
+    auto const entry = change_token::read(token, in.name());
+    return entry && in.known().covers(entry->writer, entry->number);
+}
+
+} // namespace dunlin::rules

@@ -1,0 +1,345 @@
+// Write: the steps of create() and update().
+//
+//   1. Make the change in an atomic. If it sets no guarded field, that is all. Otherwise undo it.
+//   2. Find the targets of its references, and take its names, in the order of the fields.
+//   3. Make the change again. If it differs, or the object has changed, withdraw the names and begin anew.
+//   4. Save it, and confirm the names. If a target has ended meanwhile, erase the object.
+#include "../../crdt/erase_wins.hpp"
+#include "../../crdt/flag.hpp"
+#include "../../crdt/type/register_ops.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
+#include "../service/in_space.hpp"
+#include "references.hpp"
+
+namespace dunlin::rules {
+
+namespace {
+[[noreturn]] void throw_key_taken(object const& o) {
+    throw boost::system::system_error(node_errc::taken, printable(o.type->name) + " '" + printable(o.key) + "'");
+}
+
+std::uint64_t new_life(space_body& in) { return in.context().setup.chance->next() | 1; }
+
+std::uint64_t life_of(object const& o) {
+    auto const* const life = o.made_by->life_in(o.value());
+    return life ? life->shown() : 0;
+}
+
+/// Without a single value or a life, an object would cease to exist when its sets and maps are empty.
+void mark_as_created(space_body& in, object& o) {
+    auto const has_value = [&](auto const& m) {
+        return m.type->kind()[0] == 'R' && m.type->live(field_in(o.value(), m));
+    };
+    if (o.has_lives() || std::ranges::any_of(o.made_by->members(), has_value)) return;
+    in.types().schema.add_own_field(*o.type, "dunlin.created", "F");
+    static_cast<flag*>(o.made_by->own_field(o.value(), in.types().registry.kinds(), "dunlin.created", "F"))->enable();
+}
+
+/// A life needs a blank struct, so what has expired is erased in an entry of its own.
+void make_room_for_life(space_body& in, object& o) {
+    if (o.shows()) throw_key_taken(o);
+    if (!o.has_lives() || o.made_by->is_blank(o.value())) return;
+    if (in.turns().in_atomic())
+        throw_bad_call("an atomic cannot create " + printable(o.type->name) + " '" + printable(o.key) +
+                       "', because it has just been erased, or has expired; create it outside");
+    in.turns().erase(o);
+    in.seal();
+    if (o.shows()) throw_key_taken(o); // a life was hidden
+}
+
+void begin(space_body& in, object& o, std::uint64_t life) {
+    o.has_lives() ? in.turns().begin_life(o, life) : o.begin_anew();
+}
+
+struct guarded_value {
+    struct_ops::member const* member;
+    std::string value;
+    bool operator==(guarded_value const&) const = default;
+};
+using guarded_values = std::vector<guarded_value>;
+
+class writing {
+public:
+    writing(space in, held_object o, change what)
+        : in_(std::move(in)), body_(*in_.body()), o_(std::move(o)), what_(std::move(what)),
+          deadline_(body_.context().now() + usual_decision_deadline) {}
+
+    /// Returns a receipt that is false if the object has changed meanwhile.
+    awaitable<receipt> attempt();
+
+private:
+    struct target {
+        struct_ops::member const* member;
+        query_scope in;
+        std::optional<holding> life;
+    };
+    struct name {
+        guarded_value of;
+        std::uint64_t version;
+        std::optional<name_claim> claim{}; // none for an empty optional
+    };
+    space const in_;
+    space_body& body_;
+    held_object const o_;
+    change const what_;
+    instant const deadline_;
+    std::uint64_t life_ = 0;
+    std::vector<target> targets_;
+    std::vector<name> names_;
+
+    guarded_values make_change();
+    awaitable<void> find_target(guarded_value wanted);
+    awaitable<void> take_name(guarded_value wanted);
+    bool is_as_before() const;
+    receipt commit(guarded_values const& wanted);
+    awaitable<void> withdraw_names();
+    awaitable<void> confirm_names(receipt made);
+    awaitable<void> check_targets();
+    void erase_own_life();
+    [[noreturn]] void throw_taken(guarded_value const& wanted) const;
+};
+
+void writing::throw_taken(guarded_value const& wanted) const {
+    throw boost::system::system_error(node_errc::taken, printable(what_.type + "." + wanted.member->name) + " " +
+                                                            value_text(*wanted.member, wanted.value));
+}
+
+/// Returns the guarded fields that get another value. The others are not written, because that could outrank a rename.
+guarded_values writing::make_change() {
+    auto& o = *o_;
+    guarded_values all;
+    for (auto const& m : o.made_by->members())
+        if (m.is_guarded()) all.push_back({&m, value_in(o.value(), m)});
+    if (what_.creates) begin(body_, o, life_);
+    body_.turns().may_change_guarded = true;
+    auto const end = [](bool* may) { *may = false; };
+    std::unique_ptr<bool, decltype(end)> const permit(&body_.turns().may_change_guarded, end);
+    what_.make();
+    if (what_.creates) mark_as_created(body_, o);
+    if (!o.live()) return {};
+    std::erase_if(all, [&](guarded_value& one) {
+        auto* const field = field_in(o.value(), *one.member);
+        auto const& ops = *static_cast<register_ops const*>(one.member->type);
+        auto const before = std::exchange(one.value, ops.shown(field));
+        bool const is_reset = static_cast<register_body*>(field)->is_dirty() && !register_ops::is_written(field);
+        bool const is_missing = what_.creates && !ops.live(field) && ops.kind() != "Ra";
+        if (is_missing && !ops.default_value() && !what_.is_import)
+            throw_bad_call(printable(what_.type + "." + one.member->name) +
+                           " needs a value; set it, or make the field optional");
+        if (is_reset || (is_missing && ops.default_value())) ops.offer(field, one.value);
+        if (!register_ops::is_written(field)) return true;
+        if (before != one.value || !register_ops::has_write(field)) return false;
+        ops.rollback(field);
+        return true;
+    });
+    return all;
+}
+
+awaitable<void> writing::find_target(guarded_value wanted) {
+    auto const& type = wanted.member->rules->cascade_from;
+    auto const key = target_key(*wanted.member, wanted.value);
+    auto const scope = co_await scope_of_target(in_, type);
+    std::optional<holding> life;
+    if (!key.empty()) life = co_await find_life(in_, scope, type, key);
+    if (!key.empty() && !life && !what_.is_import) throw_not_found(type, key);
+    targets_.push_back({wanted.member, scope, life});
+}
+
+/// The index knows the objects from before the rule, which have no holdings.
+awaitable<void> writing::take_name(guarded_value wanted) {
+    auto const& m = *wanted.member;
+    auto const version =
+        what_.creates ? 0 : next_version(body_.context(), register_ops::stamp(field_in(o_->value(), m)));
+    auto& own = names_.emplace_back(name{wanted, version});
+    auto const hash = hash_of_name(m, wanted.value);
+    if (hash.empty()) co_return;
+    auto const* const life = o_->made_by->life_in(o_->value());
+    holding const mine{.key = what_.key,
+                       .life = life_,
+                       .version = version,
+                       .token = token_of(body_, what_.creates ? dot() : life->beginning())};
+    auto const scope = co_await scope_of(in_);
+    scoped_field const where{scope, o_->made_by, &m};
+    auto const keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.value, 2));
+    if (std::ranges::count(keys, what_.key) < std::ssize(keys)) throw_taken(wanted);
+    auto& claim = own.claim.emplace(in_, scope, what_.type, m.name, hash, deadline_);
+    bool const is_ours = co_await claim.take(mine);
+    if (!is_ours) throw_taken(wanted);
+    if (!what_.creates) own.version = claim.version();
+}
+
+bool writing::is_as_before() const {
+    auto const& o = *o_;
+    if (what_.creates) return o.made_by->is_blank(o.value()) && !o.made_by->life_in(o.value())->is_barred(life_);
+    return o.shows() && life_of(o) == life_ && std::ranges::all_of(names_, [&](name const& one) {
+               return register_ops::stamp(field_in(o.value(), *one.of.member)) < one.version;
+           });
+}
+
+receipt writing::commit(guarded_values const& wanted) {
+    return in_.atomic([&] {
+        if (!is_as_before()) return false;
+        auto& o = *o_;
+        cleanups::names freed;
+        for (auto const& one : names_)
+            if (auto const& m = *one.of.member; !what_.creates) freed[m.name] = hash_of_name(m, value_in(o.value(), m));
+        if (make_change() != wanted) return false;
+        for (auto const& one : names_) register_ops::raise_stamp(field_in(o.value(), *one.of.member), one.version);
+        for (auto const& one : targets_) bind_to_life(body_, o, *one.member, name_of(one.in), one.life);
+        if (!freed.empty()) body_.features().cleanups.note(o, {}, freed);
+        return true;
+    });
+}
+
+awaitable<void> writing::withdraw_names() {
+    for (auto& one : names_) try {
+            if (one.claim) co_await one.claim->withdraw();
+        } catch (boost::system::system_error const&) { co_return; } // the next caller that wants a name voids it
+}
+
+void writing::erase_own_life() {
+    if (o_->shows() && life_of(*o_) == life_) body_.turns().erase(*o_);
+}
+
+awaitable<void> writing::confirm_names(receipt made) {
+    if (std::ranges::none_of(names_, [](name const& one) { return one.claim.has_value(); })) co_return;
+    auto const token = token_of(body_, dot(body_.self(), body_.known().applied()[body_.self()]));
+    unsigned const copies = !made.durable() && body_.gossip().contact().has_members() ? 1 : 0;
+    co_await made.copies(copies, usual_decision_deadline, boost::asio::use_awaitable);
+    for (auto& one : names_) {
+        if (!one.claim) continue;
+        bool const is_ours = co_await one.claim->confirm(token);
+        if (!rare_path<"names: a holding was revoked">(!is_ours)) continue;
+        if (what_.creates) erase_own_life();
+        throw_taken(one.of);
+    }
+}
+
+/// The cleanup of a target in another space may have ended before it could see this object.
+awaitable<void> writing::check_targets() {
+    for (auto const& one : targets_) {
+        if (!one.life) continue;
+        auto const& type = one.member->rules->cascade_from;
+        auto const found = co_await standing_of(in_, one.in, type, *one.life, std::string(), std::string());
+        if (found != standing::over) continue;
+        erase_own_life();
+        throw_not_found(type, one.life->key);
+    }
+}
+
+awaitable<receipt> writing::attempt() {
+    body_.turns().try_seal();
+    if (what_.creates) make_room_for_life(body_, *o_);
+    if (!what_.creates && !o_->shows()) throw_not_found(what_.type, what_.key);
+    life_ = what_.creates ? new_life(body_) : life_of(*o_);
+    targets_.clear();
+    names_.clear();
+    guarded_values wanted;
+    auto made = in_.atomic([&] {
+        wanted = make_change();
+        return wanted.empty();
+    });
+    if (made) co_return made;
+    body_.turns().require_lives_known();
+    names_.reserve(wanted.size());
+    std::exception_ptr failure;
+    try {
+        for (auto const& one : wanted)
+            if (!one.member->rules->cascade_from.empty()) co_await find_target(one);
+        for (auto const& one : wanted)
+            if (one.member->rules->is_unique) co_await take_name(one);
+        made = commit(wanted);
+    } catch (std::exception const&) { failure = std::current_exception(); }
+    if (!made) co_await withdraw_names();
+    if (failure) std::rethrow_exception(failure);
+    if (made) co_await confirm_names(made);
+    if (made) co_await check_targets();
+    co_return made;
+}
+
+awaitable<pinned> fill_object(space in, pinned object, change what, filler fill) {
+    what.make = [&] { fill(object); };
+    co_await write(in, what);
+    co_return object;
+}
+} // namespace
+
+bool is_guarded(struct_ops const& type, std::string_view field) {
+    return std::ranges::any_of(type.members(),
+                               [&](auto const& m) { return m.is_guarded() && m.name.starts_with(field); });
+}
+
+void add_names(std::size_t row, struct_ops const& type, void const* fields, std::vector<wanted_name>& to) {
+    for (auto const& m : type.members())
+        if (m.rules && m.rules->is_unique && m.type->live(field_in(fields, m)))
+            if (auto value = value_in(fields, m); !hash_of_name(m, value).empty())
+                to.push_back({row, m.name, std::move(value)});
+}
+
+awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& type, std::vector<wanted_name> all) {
+    if (all.empty()) co_return std::nullopt;
+    auto const scope = co_await scope_of(in);
+    for (auto const& one : all) {
+        scoped_field const where{scope, &type,
+                                 &*std::ranges::find(type.members(), one.field, &struct_ops::member::name)};
+        auto const keys = co_await run_at(in, scope.executor(), keys_with(where, one.value, 1));
+        if (!keys.empty()) co_return one;
+    }
+    co_return std::nullopt;
+}
+
+awaitable<receipt> write(space in, change what) {
+    constexpr int attempts = 8;
+    auto const o = co_await held_object::open(in, what.type, what.key);
+    writing one(in, o, what);
+    for (int k = 0; k < attempts; ++k) {
+        auto made = co_await one.attempt();
+        if (made) co_return made;
+    }
+    throw_bad_call("the unique fields and references of " + printable(what.type) +
+                   " got other values each time; compute them before the call, and not in its function");
+}
+
+awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill) {
+    auto& body = *in.body();
+    pinned object;
+    if (key.empty()) {
+        body.type_of(type);
+        co_await service::in_space::ready(in);
+        if (auto const why = body.context().ended()) throw boost::system::system_error(why);
+        object = pinned(in.body(), &body.objects().create(body.type_of(type), new_key(body.context())));
+    } else {
+        object = co_await insider::open(in, type, key);
+    }
+    change const what{type.name(), object.key(), {}, true};
+    co_return co_await fill_object(in, object, what, fill);
+}
+
+awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change) {
+    auto const object = co_await get(in, type, key);
+    rules::change const what{type.name(), key, {}};
+    co_return co_await fill_object(in, object, what, change);
+}
+
+pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill) {
+    auto& body = *in.body();
+    if (std::ranges::any_of(type.members(), &struct_ops::member::is_guarded))
+        throw_bad_call(printable(type.name()) + " has a unique field or a cascade, so creating it must wait; do that "
+                                                "outside of an atomic");
+    auto& known = body.type_of(type);
+    auto object = key.empty() ? pinned(in.body(), &body.objects().create(known, new_key(body.context())))
+                              : insider::open_now(in, type, key);
+    auto& o = *body.find(known, object.key());
+    if (!body.turns().in_atomic()) body.seal();
+    make_room_for_life(body, o);
+    auto const make = [&] {
+        begin(body, o, new_life(body));
+        fill(object);
+        mark_as_created(body, o);
+    };
+    body.turns().in_atomic() ? make() : void(in.atomic(make));
+    return object;
+}
+
+} // namespace dunlin::rules

@@ -1,0 +1,120 @@
+#include "snapshots.hpp"
+#include "../../../../crdt/type/register_ops.hpp"
+#include "../../../error.hpp"
+#include <numeric>
+
+namespace dunlin {
+
+namespace {
+class snapshot_host final : public object_host {
+public:
+    object_type type;
+
+    snapshot_host(struct_ops const& ops, std::int64_t now_ms) : now_ms_(now_ms) {
+        type.name = ops.name();
+        type.ops = &ops;
+    }
+    void touched(object& /*o*/) override { refuse_change_of_snapshot(); }
+    void take_in_turn(object& /*o*/) override {}
+    bool may_begin_anew(object& /*o*/) const override { return false; }
+    void rights_changed(object& /*o*/) override {}
+    std::int64_t now_ms() const override { return now_ms_; }
+    std::int64_t lease_ms(std::uint32_t /*writer*/, std::uint64_t /*stamp*/) const override { return never_ms; }
+    void announced() override {}
+    writers& table() override { return table_; }
+    void show_undeclared_ephemerals(object const& /*o*/, boost::json::object& /*out*/) const override {}
+
+private:
+    std::int64_t now_ms_;
+    writers table_;
+};
+
+/// Returns the slots of the writers, by their numbers in the state.
+std::vector<std::uint32_t> write_copy(type_ops const& type, void const* from, encoder& state) {
+    slot_set used;
+    type.each_slot(from, used);
+    std::vector<std::uint32_t> slots;
+    boost::unordered_flat_map<std::uint32_t, std::uint32_t> indices;
+    used.each([&](std::uint32_t s) {
+        indices.emplace(s, std::uint32_t(slots.size()));
+        slots.push_back(s);
+    });
+    state_writer out{state, indices, nullptr, true};
+    type.encode(from, out);
+    return slots;
+}
+
+bool read_copy(type_ops const& type, void* to, bytes_view state, std::span<std::uint32_t const> slots) {
+    decoder in(state);
+    state_reader l{in, slots, writers::none, nullptr, 0, true};
+    type.decode(to, l);
+    return in.finished();
+}
+
+/// The field with this id, and its type. Both are null if the struct has no use for it.
+std::pair<type_ops const*, void*> place_for(object& o, std::uint32_t id) {
+    auto const& members = o.made_by->members();
+    if (auto const m = std::ranges::find(members, id, &struct_ops::member::id); m != members.end())
+        return {m->type, static_cast<char*>(o.value()) + m->offset};
+    if (auto const* const now = o.made_by->successor_of(id))
+        for (auto const& was : now->rules->earlier)
+            if (auto const& ops = raw_register(was.kind); field_id(now->name, ops.kind()) == id)
+                return {&ops, o.unknown(o.head(), true)->make(id, now->name, ops)};
+    return {};
+}
+} // namespace
+
+void refuse_change_of_snapshot() {
+    throw_bad_call("this is a snapshot of an object, and cannot be changed; change the object itself, with update()");
+}
+
+void copy_field(type_ops const& type, void const* from, void* to) {
+    encoder state;
+    auto const slots = write_copy(type, from, state);
+    read_copy(type, to, state.view(), slots);
+}
+
+std::string snapshot_bytes(object const& o) {
+    encoder out, state;
+    auto const add = [&](std::uint32_t id, type_ops const& type, void const* field) {
+        if (type.ephemerals() == ephemerals_in::all || type.vacant(field)) return;
+        state.clear();
+        out.u32(id);
+        out.u(write_copy(type, field, state).size());
+        out.bytes(state.view());
+    };
+    for (auto const& m : o.made_by->members()) add(m.id, *m.type, static_cast<char const*>(o.value()) + m.offset);
+    if (o.undeclared)
+        for (auto const& one : *o.undeclared)
+            if (o.made_by->successor_of(one.id)) add(one.id, *one.type, one.value);
+    return out.take();
+}
+
+object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms) {
+    auto* const host = new snapshot_host(type, now_ms);
+    auto* const o = object::make(*host, host->type, key);
+    o->pins = 1;
+    std::vector<std::uint32_t> slots;
+    decoder in(bytes);
+    while (!in.done()) {
+        auto const [ops, field] = place_for(*o, in.u32());
+        slots.resize(std::min<std::uint64_t>(in.u(), std::min(in.left(), writers::foreign_max)));
+        std::iota(slots.begin(), slots.end(), 0);
+        auto const state = in.bytes();
+        if (ops && (!ops->vacant(field) || !read_copy(*ops, field, state, slots))) in.fail();
+    }
+    if (!in.ok()) {
+        unpin_snapshot(*o);
+        return nullptr;
+    }
+    if (o->undeclared) type.lend_all(o->value());
+    return o;
+}
+
+void unpin_snapshot(object& o) {
+    if (--o.pins) return;
+    std::unique_ptr<snapshot_host> const host(static_cast<snapshot_host*>(&o.host));
+    object::destroy(&o);
+}
+
+} // namespace dunlin

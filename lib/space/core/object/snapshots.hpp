@@ -1,0 +1,24 @@
+// Snapshots: objects that belong to no space, and refuse every change. Their bytes can travel to another node, whose
+// struct may have other fields (notation: crdt/bytes/codec.hpp):
+//
+//   snapshot := {id 4, u writers, bytes state}
+//
+// It has the declared members, and the earlier fields of those that had another type. Writers are numbered from 0 in
+// each field, because nobody asks for their names.
+#pragma once
+#include "object.hpp"
+
+namespace dunlin {
+
+/// The running turn must not have changed the object.
+std::string snapshot_bytes(object const& o);
+/// The result has one pin. Null if the bytes are malformed.
+object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms);
+/// Destroys it with its last pin.
+void unpin_snapshot(object& o);
+[[noreturn]] void refuse_change_of_snapshot();
+
+/// Copies one field as the program sees it.
+void copy_field(type_ops const& type, void const* from, void* to);
+
+} // namespace dunlin

@@ -1,0 +1,83 @@
+// Cleanups: notes what is left to do after an object with lives was erased or renamed. Its children must be erased, and
+// its names freed. A note is an object, so it shares the entry of its cause, and any node can finish the work.
+//
+// This class writes the notes, and says when there is work. lib/rules/cleanup.cpp does it.
+// Time     It sets no timer. A node without peers finishes each note at once. Others do so at a tick, when it is old.
+// Size     It keeps the keys of 10,000 new notes. Beyond that, the work reads all notes.
+// Threads  Used only on the executor of the space.
+#pragma once
+#include "../../../crdt/latest.hpp"
+#include "../../../crdt/map.hpp"
+#include "../../../crdt/object.hpp"
+#include "../../../crdt/set.hpp"
+#include "../core/object/erasures.hpp"
+#include "space_parts.hpp"
+
+namespace dunlin {
+
+struct cleanup_note { // object key: see new_key()
+    latest<std::string> type, key;
+    latest<std::int64_t> made_ms;
+    set<std::uint64_t> lives;                    // that have ended
+    map<std::string, latest<std::string>> names; // field -> hash_of_name() of the value that it had
+};
+DUNLIN_OBJECT_AS("dunlin.cleanup", cleanup_note, type, key, made_ms, lives, names)
+
+/// A UUID of version 7. So keys are in the order of their making, to the millisecond.
+std::string new_key(space_context const& in);
+/// Stands for the value of a unique field, which may be personal data. Empty for an optional without a value.
+std::string hash_of_name(struct_ops::member const& field, bytes_view value);
+
+class cleanups final : public space_observer {
+public:
+    using names = std::map<std::string, std::string>;
+    struct work {
+        std::vector<std::string> notes;       // new ones, whose children are to be erased
+        bool has_more = false;                // any note may be new
+        bool finishes = false;                // the old notes are to be finished
+        std::vector<struct_ops const*> types; // their unique fields are new, so their objects may have duplicates
+    };
+    static constexpr std::chrono::seconds old_after{10};
+
+    /// `note_type` declares cleanup_note.
+    cleanups(space_parts const& parts, std::function<object_type&()> note_type);
+
+    /// This is a change of the running turn.
+    void note(object const& o, std::vector<std::uint64_t> const& lives, names const& freed);
+
+    /// Nothing if the work has ended. setup.clean_up is called when there is some again.
+    std::optional<work> take();
+    /// Called after the finishing, if notes are left.
+    void finish_later();
+    bool is_alone() const;
+
+    // ---- events
+    void object_changed(object& o, object_change const& change) override {
+        if (o.type == type_ && o.live()) add(o.key, change.remote);
+    }
+    void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override {
+        if (&type == type_ && !is_marked_as_erase(change.delta)) add(key, true);
+    }
+    void type_declared(object_type& type) override;
+    void rows_replaced() override { look_at_all(); }
+    void started() override;
+    void tick() override;
+    instant tick_due() override;
+
+private:
+    space_parts const space_;
+    std::function<object_type&()> const note_type_;
+    object_type* type_ = nullptr; // null until the program has declared a type with lives
+    work due_;
+    std::vector<struct_ops const*> unchecked_;
+    instant finish_at_ = instant::max(), begin_at_ = instant::max();
+    bool is_working_ = false;
+
+    bool has_started() const { return space_.context.state.is(start_stage::done); }
+    void add(std::string_view key, bool is_remote);
+    void look_at_all();
+    void check_new_rules();
+    void wake();
+};
+
+} // namespace dunlin

@@ -1,0 +1,34 @@
+// Type check: finds the changes of a program's types that would hide stored values (docs/changes.md).
+//
+//   TEST(types, hide_nothing) { EXPECT_EQ((dunlin::check_types<user, article>(text_of("fields.json"))), ""); }
+//
+// The stored fields are JSON, such as {"user": {"name": {"Rs": ""}}}: the kinds of each field of each type. `dunlin
+// schema` prints that for each space, and fields_json() makes it of structs.
+#pragma once
+#include "../crdt/object.hpp"
+
+namespace dunlin {
+
+/// A stored field that the program does not show.
+struct hidden_field {
+    std::string type, field, kind; // `field` and `kind` are empty if the program lacks the whole type
+    /// What seems to have taken its place: a field, or a type. It equals `field` if only the kind has changed.
+    std::string successor;
+    std::string advice; // a sentence for a C++ programmer
+};
+
+using type_list = std::vector<struct_ops const*>;
+
+/// These two throw bad_call if `stored` has another form.
+std::vector<hidden_field> hidden_fields(std::string_view stored, type_list const& types);
+/// The stored fields, and those of the types.
+std::string fields_json(type_list const& types, std::string_view stored = "{}");
+
+/// One line for each hidden field. Empty if there is none.
+template <class... T> std::string check_types(std::string_view stored) {
+    std::string all;
+    for (auto const& one : hidden_fields(stored, {&struct_of<T>()...})) all += one.advice + '\n';
+    return all;
+}
+
+} // namespace dunlin

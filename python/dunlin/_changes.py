@@ -1,0 +1,147 @@
+"""Changes of classes: finds those that would hide stored values, and says which line to write (docs/changes.md)."""
+
+import json
+import logging
+import os
+from collections import Counter
+from pathlib import Path
+from typing import NamedTuple
+
+from . import _native
+from ._dispatcher import log
+from ._errors import error
+from ._forms import CounterForm, TextForm
+from ._object import Object, classes, declare_followers, type_of
+from ._query import Objects, Source
+from ._space import Space
+from ._waiting import wait
+
+_SPACE = "dunlin.space"  # in the file of check_classes(), it stands among the fields of a sharded class
+_VALUES = {"s": "str", "i": "int", "u": "UInt", "d": "float", "b": "bool", "n": "Decimal", "y": "bytes"}
+_COMPOUNDS = {"a": "T | None", "v": "a dataclass"}
+_FIELDS = {"C": "Counter", "B": "BoundedCounter", "F": "Flag", "A": "Text", "E": "Expiry"}
+_HOLDERS = {"S": "Set", "X": "Maximum", "N": "Minimum", "L": "List"}
+
+
+def _annotation(kind: str) -> str:
+    """Several annotations are stored alike. This gives the simplest."""
+    letter, rest = kind[:1], kind[1:]
+    if letter == "{":
+        return rest[:-1]
+    if letter == "R":
+        return _annotation(rest)
+    if letter == "M":
+        return f"Map[{_annotation(rest[:1])}, {_annotation(rest[1:])}]"
+    if letter in _HOLDERS:
+        return f"{_HOLDERS[letter]}[{_annotation(rest)}]"
+    return (_VALUES | _COMPOUNDS | _FIELDS).get(letter, kind)
+
+
+class _Hidden(NamedTuple):
+    """As in lib/type_check.hpp."""
+
+    of: str  # the type
+    field: str
+    kind: str
+    successor: str
+
+    def text(self, known: dict[str, type[Object]]) -> str:
+        if not self.field:
+            gone = f"the class '{self.of}' is gone, so its objects are hidden"
+            if not self.successor:
+                return gone
+            now = known[self.successor].__name__ if self.successor in known else self.successor
+            return f'{gone}. If it is {now} now, write: class {now}(dunlin.Object, name="{self.of}")'
+        cls = known.get(self.of)
+        where = f"'{cls.__name__ if cls else self.of}.{self.field}'"
+        if self.successor != self.field:
+            advice = f'. If it is {self.successor} now, give that: = dunlin.field(stored_as="{self.field}")'
+            return f"{where} is gone, so its values are hidden" + (advice if self.successor else "")
+        was = _annotation(self.kind)
+        return f"{where} was stored as {was}, and these values are hidden. {self._advice(cls, was)}"
+
+    def _advice(self, cls: type[Object] | None, was: str) -> str:
+        forms = cls._forms.items() if cls else []
+        name, form = next(((n, f) for n, f in forms if cls and (cls._declared[n].stored_as or n) == self.field), ("", None))
+        if not (form and self.kind[0] == "R" and (form.is_value or isinstance(form, TextForm | CounterForm))):
+            return f"If this program is the newer one, declare it as {was} again, and give the new field another name"
+        was = "<its earlier annotation>" if self.kind[1] in _COMPOUNDS else was
+        return f"If this program is the newer one, give '{name}': = dunlin.field(was={was})"
+
+
+def _known_classes() -> dict[str, type[Object]]:
+    """Those that share their name with no other."""
+    found = list(classes)
+    uses = Counter(cls._name for cls in found)
+    return {cls._name: cls for cls in found if uses[cls._name] == 1}
+
+
+def _hidden(stored: str, known: dict[str, type[Object]]) -> list[_Hidden]:
+    return [_Hidden(*one) for one in _native.hidden_fields(stored, list(map(type_of, known.values())))]
+
+
+def _space_of(cls: type[Object]) -> str:
+    return cls._sharded._name if cls._sharded else "main"
+
+
+def _moved(cls: type[Object], before: str) -> str:
+    now = _space_of(cls)
+    return (
+        f"'{cls.__name__}' is in the space '{now}' now, so its objects in '{before}' are hidden. "
+        f"Run `dunlin copy ADDRESS {cls._name} --from {before} --to {now}`, and then erase the old ones"
+    )
+
+
+def look_at_stored(node: _native.Node) -> None:
+    """For a node that has started. It warns, and lets the node finish the cascades of an earlier run."""
+    space = node.space("main")
+    stored, known = _native.stored_fields(space), _known_classes()
+    for name in json.loads(stored):
+        if (cls := known.get(name)) and cls._erase_wins and not cls._sharded:
+            space.declare(type_of(cls))
+            declare_followers(cls, space)
+        if cls and cls._sharded and wait(Objects(Source(cls, Space(space)._get))._count()):
+            log.warning("%s", _moved(cls, "main"))
+    for one in _hidden(stored, known):
+        if one.successor and (one.field or all(cls._name != one.of for cls in classes)):
+            log.warning("%s", one.text(known))
+
+
+def _reword(record: logging.LogRecord) -> bool:
+    """The C++ half raises its alarm at the first use of a class, in the words of C++."""
+    fields = getattr(record, "dunlin", {})
+    if "stored" in fields:
+        hidden = _Hidden(fields["type"], fields["field"], fields["stored"], fields["field"])
+        record.args = (hidden.text(_known_classes()),)
+    return True
+
+
+log.addFilter(_reword)
+
+
+def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: bool = False) -> None:
+    """For a test. Raises BadType if the classes would hide values that were stored with the fields in this file.
+
+    Otherwise it adds their fields to the file, which you commit. With `accept`, the file forgets what is hidden.
+    """
+    if not checked:
+        raise TypeError("check_classes() takes a file, and then the classes to check")
+    file, types = Path(path), list(map(type_of, checked))
+    known = {cls._name: cls for cls in checked}
+    before = file.read_text() if file.exists() else "{}"
+    hidden = _hidden(before, known)
+    fields = json.loads(_native.fields_json(types, before))
+    lines, noted = [one.text(known) for one in hidden], json.loads(before)
+    for name, cls in known.items():
+        [space] = noted.get(name, {}).get(_SPACE, ["main"])
+        if name in noted and space != _space_of(cls):
+            lines.append(_moved(cls, space))
+        if cls._sharded:
+            fields[name][_SPACE] = {_space_of(cls): ""}
+    if lines and not accept:
+        raise error("bad_struct", "\n".join([*lines, "If these values may be hidden, call this once with accept=True"]))
+    for one in hidden:
+        del (fields[one.of][one.field] if one.field else fields)[one.kind or one.of]
+    kept = {name: {field: kinds for field, kinds in members.items() if kinds} for name, members in fields.items()}
+    if (after := json.dumps(kept, indent=1, sort_keys=True) + "\n") != before:
+        file.write_text(after)

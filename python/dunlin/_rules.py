@@ -1,0 +1,111 @@
+"""Rules: create, get, update and erase, in a space or at a holder. lib/rules/ does the work."""
+
+import reprlib
+from collections.abc import Iterable
+from typing import Any, TypeAlias, TypeVar
+
+from . import _native
+from ._declarations import NO_DEFAULT
+from ._errors import error
+from ._forms import BoundedCounterForm
+from ._object import Object, declare_followers, erase, key, type_of
+from ._origins import read_from
+from ._references import Ref
+from ._values import require
+from ._waiting import Steps
+
+T = TypeVar("T", bound=Object)
+Scope: TypeAlias = _native.Space | _native.Sharded
+
+
+def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
+    made: T = read_from(scope if isinstance(scope, _native.Space) else None, cls._of(field))
+    return made
+
+
+def _no_field(cls: type[Object], name: str) -> TypeError:
+    return TypeError(f"'{cls.__name__}' has no field '{name}'; it has {', '.join(cls._forms)}")
+
+
+def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
+    states = {}
+    for name, value in values.items():
+        if name not in cls._forms:
+            raise _no_field(cls, name)
+        try:
+            states[name] = cls._forms[name].state_of(value)
+        except (TypeError, OverflowError, ValueError) as problem:
+            if type(problem) not in (TypeError, OverflowError, ValueError):
+                raise
+            raise type(problem)(f"{cls.__name__}.{name} = {reprlib.repr(value)}: {problem}") from None
+    return states
+
+
+def _write(cls: type[T], scope: Scope, name: str, how: str, values: dict[str, object]) -> Steps[T]:
+    call = type_of(cls), name, how, _states(cls, values)
+    field = _native.write_now(scope, *call) if isinstance(scope, _native.Space) else None
+    return object_of(cls, scope, field or (yield _native.write(scope, *call)))
+
+
+def create(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
+    if name is None and "key" not in cls._forms:
+        name = values.pop("key", None)  # type: ignore[assignment]
+    if name is not None:
+        require(name, str)
+        if not name.encode():
+            raise error("bad_name", "the key is empty; leave it out to get a UUID")
+    for field, declared in cls._declared.items():
+        if field not in values and (declared.default_factory or declared.default is not NO_DEFAULT):
+            values[field] = declared.default_factory() if declared.default_factory else declared.default
+    return _write(cls, scope, name or "", "create", values)
+
+
+def update(of: T, scope: Scope, values: dict[str, object]) -> Steps[T]:
+    for name in values:
+        if isinstance(of._forms.get(name), BoundedCounterForm):
+            raise TypeError(f"update() cannot set the BoundedCounter '{name}'; use deposit() and spend()")
+    return _write(type(of), scope, key(of), "update", values)
+
+
+def erase_stored(of: Object, scope: Scope) -> Steps[None]:
+    kind, name = type_of(type(of)), key(of)
+    if isinstance(scope, _native.Sharded):
+        yield _native.write(scope, kind, name, "erase", {})
+    else:
+        declare_followers(type(of), scope)
+        erase(object_of(type(of), scope, scope.local(kind, name) or (yield scope.open(kind, name))))
+
+
+def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
+    kind = type_of(cls)
+    if name is None and list(values) == ["key"] and "key" not in cls._forms:
+        name = values.pop("key")  # type: ignore[assignment]
+    if len(values) != (name is None):
+        raise TypeError(f"get() takes a key or one Unique field, as in get({cls.__name__}, key) or get({cls.__name__}, field=value)")
+    if name is not None:
+        require(name, str)
+        name = name.encode(errors="backslashreplace").decode()
+        field = scope.local(kind, name) if name and isinstance(scope, _native.Space) else None
+        if field and not field.exists():
+            raise error("not_found", f"{cls._name} {name!r:.80}: there is no such object")
+        return object_of(cls, scope, field or (yield _native.get_by_key(scope, kind, name)))
+    [(by, value)] = values.items()
+    form = cls._forms.get(by)
+    if not form:
+        raise _no_field(cls, by)
+    if not (form.codec and form.rules.startswith(" unique")):
+        raise error("bad_call", f"'{cls.__name__}.{by}' is no Unique field; use all({cls.__name__}).where({by}=...)")
+    return object_of(cls, scope, (yield _native.get_by_value(scope, kind, by, form.codec.sought(value))))
+
+
+def load(cls: type[T], scope: Scope, keys: Iterable[str]) -> Steps[dict[str, T]]:
+    fields: list[_native.Field] = yield _native.load(scope, type_of(cls), list(dict.fromkeys(keys)))
+    return {field.key(): object_of(cls, scope, field) for field in fields}
+
+
+def class_of(refs: list[Ref[T]]) -> type[T]:
+    targets: set[Any] = {one.target() if isinstance(one, Ref) else None for one in refs}
+    if len(targets) != 1 or None in targets:
+        raise TypeError("load() takes references to one class, or a class and keys, as in load(User, keys)")
+    found: type[T] = targets.pop()
+    return found

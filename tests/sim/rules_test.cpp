@@ -1,0 +1,374 @@
+// Create, get and erase, unique fields and cascades (docs/rules.md), and fields that had another type
+// (docs/changes.md).
+#include "decision_fixture.hpp"
+#include "enemy.hpp"
+#include <dunlin/lib/decide/names.hpp>
+#include <dunlin/lib/rules/names.hpp>
+#include <dunlin/net/system/rare_path.hpp>
+#include <random>
+
+namespace ruled {
+namespace {
+
+using namespace decided;
+using dunlin::ref;
+using text = std::string;
+
+struct article {
+    dunlin::unique<text> slug;
+    dunlin::unique<std::optional<int>> number;
+    dunlin::counter fans;
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(article, slug, number, fans, life)
+
+struct comment {
+    dunlin::reference<article, dunlin::cascade> on;
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(comment, on, life)
+
+/// One call, by its words.
+awaitable<void> act(dunlin::space in, text key, text what, text value) {
+    if (what == "create") {
+        co_await in.create<article>(key, [&](article& a) { a.slug = value; });
+    } else if (what == "comment") {
+        co_await in.create<comment>(key, [&](comment& c) { c.on = value; });
+    } else {
+        auto const found = co_await in.get<article>(key);
+        if (what == "rename") co_await in.update(found, [&](article& a) { a.slug = value; });
+        if (what == "favor") found->fans += 1;
+        if (what == "erase") found.erase();
+    }
+}
+
+using outcome = std::shared_ptr<std::optional<error_code>>;
+
+awaitable<void> report(awaitable<void> work, outcome to) {
+    try {
+        co_await std::move(work);
+        to->emplace();
+    } catch (boost::system::system_error const& e) { *to = e.code(); }
+}
+
+/// Three voters. If it is sharded, the articles are, and the comments are not.
+struct blog : cluster {
+    bool const is_sharded;
+    std::map<std::size_t, std::pair<dunlin::sharded, dunlin::shard_function<void, text, text>>> shards;
+
+    explicit blog(std::uint64_t of_seed, bool sharded = false, adjuster const& adjust = {})
+        : cluster(3, of_seed, adjust, false), is_sharded(sharded) {
+        before_start([this](std::size_t i, dunlin::node& n) {
+            n.declare<comment>();
+            if (!is_sharded) return n.declare<article>();
+            auto const all = n.sharded("articles", dunlin::shard_options().shards(3).copies(2));
+            all.declare<article>();
+            shards.insert_or_assign(i, std::pair(all, all.function("act", act)));
+        });
+        for (std::size_t i = 0; i < size(); ++i) restart(i);
+        advance(3s);
+        EXPECT_TRUE(claim(*this, 0, "first", "test"));
+        advance(3s);
+    }
+    blog(blog const&) = delete;
+    blog& operator=(blog const&) = delete;
+    ~blog() {
+        for (std::size_t i = 0; i < size(); ++i)
+            if (running(i)) crash(i);
+    }
+
+    outcome begin(std::size_t i, text const& what, text const& key, text const& value = "") {
+        auto result = std::make_shared<std::optional<error_code>>();
+        spawn(i, [=, this](dunlin::node& n) {
+            bool const travels = is_sharded && what != "comment";
+            return report(travels ? shards.at(i).second(key, what, value) : act(n.space("main"), key, what, value),
+                          result);
+        });
+        return result;
+    }
+    error_code end_of(outcome const& result) {
+        EXPECT_TRUE(time().run_until([&] { return result->has_value(); }, 2min));
+        return result->value_or(error_code());
+    }
+    error_code make(std::size_t i, text const& what, text const& key, text const& value = "") {
+        return end_of(begin(i, what, key, value));
+    }
+    void cut_off(std::size_t i) { partition({i}, {(i + 1) % 3, (i + 2) % 3}); }
+
+    template <class T> dunlin::objects_of<T> all(std::size_t i) {
+        return is_sharded && std::same_as<T, article> ? shards.at(i).first.all<T>() : node(i).all<T>();
+    }
+    /// The value of the field, by the key.
+    template <class T, class M> std::map<text, text> values(std::size_t i, M T::*field) {
+        auto const query = all<T>(i).order_by(field).limit(10'000);
+        std::map<text, text> found;
+        for (auto const& row : run(i, [&](dunlin::node&) { return query.read(boost::asio::use_awaitable); }))
+            found[row.key] = row.value;
+        return found;
+    }
+    std::map<text, text> slugs(std::size_t i) { return values(i, &article::slug); }
+    std::map<text, text> comments(std::size_t i) { return values(i, &comment::on); }
+    std::size_t notes(std::size_t i) {
+        dunlin::key_query const keys(node(i).space("main"), "dunlin.cleanup");
+        return run(i, [&](dunlin::node&) { return keys.count(boost::asio::use_awaitable); });
+    }
+    std::vector<dunlin::rules::holding> holdings(std::size_t i, text const& slug) {
+        auto const& m =
+            *std::ranges::find(dunlin::struct_of<article>().members(), "slug", &dunlin::struct_ops::member::name);
+        auto const key = dunlin::deciding::hashed_key(
+            "unique/", "main", dunlin::sharding::encoded(text("article"), text("slug"), dunlin::hash_of_name(m, slug)));
+        dunlin::deciding::request const read{dunlin::deciding::operation::read, key};
+        auto const until = node(i).space("main").body()->context().now() + 1min;
+        auto const record =
+            run(i, [&](dunlin::node& n) { return dunlin::rules::decide(n.space("main"), read, until); });
+        return dunlin::rules::read_holdings(record.value);
+    }
+};
+
+using names = std::map<text, text>;
+error_code const works;
+
+TEST(rules, an_erase_wins_takes_the_comments_along_and_leaves_nothing) {
+    blog c(seed(1));
+    ASSERT_EQ(c.make(0, "create", "a", "hello"), works);
+    ASSERT_EQ(c.make(0, "comment", "early", "a"), works);
+    ASSERT_SETTLES(c);
+    c.cut_off(2);
+    ASSERT_EQ(c.make(2, "favor", "a"), works);
+    ASSERT_EQ(c.make(2, "comment", "concurrent", "a"), works);
+    ASSERT_EQ(c.make(0, "erase", "a"), works);
+    EXPECT_EQ(c.make(0, "comment", "late", "a"), node_errc::not_found);
+    ASSERT_EQ(c.make(0, "create", "a", "hello"), works);
+    ASSERT_EQ(c.make(0, "comment", "new", "a"), works);
+    c.advance(5min);
+    EXPECT_GT(c.notes(0), 0U);
+    c.kill(2);
+    c.heal();
+    c.restart(2);
+    c.advance(2min);
+    for (std::size_t i = 0; i < 3; ++i) {
+        EXPECT_EQ(c.comments(i), (names{{"new", "a"}}));
+        EXPECT_EQ(c.node(i).open_now<article>("a").json(), R"({"slug":"hello","number":null,"fans":0})");
+        EXPECT_EQ(c.notes(i), 0U);
+    }
+    EXPECT_EQ(c.holdings(0, "hello").size(), 1U);
+    ASSERT_EQ(c.make(1, "rename", "a", "bye"), works);
+    ASSERT_EQ(c.make(1, "erase", "a"), works);
+    c.advance(2min);
+    EXPECT_EQ(c.holdings(0, "hello").size() + c.holdings(0, "bye").size() + c.comments(2).size() + c.notes(2), 0U);
+}
+
+TEST(rules, a_name_needs_a_majority_and_a_direct_write_is_refused) {
+    blog c(seed(2));
+    ASSERT_EQ(c.make(0, "create", "a", "hello"), works);
+    EXPECT_EQ(c.make(1, "create", "b", "hello"), node_errc::taken);
+    EXPECT_EQ(c.slugs(1), (names{{"a", "hello"}}));
+    EXPECT_THROW(c.node(1).open_now<article>("a")->slug = "other", boost::system::system_error);
+    EXPECT_THROW(c.node(1).open_now<article>("b")->fans += 1, boost::system::system_error);
+    c.cut_off(1);
+    EXPECT_EQ(c.make(1, "rename", "a", "other"), node_errc::no_majority);
+    EXPECT_EQ(c.make(1, "rename", "a", "hello"), works);
+    EXPECT_EQ(c.run(1, [](dunlin::node& n) { return n.get(&article::slug, "hello"); }).key(), "a");
+}
+
+enum class strike : std::uint8_t { kill, pause, cut };
+
+/// Strikes node 2 after so many steps of its call. Returns false if the call has ended before.
+bool strike_at(int steps, text const& what, strike how, bool is_sharded) {
+    blog c(seed(3), is_sharded);
+    EXPECT_EQ(c.make(0, "create", "x", "old"), works);
+    c.advance(1s);
+    auto const first = c.begin(2, what, what == "create" ? "y" : "x", "wanted");
+    c.advance(steps * 700us);
+    if (first->has_value()) return false;
+    how == strike::kill ? c.kill(2) : how == strike::pause ? c.hold(2) : c.cut_off(2);
+    c.advance(how == strike::cut ? 1s : 8s); // after a short cut, the first call has not given up yet
+    auto second = c.make(1, "create", "z", "wanted");
+    if (second == node_errc::timed_out || second == node_errc::unknown_outcome)
+        second = c.make(1, "create", "z2", "wanted");
+    how == strike::kill ? c.restart(2) : how == strike::pause ? c.release(2) : c.heal();
+    c.advance(1min);
+    auto const found = c.slugs(0);
+    auto const wanted = std::ranges::count_if(found, [](auto const& one) { return one.second == "wanted"; });
+    EXPECT_EQ(wanted, 1) << steps << " steps: " << second.message();
+    EXPECT_TRUE(second == node_errc::taken || found.contains("z") || found.contains("z2")) << steps << second.message();
+    EXPECT_FALSE(*first == works && !second) << steps;
+    EXPECT_TRUE(found.contains("x"));
+    EXPECT_EQ(c.slugs(2), found);
+    return true;
+}
+
+TEST(rules, a_call_that_is_killed_paused_or_cut_off_at_any_step_neither_keeps_nor_doubles_its_name) {
+    for (text const what : {"create", "rename"})
+        for (auto const how : {strike::kill, strike::pause, strike::cut})
+            for (bool const is_sharded : {false, true}) {
+                SCOPED_TRACE(what + " " + std::to_string(int(how)) + (is_sharded ? " sharded" : ""));
+                int steps = 0;
+                while (strike_at(steps, what, how, is_sharded) && !HasFailure()) ++steps;
+                EXPECT_GT(steps, 3);
+            }
+    for (auto const* m = dunlin::path_mark::first; m; m = m->next) {
+        text const name = m->name;
+        EXPECT_TRUE(m->count || !(name.starts_with("names:") || name.starts_with("cleanup:"))) << name;
+    }
+}
+
+TEST(rules, are_refused_while_an_older_node_is_a_member) {
+    cluster c(1, seed(6));
+    c.advance(1s);
+    clusters::enemy old(c);
+    old.kinds = dunlin::kinds_with_holders;
+    old.call(0);
+    c.advance(1s);
+    auto const result = std::make_shared<std::optional<error_code>>();
+    c.spawn(0, [&](dunlin::node& n) { return report(act(n.space("main"), "a", "create", "hello"), result); });
+    c.advance(1s);
+    EXPECT_EQ(result->value_or(works), node_errc::older_member);
+    EXPECT_FALSE(c.node(0).open_now<article>("a").exists());
+}
+
+void expect_no_duplicates(names const& slugs) {
+    std::set<text> seen;
+    for (auto const& [key, slug] : slugs) EXPECT_TRUE(!slug.empty() && seen.insert(slug).second) << key << " " << slug;
+}
+
+void play_history(std::uint64_t of_seed, bool is_sharded) {
+    SCOPED_TRACE(of_seed);
+    blog c(of_seed, is_sharded, [](std::size_t, dunlin::options& o) { o.log_budget(1 << 20); });
+    std::mt19937_64 chance(of_seed);
+    std::array const calls{"create", "create", "rename", "rename", "erase", "favor", "comment", "comment"};
+    for (int step = 0; step < 120; ++step) {
+        auto const i = chance() % 3;
+        text const what = calls.at(chance() % calls.size());
+        auto const key = "k" + std::to_string(chance() % 4), slug = "s" + std::to_string(chance() % 4);
+        what == "comment" ? c.begin(i, what, "c" + std::to_string(step), key) : c.begin(i, what, key, slug);
+        c.advance(std::chrono::microseconds(chance() % (chance() % 2 ? 8'000 : 400'000)));
+        auto const fault = chance() % 30;
+        if (fault < 2) c.kill(i), c.advance(1s), c.restart(i);
+        if (fault == 2) c.hold(i), c.begin((i + 1) % 3, "create", "late", slug), c.advance(9s), c.release(i);
+        if (fault == 3) c.cut_off(i);
+        if (fault > 26) c.heal();
+        if (!is_sharded) expect_no_duplicates(c.slugs(i));
+    }
+    c.heal();
+    c.advance(3min);
+    ASSERT_SETTLES(c);
+    auto const slugs = c.slugs(0);
+    expect_no_duplicates(slugs);
+    for (auto const& [key, on] : c.comments(1)) EXPECT_TRUE(slugs.contains(on)) << key << " is an orphan of " << on;
+    for (int k = 0; k < 4; ++k) { // no name is stuck
+        auto const slug = "s" + std::to_string(k);
+        for (auto const& key : {"k0", "k1", "k2", "k3", "late"}) c.make(0, "erase", key), c.advance(1s);
+        EXPECT_EQ(c.make(1, "create", "last " + slug, slug), works);
+    }
+}
+
+TEST(rules, histories_with_faults_have_no_duplicate_and_no_orphan) {
+    auto const* const wanted = std::getenv("DUNLIN_RULE_HISTORIES"); // NOLINT(concurrency-mt-unsafe)
+    std::uint64_t const first = seed(100), count = wanted ? std::stoull(wanted) : 6;
+    for (auto one = first; one < first + count && !HasFailure(); ++one) play_history(one, one % 3 == 0);
+}
+
+// ---- fields that had another type
+
+struct old_item {
+    dunlin::latest<text> name, notes, price;
+    dunlin::latest<std::int64_t> sold;
+};
+DUNLIN_OBJECT_AS("item", old_item, name, notes, price, sold)
+
+std::int64_t cents_in(text const& price) { return std::llround(100 * std::strtod(price.c_str(), nullptr)); }
+
+struct item {
+    dunlin::indexed<dunlin::changed_from<text, dunlin::latest<std::optional<text>>>> name;
+    dunlin::changed_from<text, dunlin::text> notes;
+    dunlin::changed_from<text, dunlin::latest<std::int64_t>, cents_in> price;
+    dunlin::changed_from<std::int64_t, dunlin::counter> sold;
+};
+DUNLIN_OBJECT(item, name, notes, price, sold)
+
+TEST(changed_from, two_nodes_that_convert_at_once_double_nothing) {
+    cluster c(3, seed(4));
+    auto const old = [&] { return c.node(0).open_now<old_item>("mug"); };
+    auto const now = [&](std::size_t i) { return c.node(i).open_now<item>("mug"); };
+    old()->name = "mug", old()->notes = "a blue mug", old()->price = "12.5", old()->sold = 5;
+    ASSERT_SETTLES(c);
+    c.partition({0}, {1}, {2});
+    now(1)->notes.erase(0, 2), now(1)->sold += 1, now(1)->name = "cup";
+    now(2)->notes.erase(6), now(2)->sold += 1;
+    c.advance(1s);
+    c.heal();
+    ASSERT_SETTLES(c);
+    for (int run = 0; run < 2; ++run) {
+        for (std::size_t const i : {1U, 2U}) {
+            dunlin::any_objects const by_name(c.node(i).space("main"));
+            auto const json =
+                c.run(i, [&](dunlin::node&) { return by_name.open("item", "mug", boost::asio::use_awaitable); }).json();
+            EXPECT_EQ(json, R"({"name":"cup","notes":"blue","price":1250,"sold":7})");
+            EXPECT_EQ(now(i).snapshot().price, 1250);
+            EXPECT_EQ(now(i).frozen()->sold, 7);
+        }
+        ASSERT_SETTLES(c);
+        c.stop(2);
+        c.restart(2);
+        c.node(2).declare<item>();
+    }
+    EXPECT_EQ(old()->name, "cup");
+    EXPECT_FALSE(has_alarm(c, 2, "another kind"));
+}
+
+TEST(changed_from, the_check_names_what_would_be_hidden) {
+    auto const before = dunlin::fields_json({&dunlin::struct_of<old_item>()});
+    EXPECT_EQ(dunlin::check_types<item>(before), "");
+    auto const back = dunlin::check_types<old_item>(dunlin::fields_json({&dunlin::struct_of<item>()}, before));
+    EXPECT_NE(back.find("item.price was stored as latest<int>, and is latest<string> now"), text::npos) << back;
+    EXPECT_NE(back.find("dunlin::changed_from<int, latest<string>>"), text::npos) << back;
+    EXPECT_EQ(dunlin::check_types<comment>(before), "the type item is gone, so its objects are hidden\n");
+}
+
+// ---- the examples of the manual
+
+namespace manual {
+struct writer {
+    dunlin::unique<std::string> email;
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(writer, email, life)
+
+struct story {
+    dunlin::reference<writer, dunlin::cascade> by; // or dunlin::reference<writer>
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(story, by, life)
+
+dunlin::awaitable<void> publish(dunlin::node& node, std::string email) {
+    node.declare<writer, story>();
+    dunlin::ref<writer> ada = co_await node.create<writer>([&](writer& w) { w.email = email; });
+    co_await node.create<story>("first", [&](story& s) { s.by = ada; });
+    co_await node.update(ada, [&](writer& w) { w.email = "ada@example.com"; });
+    ada = co_await node.get(&writer::email, "ada@example.com");
+    ada.erase();
+}
+
+inline std::int64_t cents_in(std::string const& price) { return std::llround(100 * std::atof(price.c_str())); }
+
+struct product {
+    dunlin::changed_from<std::string, dunlin::latest<std::optional<std::string>>> maker;
+    dunlin::changed_from<std::string, dunlin::text> notes;
+    dunlin::indexed<dunlin::changed_from<std::string, dunlin::latest<std::int64_t>, cents_in>> price;
+};
+DUNLIN_OBJECT(product, maker, notes, price)
+
+TEST(rules, the_examples_of_the_manual_work_on_a_node_alone) {
+    cluster c(1, seed(5), make_lone);
+    c.run(0, [](dunlin::node& n) { return publish(n, "ada@example.org"); });
+    c.advance(1s);
+    EXPECT_EQ(listed<story>(c, 0).size() + listed<writer>(c, 0).size(), 0U);
+    EXPECT_EQ(c.node(0).create_now<product>("mug", [](product&) {}).json(),
+              R"({"maker":null,"notes":"","price":null})");
+    EXPECT_EQ(listed<product>(c, 0).size(), 1U);
+}
+} // namespace manual
+
+} // namespace
+} // namespace ruled
