@@ -123,6 +123,7 @@ class Operator:
         self.follow("Operating a cluster")
         expect("ada@example.org" in self.follow("Look at the data"), "ada is missing")
         self.follow("Who is there")
+        self.shell("""echo '{"key": "odd"}' | dunlin import - --type customer""")
         for name in ("12345", "true", "\x1b[2J"):
             expect(self.dunlin(f"set customer odd email set '{name}'")["email"] == name, f"{name} is no name")
         expect("not UTF-8" in self.shell(r"dunlin set customer odd email set $'\xe9'", 1), "Latin-1 is not named")
@@ -170,7 +171,7 @@ class Operator:
         expect(not list(self.folder.glob("cut.db*")), "a failed restore has left a file")
         self.follow("Restore a member")
         self.start(self.member, self.nodes, self.folder / "member" / "data.db")
-        self.shell(f"dunlin set {address(self.member)} customer cy email set cy@example.org")
+        self.shell(f"""echo '{{"key": "cy"}}' | dunlin import {address(self.member)} - --type customer""")
         wait_for("the write of the new member", lambda: self.dunlin("count customer cy"))
         return saved
 
