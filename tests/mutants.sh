@@ -128,6 +128,12 @@ merge     remove_wins_insert_overrules_no_erase  crdt_tests  remove_wins.*
 merge     expiry_is_not_said_again               crdt_tests  expiry.*
 merge     expiry_lets_the_old_live_on            crdt_tests  expiry.*
 schema    schema_is_silent_about_kinds           sim_tests   kinds.*
+rules     name_is_taken_from_its_holder          sim_tests   rules.*
+rules     void_leaves_the_creation               sim_tests   rules.*
+rules     void_leaves_the_rename                 sim_tests   rules.*
+rules     write_ignores_its_revocation           sim_tests   rules.*
+rules     cascade_ignores_lives                  sim_tests   rules.*
+rules     cleanup_waits_for_nobody               sim_tests   rules.*
 index     index_keeps_the_first_value            lib_tests   object_index.*
 index     index_keeps_what_is_erased             sim_tests   query.*
 index     index_leaves_cold_objects              sim_tests   query.*
