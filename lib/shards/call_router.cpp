@@ -493,6 +493,11 @@ void call_router::end(call_name name, call_message outcome) {
     was.mapped().keeper ? was.mapped().keeper->end_call(was.mapped().shard) : void(--streams_);
     outcome.id = name.second;
     if (outcome.error && was.mapped().is_cancelled) outcome.error = node_errc::unknown_outcome;
+    if (outcome.error == node_errc::stopped && name.first != here && was.mapped().keeper) // the caller has not stopped
+        outcome = {.kind = call_message::failed,
+                   .id = name.second,
+                   .payload = "the holder has stopped during the call",
+                   .error = node_errc::unknown_outcome};
     name.first == here ? take(here, std::move(outcome))
                        : send_result(name.first, *was.mapped().ticket, std::move(outcome));
 }

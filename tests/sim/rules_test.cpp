@@ -30,6 +30,7 @@ DUNLIN_OBJECT(comment, on, life)
 
 /// One call, by its words.
 awaitable<void> act(dunlin::space in, text key, text what, text value) {
+    if (what == "stopped") throw boost::system::system_error(node_errc::stopped);
     if (what == "create") {
         co_await in.create<article>(key, [&](article& a) { a.slug = value; });
     } else if (what == "comment") {
@@ -211,6 +212,13 @@ TEST(rules, a_call_that_is_killed_paused_or_cut_off_at_any_step_neither_keeps_no
         text const name = m->name;
         EXPECT_TRUE(m->count || !(name.starts_with("names:") || name.starts_with("cleanup:"))) << name;
     }
+}
+
+TEST(rules, the_stop_of_a_holder_is_an_unknown_outcome_for_other_nodes) {
+    blog c(seed(7), true);
+    std::multiset<error_code> told;
+    for (std::size_t i = 0; i < 3; ++i) told.insert(c.make(i, "stopped", "a"));
+    EXPECT_GE(told.count(node_errc::unknown_outcome), 1U); // one node holds no copy
 }
 
 TEST(rules, are_refused_while_an_older_node_is_a_member) {
