@@ -25,6 +25,30 @@ template <class F> void behind_the_log(cluster& c, F f) {
     c.heal();
 }
 
+TEST(views, and_queries_lose_an_object_whose_expiry_is_noticed_when_it_is_evicted) {
+    cluster c(1, seed(3320), {}, false);
+    dunlin::thresholds in_file;
+    in_file.index_memory_rows = 1;
+    c.set_thresholds(in_file);
+    c.restart(0);
+    edit<ticket>(c, 0, 0, 200, like);
+    edit<ticket>(c, 0, 0, 1, [](auto& x) { x->expires(1h); });
+    view<ticket> v;
+    v.follow(c, 0);
+    EXPECT_EQ(queried<ticket>(c, 0).size(), 200u);
+    auto& space = *c.node(0).space("main").body();
+    space.checkpoints().begin();
+    c.advance(5s);
+    EXPECT_EQ(queried<ticket>(c, 0).size(), 200u);
+    auto& type = *space.find_type("ticket");
+    c.clock(0).jump(2h);
+    space.objects().evict(*space.find(type, key_of(0)));
+    ASSERT_FALSE(space.find(type, key_of(0)));
+    EXPECT_EQ(queried<ticket>(c, 0).size(), 199u);
+    c.advance(5s);
+    EXPECT_EQ(v.objects.size(), 199u);
+}
+
 TEST(views, get_the_keys_of_all_objects_that_a_whole_state_erases) {
     cluster c(2, seed(3321),
               [](std::size_t i, dunlin::options& o) { i ? o.memory(64 << 10) : o.log_budget(64 << 10); });

@@ -82,7 +82,7 @@ public:
     virtual void object_unknown(object_type&) {}
     /// Returns true to put off the eviction of the object. A feature may change the object here.
     virtual bool keeps(object&) { return false; }
-    /// The object is about to leave memory.
+    /// The object is about to leave memory. No event about it may follow.
     virtual void object_evicted(object&) {}
     /// The row of an object whose type has indexes is about to be written. A feature adds the object's terms.
     virtual void add_terms(object const&, row_terms&) {}

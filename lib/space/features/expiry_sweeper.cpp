@@ -37,7 +37,7 @@ void expiry_sweeper::set_due(object& o, one& x, std::int64_t at_ms) {
     wake_at(at_ms);
 }
 
-void expiry_sweeper::object_evicted(object& o) {
+void expiry_sweeper::object_leaving(object& o) {
     auto it = all_.find(&o);
     if (it == all_.end()) return;
     auto x = it->second;

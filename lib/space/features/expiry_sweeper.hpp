@@ -63,7 +63,7 @@ public:
     }
     /// Both report to the watches of the type what has expired unnoticed.
     void object_loaded(object& o) override;
-    void object_evicted(object& o) override;
+    void object_leaving(object& o);
     /// Its cold objects may have expired long ago.
     void type_declared(object_type& type) override;
     /// Schedules a check after the row's first deadline.

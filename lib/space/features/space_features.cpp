@@ -102,6 +102,7 @@ bool space_features::keeps(object& o) {
     return any;
 }
 void space_features::object_evicted(object& o) {
+    sweeper.object_leaving(o); // first, because it may report a change, for which others would keep the address
     each([&](auto& f) { f.object_evicted(o); });
 }
 void space_features::add_terms(object const& o, row_terms& to) {
