@@ -181,6 +181,11 @@ TEST(points, are_all_co_awaits_of_the_library_and_each_is_suspended_in_some_run)
             "lib/call/procedures.",   "lib/node",  "lib/backup/", "lib/purge/", "lib/repair/", "lib/decide/",
             "lib/space/own_objects.", "lib/leave/"};
         if (std::ranges::any_of(procedures, [&](auto const* path) { return line.starts_with(path); })) continue;
+        // tests/sim/rules_test.cpp cancels these at each step, and stops, destroys and kills their node.
+        if (line.starts_with("lib/rules")) continue;
+        // These only pass on the answers of other calls.
+        auto const wrappers = {"lib/dynamic.cpp", "lib/space.", "lib/call/prompt_call."};
+        if (std::ranges::any_of(wrappers, [&](auto const* path) { return line.starts_with(path); })) continue;
         EXPECT_TRUE(found.contains(line) || drives_the_simulator || is_of_another_library || awaits_one_call)
             << line << " is not compiled with a point";
     }

@@ -2,6 +2,8 @@
 // (docs/changes.md).
 #include "decision_fixture.hpp"
 #include "enemy.hpp"
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/decide/names.hpp>
 #include <dunlin/lib/rules/names.hpp>
 #include <dunlin/net/system/rare_path.hpp>
@@ -55,6 +57,7 @@ awaitable<void> report(awaitable<void> work, outcome to) {
 /// Three voters. If it is sharded, the articles are, and the comments are not.
 struct blog : cluster {
     bool const is_sharded;
+    std::shared_ptr<boost::asio::cancellation_signal> last_call;
     std::map<std::size_t, std::pair<dunlin::sharded, dunlin::shard_function<void, text, text>>> shards;
 
     explicit blog(std::uint64_t of_seed, bool sharded = false, adjuster const& adjust = {})
@@ -80,11 +83,12 @@ struct blog : cluster {
 
     outcome begin(std::size_t i, text const& what, text const& key, text const& value = "") {
         auto result = std::make_shared<std::optional<error_code>>();
-        spawn(i, [=, this](dunlin::node& n) {
-            bool const travels = is_sharded && what != "comment";
-            return report(travels ? shards.at(i).second(key, what, value) : act(n.space("main"), key, what, value),
-                          result);
-        });
+        bool const travels = is_sharded && what != "comment";
+        auto work = travels ? shards.at(i).second(key, what, value) : act(node(i).space("main"), key, what, value);
+        last_call = std::make_shared<boost::asio::cancellation_signal>();
+        auto const ended = [kept = last_call](std::exception_ptr const& e) { EXPECT_FALSE(e); };
+        boost::asio::co_spawn(node(i).executor(), report(std::move(work), result),
+                              boost::asio::bind_cancellation_slot(last_call->slot(), ended));
         return result;
     }
     error_code end_of(outcome const& result) {
@@ -172,7 +176,23 @@ TEST(rules, a_name_needs_a_majority_and_a_direct_write_is_refused) {
     EXPECT_EQ(c.run(1, [](dunlin::node& n) { return n.get(&article::slug, "hello"); }).key(), "a");
 }
 
-enum class strike : std::uint8_t { kill, pause, cut };
+enum class strike : std::uint8_t { kill, pause, cut, cancel, stop, destroy };
+
+void strike_node_2(blog& c, strike how) {
+    if (how == strike::kill) c.kill(2);
+    if (how == strike::pause) c.hold(2);
+    if (how == strike::cut) c.cut_off(2);
+    if (how == strike::cancel) c.last_call->emit(boost::asio::cancellation_type::terminal);
+    if (how == strike::stop) c.node(2).stop([](error_code ec) { EXPECT_EQ(ec, works); });
+    if (how == strike::destroy) dunlin::node const gone(std::move(c.node(2)));
+}
+
+void mend_node_2(blog& c, strike how) {
+    if (how == strike::pause) c.release(2);
+    if (how == strike::cut) c.heal();
+    if (how == strike::stop || how == strike::destroy) c.kill(2);
+    if (!c.running(2)) c.restart(2);
+}
 
 /// Strikes node 2 after so many steps of its call. Returns false if the call has ended before.
 bool strike_at(int steps, text const& what, strike how, bool is_sharded) {
@@ -182,12 +202,13 @@ bool strike_at(int steps, text const& what, strike how, bool is_sharded) {
     auto const first = c.begin(2, what, what == "create" ? "y" : "x", "wanted");
     c.advance(steps * 700us);
     if (first->has_value()) return false;
-    how == strike::kill ? c.kill(2) : how == strike::pause ? c.hold(2) : c.cut_off(2);
+    strike_node_2(c, how);
     c.advance(how == strike::cut ? 1s : 8s); // after a short cut, the first call has not given up yet
     auto second = c.make(1, "create", "z", "wanted");
     if (second == node_errc::timed_out || second == node_errc::unknown_outcome)
         second = c.make(1, "create", "z2", "wanted");
-    how == strike::kill ? c.restart(2) : how == strike::pause ? c.release(2) : c.heal();
+    EXPECT_TRUE(how < strike::cancel || first->has_value()) << "no answer after " << steps << " steps";
+    mend_node_2(c, how);
     c.advance(1min);
     auto const found = c.slugs(0);
     auto const wanted = std::ranges::count_if(found, [](auto const& one) { return one.second == "wanted"; });
@@ -199,9 +220,9 @@ bool strike_at(int steps, text const& what, strike how, bool is_sharded) {
     return true;
 }
 
-TEST(rules, a_call_that_is_killed_paused_or_cut_off_at_any_step_neither_keeps_nor_doubles_its_name) {
+TEST(rules, a_call_that_is_struck_at_any_step_neither_keeps_nor_doubles_its_name) {
     for (text const what : {"create", "rename"})
-        for (auto const how : {strike::kill, strike::pause, strike::cut})
+        for (auto const how : {strike::kill, strike::pause, strike::cut, strike::cancel, strike::stop, strike::destroy})
             for (bool const is_sharded : {false, true}) {
                 SCOPED_TRACE(what + " " + std::to_string(int(how)) + (is_sharded ? " sharded" : ""));
                 int steps = 0;
@@ -212,6 +233,23 @@ TEST(rules, a_call_that_is_killed_paused_or_cut_off_at_any_step_neither_keeps_no
         text const name = m->name;
         EXPECT_TRUE(m->count || !(name.starts_with("names:") || name.starts_with("cleanup:"))) << name;
     }
+}
+
+TEST(rules, a_cascade_ends_although_its_node_is_stopped_or_destroyed_at_any_step) {
+    for (auto const how : {strike::stop, strike::destroy})
+        for (int steps = 0; steps < 16 && !HasFailure(); ++steps) {
+            blog c(seed(8));
+            ASSERT_EQ(c.make(0, "create", "a", "hello"), works);
+            ASSERT_EQ(c.make(0, "comment", "first", "a"), works);
+            c.advance(1s);
+            ASSERT_EQ(c.make(2, "erase", "a"), works);
+            c.advance(5ms + steps * steps * 2ms);
+            strike_node_2(c, how);
+            c.advance(8s);
+            mend_node_2(c, how);
+            c.advance(3min);
+            EXPECT_EQ(c.comments(2).size() + c.notes(2) + c.holdings(0, "hello").size(), 0U) << steps;
+        }
 }
 
 TEST(rules, the_stop_of_a_holder_is_an_unknown_outcome_for_other_nodes) {
