@@ -16,8 +16,9 @@ int shifted(int x, int from, int count, int to) {
 }
 
 char base64_digit(int value, last_digits last) {
-    return char(shifted(value, 0, 26, 'A') | shifted(value, 26, 26, 'a') | shifted(value, 52, 10, '0') |
-                shifted(value, 62, 1, last.of_62) | shifted(value, 63, 1, last.of_63));
+    auto const above = [value](int limit, int step) { return ((limit - value) >> 31) & step; };
+    return char(value + 'A' + above(25, 'a' - 'Z' - 1) + above(51, '0' - 'z' - 1) + above(61, last.of_62 - '9' - 1) +
+                above(62, last.of_63 - last.of_62 - 1));
 }
 
 /// Returns -1 if `c` is no digit.
@@ -32,12 +33,14 @@ std::size_t base64_length(std::size_t bytes) { return (4 * bytes + 2) / 3; }
 std::string write_base64(bytes_view bytes, last_digits last) {
     std::string out;
     out.reserve(base64_length(bytes.size()) + 2); // with room for padding
+    out.resize(base64_length(bytes.size()));
+    auto* next = out.data();
     unsigned bits = 0, count = 0;
     for (char c : bytes) {
         bits = bits << 8 | std::uint8_t(c);
-        for (count += 8; count >= 6; count -= 6) out += base64_digit(int(bits >> (count - 6) & 63), last);
+        for (count += 8; count >= 6; count -= 6) *next++ = base64_digit(int(bits >> (count - 6) & 63), last);
     }
-    if (count) out += base64_digit(int(bits << (6 - count) & 63), last);
+    if (count) *next = base64_digit(int(bits << (6 - count) & 63), last);
     return out;
 }
 

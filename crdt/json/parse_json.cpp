@@ -17,7 +17,7 @@ struct builder {
     static constexpr std::size_t max_object_size = std::size_t(-1), max_array_size = std::size_t(-1),
                                  max_key_size = std::size_t(-1), max_string_size = std::size_t(-1);
     boost::json::value_stack made{};
-    std::string digits{}; // collects the text of a number that arrives in parts
+    std::string digits{};    // collects the text of a number that arrives in parts
     std::size_t members = 0; // of all objects, as they are written
 
     bool on_document_begin(error_code&) { return true; }
@@ -58,10 +58,10 @@ struct parsed_json {
     std::string inexact; // the number that has caused not_exact
 };
 
-parsed_json parse_counting(std::string_view text, error_code& ec) {
+parsed_json parse_counting(std::string_view text, error_code& ec, boost::json::storage_ptr memory = {}) {
     boost::json::basic_parser<builder> parser{boost::json::parse_options()};
     auto& made = parser.handler().made;
-    made.reset();
+    made.reset(std::move(memory));
     auto read = parser.write_some(false, text.data(), text.size(), ec);
     if (!ec && read < text.size()) ec = boost::json::error::extra_data;
     return {ec ? boost::json::value() : made.release(), read, parser.handler().members, parser.handler().digits};
@@ -99,11 +99,11 @@ std::string cause_of(std::string_view text, std::size_t at, error_code ec) {
 
 boost::json::value parse_json(std::string_view text, error_code& ec) { return parse_counting(text, ec).value; }
 
-boost::json::value read_json(std::string_view text, std::string& problem) {
+boost::json::value read_json(std::string_view text, std::string& problem, boost::json::storage_ptr memory) {
     constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
     if (text.starts_with(byte_order_mark)) text.remove_prefix(byte_order_mark.size());
     error_code ec;
-    auto found = parse_counting(text, ec);
+    auto found = parse_counting(text, ec, std::move(memory));
     if (ec == boost::json::error::not_exact)
         problem = "the number " + found.inexact.substr(0, 100) +
                   " is out of range or has too many digits: round it, or store it in a string";

@@ -12,7 +12,8 @@ namespace dunlin {
 boost::json::value parse_json(std::string_view text, boost::system::error_code& ec);
 
 /// Parses JSON that a person or another program has written. Skips a byte order mark, and refuses an object that has a
-/// name twice. On an error, returns null and says in `problem` where it is, and its likely cause.
-boost::json::value read_json(std::string_view text, std::string& problem);
+/// name twice. On an error, returns null and says in `problem` where it is, and its likely cause. The value uses
+/// `memory`.
+boost::json::value read_json(std::string_view text, std::string& problem, boost::json::storage_ptr memory = {});
 
 } // namespace dunlin

@@ -8,6 +8,7 @@
 #include "type_ops.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
+#include <boost/json/monotonic_resource.hpp>
 #include <boost/json/object.hpp>
 
 namespace dunlin {
@@ -56,7 +57,9 @@ std::vector<operation> operations_in(boost::json::value const& from) {
 
 std::vector<operation> read_operations(std::string_view json) {
     std::string problem;
-    auto from = read_json(json, problem);
+    unsigned char memory[1024]; // enough for a few operations, which then need no allocations while they are parsed
+    boost::json::monotonic_resource there(memory, sizeof memory);
+    auto from = read_json(json, problem, &there);
     if (!problem.empty()) refuse("the operations are not JSON: " + problem);
     return operations_in(from);
 }

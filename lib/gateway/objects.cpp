@@ -150,11 +150,6 @@ bool objects::read_now(served_space& s, target const& t, response& a) const {
 
 awaitable<void> objects::finish(request const& q, target& t, std::shared_ptr<applicant const> who, response& a) {
     try {
-        if (auto saving = std::exchange(a.saving, nullptr)) {
-            auto token = co_await saving->wait(a.needs_disk);
-            if (!token.empty()) a.add_header(token_field, token);
-            co_return;
-        }
         auto asks = permit_for(who, t, action_of(q, t));
         auto const tokens = q.has_tokens ? q.field(token_field).value_or("") : "";
         auto const served = find_for_client(t[1]);

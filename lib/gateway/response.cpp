@@ -52,10 +52,10 @@ void append_json(std::string_view text, std::string& out) {
 }
 
 void response::add_header(std::string_view name, std::string_view value) {
-    auto& [its_name, text] = headers.emplace_back();
+    auto& [its_name, text] = headers.emplace_back(name, value);
     auto is_control = [](char c) { return std::uint8_t(c) < 0x20 || c == 0x7f; };
-    std::remove_copy_if(name.begin(), name.end(), std::back_inserter(its_name), is_control);
-    std::remove_copy_if(value.begin(), value.end(), std::back_inserter(text), is_control);
+    std::erase_if(its_name, is_control);
+    std::erase_if(text, is_control);
 }
 
 std::string_view response::header(std::string_view name) const {

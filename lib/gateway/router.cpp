@@ -160,7 +160,21 @@ awaitable<void> router::inspect_page(request const& q, page const& at, response&
     at.write(a);
 }
 
-awaitable<void> router::finish(request const& sent, response& a) {
+/// For a change that begin() has made.
+static awaitable<void> await_save(response& a) {
+    auto const saving = std::exchange(a.saving, nullptr);
+    try {
+        auto const token = co_await saving->wait(a.needs_disk);
+        if (!token.empty()) a.add_header(token_field, token);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == boost::asio::error::operation_aborted) throw;
+        a.problem(e);
+    }
+}
+
+awaitable<void> router::finish(request const& q, response& a) { return a.saving ? await_save(a) : answer_later(q, a); }
+
+awaitable<void> router::answer_later(request const& sent, response& a) {
     request const q = with_path_as_target(sent);
     target t(q.target);
     if (is_call(t)) {

@@ -59,6 +59,7 @@ private:
     page const* page_at(std::string_view path) const;
     outcome route(request const& q, bool is_local, response& a);
     void answer_options(request const& q, target const& t, page const* at, response& a) const;
+    awaitable<void> answer_later(request const& sent, response& a);
     awaitable<void> inspect_page(request const& q, page const& at, response& a) const;
 };
 

@@ -86,6 +86,7 @@ store::core::completion store::core::run_read(read_job& job) {
 }
 
 void store::core::deliver_all(std::vector<completion> done) {
+    runner->stay_awake();
     auto const answers = done.size();
     deliver(
         [done = std::move(done)] {

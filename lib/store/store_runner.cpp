@@ -5,6 +5,7 @@
 #include <mutex>
 #include <optional>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace dunlin {
@@ -12,7 +13,7 @@ namespace {
 
 using std::chrono::nanoseconds;
 
-/// The storage thread. It spins for a moment after its work, because a caller that has got an answer often asks again.
+/// The storage thread. It spins for a moment after reads, because a caller that has got an answer often asks again.
 /// Waking a thread costs more than the work itself: on an idle virtual machine it takes 20 us on each side, while
 /// loading a cold object takes 5 us.
 class store_thread final : public store_runner {
@@ -26,12 +27,14 @@ class store_thread final : public store_runner {
     bool const may_spin_ = std::thread::hardware_concurrency() > 1;
     static constexpr auto no_step = std::chrono::steady_clock::time_point::max();
     std::atomic<std::chrono::steady_clock::time_point> step_began_ = no_step;
+    bool spins_ = false; // in the next pause
     std::thread thread_;
 
     bool due() const { return woken_ || ending_; }
     void pause(nanoseconds wait) {
         auto until = std::chrono::steady_clock::now() + std::min(wait, awake_max);
-        while (may_spin_ && !due() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
+        bool const spins = std::exchange(spins_, false);
+        while (spins && !due() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
         if (due()) return;
         std::unique_lock lock(mutex_);
         // No wake-up is lost: this thread sets sleeping_ and then reads woken_, while wake() sets woken_ and then reads
@@ -70,6 +73,7 @@ public:
     void wake() override {
         if (!woken_.exchange(true)) notify();
     }
+    void stay_awake() override { spins_ = may_spin_; }
     void deliver(std::function<void()> completion) override { boost::asio::post(executor_, std::move(completion)); }
     nanoseconds running_for() const override {
         auto const now = std::chrono::steady_clock::now();

@@ -25,6 +25,8 @@ public:
     virtual void start(step work) = 0;
     virtual void wake() = 0;
     virtual void deliver(std::function<void()> completion) = 0;
+    /// A step calls this if more work is likely to come within microseconds.
+    virtual void stay_awake() {}
     /// True if the steps run on the owner's thread, so that the owner cannot wait for one.
     virtual bool is_inline() const { return false; }
     /// For how long the present step has been running; zero between steps. Call it on the executor.
