@@ -163,9 +163,27 @@ query_body dynamic_query::body_or_all() const {
 
 // ---- objects
 
-call_start<dynamic_ref> dynamic_objects::opening(dynamic_type type, std::string key) const {
-    return converted<dynamic_ref>(space_.opening(type, std::move(key), std::chrono::nanoseconds::min()),
-                                  [type](pinned object) { return dynamic_ref(std::move(object), type.form()); });
+std::optional<dynamic_ref> dynamic_objects::opening::answer_now() const {
+    auto object = object_.answer_now();
+    if (!object) return std::nullopt;
+    return dynamic_ref(std::move(*object), type_.form());
+}
+
+call_start<dynamic_ref> dynamic_objects::opening::start() const {
+    return converted<dynamic_ref>(
+        object_.start(), [type = type_](pinned object) { return dynamic_ref(std::move(object), type.form()); });
+}
+
+static awaitable<std::vector<dynamic_ref>> with_form(dynamic_type type, awaitable<std::vector<pinned>> loading) {
+    auto objects = co_await std::move(loading);
+    std::vector<dynamic_ref> all;
+    all.reserve(objects.size());
+    for (auto& one : objects) all.emplace_back(std::move(one), type.form());
+    co_return all;
+}
+
+awaitable<std::vector<dynamic_ref>> dynamic_objects::open_many(dynamic_type type, std::vector<std::string> keys) const {
+    return with_form(type, dunlin::space::open_all(space_, type, std::move(keys)));
 }
 
 static rules::filler filler_of(dynamic_type type, dynamic_objects::filler fill) {

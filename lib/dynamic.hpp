@@ -117,9 +117,9 @@ public:
     void declare(dynamic_type type) const { space_.declare(type); }
     template <class Token = default_token>
     auto open(dynamic_type type, std::string key, Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, dynamic_ref)>(std::forward<Token>(token),
-                                                                      opening(type, std::move(key)));
+        return wait_unless_ready<dynamic_ref>(std::forward<Token>(token), opening(space_, type, std::move(key)));
     }
+    awaitable<std::vector<dynamic_ref>> open_many(dynamic_type type, std::vector<std::string> keys) const;
     /// An empty ref if open() would have to read the file.
     dynamic_ref local(dynamic_type type, std::string_view key) const { return {space_.find(type, key), type.form()}; }
     dynamic_ref open_now(dynamic_type type, std::string const& key) const {
@@ -153,9 +153,19 @@ public:
     };
 
 private:
-    dunlin::space space_;
+    class opening {
+        dunlin::space::opening object_;
+        dynamic_type type_;
 
-    call_start<dynamic_ref> opening(dynamic_type type, std::string key) const;
+    public:
+        using value = dynamic_ref;
+        opening(dunlin::space const& in, dynamic_type type, std::string key)
+            : object_(in, type, std::move(key)), type_(type) {}
+        std::optional<dynamic_ref> answer_now() const;
+        call_start<dynamic_ref> start() const;
+    };
+
+    dunlin::space space_;
 };
 
 } // namespace dunlin

@@ -46,6 +46,13 @@ list_cursor::name lasting_name(list_cursor const& element, space_body* in) {
     return name;
 }
 
+char kind_among(field_form const& form, std::string_view letters, char const* what) {
+    auto const letter = form.ops->kind()[0];
+    if (letters.find(letter) == letters.npos)
+        throw_bad_call("a field of the type '" + printable(form.name) + "' cannot " + what);
+    return letter;
+}
+
 [[noreturn]] void throw_erased_element() { throw_bad_call("this element was erased from its list"); }
 } // namespace
 
@@ -120,10 +127,7 @@ void* dynamic_field::reach(type_ops const& type, field_form::member const* insid
 }
 
 char dynamic_field::require_kind(std::string_view letters, char const* what) const {
-    auto const letter = form().ops->kind()[0];
-    if (letters.find(letter) == letters.npos)
-        throw_bad_call("a field of the type '" + printable(form_->name) + "' cannot " + what);
-    return letter;
+    return kind_among(form(), letters, what);
 }
 
 std::string dynamic_field::key_bytes(dynamic_value const& v) const {
@@ -203,13 +207,19 @@ call_start<receipt> dynamic_field::spending(std::int64_t n, std::chrono::nanosec
     return pinned::spending(as<bounded_counter>(), n, deadline);
 }
 
-dynamic_value dynamic_field::get() const {
-    auto const letter = require_kind("CBFDRXN", "give one value");
+static dynamic_value single_value(field_form const& form, void const* field) {
+    auto const letter = kind_among(form, "CBFDRXN", "give one value");
     if (letter == 'R' || letter == 'X' || letter == 'N')
-        return {form_->value_kind, static_cast<register_ops const*>(form_->ops)->shown(look())};
+        return {form.value_kind, static_cast<register_ops const*>(form.ops)->shown(field)};
     encoder out;
-    put_shown_value(*form_->ops, look(), out);
-    return {form_->value_kind, out.take()};
+    put_shown_value(*form.ops, field, out);
+    return {form.value_kind, out.take()};
+}
+
+dynamic_value dynamic_field::get() const { return single_value(form(), look()); }
+
+dynamic_value dynamic_field::value_of(field_form::member const& m) const {
+    return single_value(*m.form, look(*m.form->ops, &m));
 }
 
 bool dynamic_field::set(dynamic_value const& v) const {

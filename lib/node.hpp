@@ -181,6 +181,9 @@ public:
     ///@{
     /// Calls the function of the same name of the space `main`, see space.hpp.
     template <class T, class... A> auto open(A&&... a) const { return main_.open<T>(std::forward<A>(a)...); }
+    template <class T> auto open_many(std::vector<std::string> keys) const {
+        return main_.open_many<T>(std::move(keys));
+    }
     template <class T> ref<T> local(std::string_view key) const { return main_.local<T>(key); }
     template <class T> ref<T> open_now(std::string const& key) const { return main_.open_now<T>(key); }
     template <class T, class... A> auto create(A&&... a) const { return main_.create<T>(std::forward<A>(a)...); }

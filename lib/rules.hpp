@@ -59,14 +59,6 @@ template <class T> awaitable<ref<T>> as_ref(awaitable<pinned> finding) {
     co_return ref<T>(std::move(object));
 }
 
-template <class T> awaitable<std::vector<ref<T>>> as_refs(awaitable<std::vector<pinned>> loading) {
-    auto found = co_await std::move(loading);
-    std::vector<ref<T>> all;
-    all.reserve(found.size());
-    for (auto& one : found) all.emplace_back(std::move(one));
-    co_return all;
-}
-
 template <class T, class M> awaitable<ref<T>> get_by(query_scope in, M T::*member, typename M::value_type const& v) {
     encoder bytes;
     value_codec<typename M::value_type>::put(bytes, v);
@@ -100,7 +92,7 @@ template <class T, class M> awaitable<ref<T>> space::get(M T::*member, typename 
     return rules::get_by(*this, member, value);
 }
 template <class T> awaitable<std::vector<ref<T>>> space::load(std::vector<std::string> keys) const {
-    return rules::as_refs<T>(rules::load(*this, struct_of<T>(), std::move(keys)));
+    return as_refs<T>(rules::load(*this, struct_of<T>(), std::move(keys)));
 }
 
 template <class T> awaitable<ref<T>> sharded::get(std::string key) const {
@@ -110,7 +102,7 @@ template <class T, class M> awaitable<ref<T>> sharded::get(M T::*member, typenam
     return rules::get_by(scope(), member, value);
 }
 template <class T> awaitable<std::vector<ref<T>>> sharded::load(std::vector<std::string> keys) const {
-    return rules::as_refs<T>(rules::load(scope(), struct_of<T>(), std::move(keys)));
+    return as_refs<T>(rules::load(scope(), struct_of<T>(), std::move(keys)));
 }
 
 } // namespace dunlin

@@ -4,6 +4,7 @@
 #include "call/refusal.hpp"
 #include "node/node_body.hpp"
 #include "space/listing.hpp"
+#include "space/turns/atomic_now.hpp"
 #include <algorithm>
 #include <boost/asio/post.hpp>
 
@@ -48,9 +49,26 @@ static std::chrono::nanoseconds left_of(std::chrono::nanoseconds deadline, std::
     return std::max(deadline - start_took, deadline / 2);
 }
 
+/// A coroutine that was spawned inside an atomic must not go on there, because its changes could be undone.
+static bool may_open_at_once(space_body& body, std::weak_ptr<node_body> const& weak) {
+    if (!body.context().state.is(start_stage::done) || !body.synced()) return false;
+    auto const node = weak.lock();
+    return node && node->context.state.has_started() && !atomic_now && body.turns().may_seal();
+}
+
+space::opening::opening(space const& in, struct_ops const& type, std::string key, std::chrono::nanoseconds deadline)
+    : body_(in.body()), node_(in.node_), type_(&body_->type_of(type)), key_(std::move(key)), deadline_(deadline) {}
+
+std::optional<pinned> space::opening::answer_now() const {
+    auto* const o = may_open_at_once(*body_, node_) ? body_->objects().open_at_once(*type_, key_) : nullptr;
+    if (!o) return std::nullopt;
+    return pinned(body_, o);
+}
+
 /// Starts the node, waits for the cluster, then opens the object. The deadline limits only the wait for the cluster.
-call_start<pinned> space::opening(struct_ops const& type, std::string key, std::chrono::nanoseconds deadline) const {
-    return [s = *this, &t = body()->type_of(type), key = std::move(key), deadline](auto who) {
+/// It posts twice, so the turn ends, and its entry is sent, before the caller goes on.
+call_start<pinned> space::opening::start() const {
+    return [s = space(body_, node_), &t = *type_, key = key_, deadline = deadline_](auto who) {
         auto h = shared_handler_of(std::move(who));
         auto node = s.node_.lock();
         // A deadline of min() stands for options.sync_deadline. Other negative values mean 0.
@@ -73,6 +91,47 @@ call_start<pinned> space::opening(struct_ops const& type, std::string key, std::
                 });
             });
     };
+}
+
+/// Queues all loads at once, so that the storage thread is woken once for them.
+template <class Done> static void open_together(std::shared_ptr<space_body> const& body, object_type& type,
+                                                std::vector<std::string> keys, Done done) {
+    struct answers {
+        std::vector<pinned> objects;
+        std::size_t missing;
+        owned_error failure;
+    };
+    auto const all = std::make_shared<answers>(answers{std::vector<pinned>(keys.size()), keys.size(), {}});
+    for (std::size_t k = 0; k < keys.size(); ++k)
+        body->open(type, std::move(keys[k]), [body, all, k, done](boost::system::error_code ec, object* o) {
+            all->objects[k] = pinned(body, o);
+            if (!all->failure) all->failure = ec;
+            if (!--all->missing) done(all->failure.code(), std::move(all->objects));
+        });
+}
+
+awaitable<std::vector<pinned>> space::open_all(space in, struct_ops const& type, std::vector<std::string> keys) {
+    auto const& body = in.body();
+    auto& known = body->type_of(type);
+    std::vector<pinned> all;
+    all.reserve(keys.size());
+    while (all.size() < keys.size()) {
+        auto const next = keys.begin() + std::ssize(all);
+        auto* const o = may_open_at_once(*body, in.node_) ? body->objects().open_at_once(known, *next) : nullptr;
+        if (o) {
+            all.emplace_back(body, o);
+            continue;
+        }
+        auto const count = std::min(keys.size() - all.size(), body->context().setup.thresholds.opened_together);
+        auto const load = [&](auto done) {
+            in.when_synced([body, &known, some = std::vector(next, next + std::ptrdiff_t(count)), done](auto failed) {
+                failed ? done(failed, std::vector<pinned>()) : open_together(body, known, some, done);
+            });
+        };
+        auto loaded = co_await awaited<std::vector<pinned>>(load);
+        std::ranges::move(loaded, std::back_inserter(all));
+    }
+    co_return all;
 }
 
 call_start<listed_keys> space::listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const {

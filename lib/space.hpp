@@ -4,6 +4,7 @@
 // space and its refs only there. The node's own functions open, atomic, ... work on the space `main`.
 #pragma once
 #include "../net/system/seams.hpp"
+#include "call/prompt_call.hpp"
 #include "drop_options.hpp"
 #include "ref.hpp"
 #include "rights_wait.hpp"
@@ -22,6 +23,14 @@ struct page_cursor { // where the next page of a listing begins; a default curso
 };
 using listed_keys = std::pair<std::vector<std::string>, page_cursor>;
 
+template <class T> awaitable<std::vector<ref<T>>> as_refs(awaitable<std::vector<pinned>> loading) {
+    auto found = co_await std::move(loading);
+    std::vector<ref<T>> all;
+    all.reserve(found.size());
+    for (auto& one : found) all.emplace_back(std::move(one));
+    co_return all;
+}
+
 class space {
     friend class dynamic_objects;
     friend struct rules::insider;
@@ -38,7 +47,7 @@ public:
 
     /// Gets or creates the object. First starts the node if it has not started. Then waits until the space is synced
     /// with the cluster, but at most for options.sync_deadline. Then loads the object if it is not in memory. Writes
-    /// nothing.
+    /// nothing. If there is nothing to wait for, a coroutine usually goes on at once, in the same turn.
     template <class T, class Token = default_token>
     requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>) auto open(std::string key,
                                                                                 Token&& token = Token()) const {
@@ -47,12 +56,17 @@ public:
     /// Like open() above, but waits for the cluster at most for `deadline`.
     template <class T, class Token = default_token>
     auto open(std::string key, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, ref<T>)>(std::forward<Token>(token),
-                                                                 opening(struct_of<T>(), std::move(key), deadline));
+        return wait_unless_ready<ref<T>>(std::forward<Token>(token),
+                                         opening(*this, struct_of<T>(), std::move(key), deadline));
     }
     /// Opens the object that a key<T> names.
     template <class T, class... A> auto open(key<T> const& k, A&&... a) const {
         return open<T>(k.name, std::forward<A>(a)...);
+    }
+    /// Like open() for each key, in their order. The objects that are not in memory are loaded together. If one fails,
+    /// the whole call does. Await it on the executor of the space.
+    template <class T> awaitable<std::vector<ref<T>>> open_many(std::vector<std::string> keys) const {
+        return as_refs<T>(open_all(*this, struct_of<T>(), std::move(keys)));
     }
     /// The object, without waiting. A null ref if open() would have to read the file, or if this copy is not valid.
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
@@ -186,7 +200,22 @@ private:
     };
     /// Calls `then` on the space's executor when the node and the space have started; at once if they have.
     void when_started(std::function<void(boost::system::error_code)> then) const;
-    call_start<pinned> opening(struct_ops const& type, std::string key, std::chrono::nanoseconds deadline) const;
+    /// A prompt call (prompt_call.hpp).
+    class opening {
+        std::shared_ptr<space_body> body_;
+        std::weak_ptr<node_body> node_;
+        object_type* type_;
+        std::string key_;
+        std::chrono::nanoseconds deadline_; // min(): options.sync_deadline
+
+    public:
+        using value = pinned;
+        opening(space const& in, struct_ops const& type, std::string key,
+                std::chrono::nanoseconds deadline = std::chrono::nanoseconds::min());
+        std::optional<pinned> answer_now() const;
+        call_start<pinned> start() const;
+    };
+    static awaitable<std::vector<pinned>> open_all(space in, struct_ops const& type, std::vector<std::string> keys);
     call_start<listed_keys> listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const;
     call_start<nothing> wait_ready() const;
     call_start<nothing> reaching(std::string token, std::chrono::nanoseconds deadline) const;

@@ -67,8 +67,7 @@ bool has_all_nodes(space_context const& context, std::set<node_id> const& some) 
 } // namespace
 
 awaitable<pinned> insider::open(space const& in, struct_ops const& type, std::string key) {
-    return wait_for<void(boost::system::error_code, pinned)>(
-        boost::asio::use_awaitable, in.opening(type, std::move(key), std::chrono::nanoseconds::min()));
+    return wait_unless_ready<pinned>(boost::asio::use_awaitable, space::opening(in, type, std::move(key)));
 }
 
 awaitable<held_object> held_object::open(space in, std::string type, std::string key) {

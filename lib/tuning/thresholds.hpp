@@ -15,6 +15,10 @@
 namespace dunlin {
 
 struct thresholds {
+    // ---- opening objects
+    std::size_t slice_calls = 128;     // after so many calls of open() that have not waited, other work runs
+    std::size_t opened_together = 256; // open_many() loads so many objects at a time
+
     // ---- entries
     std::size_t entry_bytes = 512 << 10;    // a larger turn becomes several entries
     std::size_t entry_dependencies = 4096;  // more dependencies go into entries of their own
@@ -59,7 +63,7 @@ struct thresholds {
     std::size_t collection_step_objects = 64; // a collection lets other work run after so many objects
 
     // ---- gossip
-    std::size_t busy_entries = 12;         // after so many entries in 50 ms, further ones are pushed in batches
+    std::size_t busy_entries = 12;         // after so many entries in ten push delays, entries are pushed in batches
     std::size_t gathered_bytes = 64 << 10; // a batch of this size is pushed at once
     std::size_t heads_fanout = 3;          // so many peers are told of new heads
 

@@ -80,8 +80,8 @@ TEST(error_texts, each_of_many_open_calls_gets_its_own) {
             auto const check = [&named, key](error_code ec, auto) { named += ec.message().find(key) != key.npos; };
             n.open<page>(key + "\xff", boost::asio::bind_executor(busy, check));
         }
-        co_await n.open<page>("home");
     });
+    c.advance(1ms);
     busy.run();
     EXPECT_EQ(named, many);
 }

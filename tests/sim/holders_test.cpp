@@ -95,6 +95,7 @@ TEST(holders, open_a_new_space_without_waiting_for_the_deadline) {
         add_points(c, i, "new", 1);
         EXPECT_LT(c.time().now() - began, 200ms) << i;
     }
+    c.advance(20ms); // one holder that is synced is enough, so the last change must have arrived at all
     EXPECT_EQ(points(c, 1, "new"), 3) << "a new holder waits for the others";
 }
 

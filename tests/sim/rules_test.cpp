@@ -194,13 +194,19 @@ void mend_node_2(blog& c, strike how) {
     if (!c.running(2)) c.restart(2);
 }
 
+constexpr int at_its_write = -1; // this moment is too short to be hit by counting steps
+
 /// Strikes node 2 after so many steps of its call. Returns false if the call has ended before.
 bool strike_at(int steps, text const& what, strike how, bool is_sharded) {
     blog c(seed(3), is_sharded);
     EXPECT_EQ(c.make(0, "create", "x", "old"), works);
     c.advance(1s);
     auto const first = c.begin(2, what, what == "create" ? "y" : "x", "wanted");
-    c.advance(steps * 700us);
+    auto const has_written = [&] {
+        auto const made = c.node(2).local<article>("y");
+        return made && made.exists();
+    };
+    steps == at_its_write ? void(c.time().run_until(has_written, 1s)) : c.advance(steps * 700us);
     if (first->has_value()) return false;
     strike_node_2(c, how);
     c.advance(how == strike::cut ? 1s : 8s); // after a short cut, the first call has not given up yet
@@ -229,6 +235,7 @@ TEST(rules, a_call_that_is_struck_at_any_step_neither_keeps_nor_doubles_its_name
                 while (strike_at(steps, what, how, is_sharded) && !HasFailure()) ++steps;
                 EXPECT_GT(steps, 3);
             }
+    for (auto const how : {strike::pause, strike::cut}) EXPECT_TRUE(strike_at(at_its_write, "create", how, false));
     for (auto const* m = dunlin::path_mark::first; m; m = m->next) {
         text const name = m->name;
         EXPECT_TRUE(m->count || !(name.starts_with("names:") || name.starts_with("cleanup:"))) << name;

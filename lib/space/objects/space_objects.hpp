@@ -11,6 +11,7 @@
 // Folder lib/space/objects/: the objects of a space and their rows. Read next: object_cache.hpp (who is evicted) and
 // object_saver.hpp (what is written).
 #pragma once
+#include "../context/time_slice.hpp"
 #include "delta_saver.hpp"
 #include "object_saver.hpp"
 
@@ -31,7 +32,9 @@ public:
     object& create(object_type& type, std::string_view key);
     /// Loads the object if necessary. The handler gets it pinned, or an error. It is never called from here.
     void open(object_type& type, std::string key, open_handler handler);
-    /// The same, but it blocks while the row is read, and throws its errors. An atomic may be open.
+    /// The object, pinned, if open() has nothing to wait for or to refuse, and the time slice is not used up. Or null.
+    object* open_at_once(object_type& type, std::string const& key);
+    /// Like open(), but it blocks while the row is read, and throws its errors. An atomic may be open.
     object& open_now(object_type& type, std::string const& key);
     /// Loads an object for a feature, calls f with it, and unpins it. Unlike open(), this works when the program holds
     /// all memory, because the object can be evicted right away. An unknown object is null, but no failure.
@@ -115,6 +118,7 @@ private:
     std::vector<reservation> reservations_;
     std::vector<object*> reserved_;
     std::vector<std::function<void()>> after_rebuilding_;
+    time_slice slice_{context_};
     std::size_t feature_bytes_ = 0;
     bool is_eviction_posted_ = false;
 
