@@ -64,6 +64,12 @@ public:
         save_delay_ = d;
         return *this;
     }
+    /// How long a busy node may gather changes before it sends them, if nobody waits for copies. Longer delays need
+    /// less CPU time, and peers see changes later. A quiet node sends at once. From 0 to 100 ms. Default 5 ms.
+    options& push_delay(time_span<std::chrono::milliseconds> d) {
+        push_delay_ = d;
+        return *this;
+    }
     /// This node hides the `presence` of another node when it has not heard from it for this long. From 5 s to 90 s.
     /// Default 90 s, which needs no failure detector.
     options& presence_timeout(time_span<std::chrono::seconds> silence) {
@@ -136,7 +142,7 @@ public:
     }
 
     /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _FOUNDERS, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
-    /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE, _SAVE_DELAY and _STOP_GRACE (milliseconds);
+    /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE, _SAVE_DELAY, _PUSH_DELAY and _STOP_GRACE (milliseconds);
     /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES, _TRUST_CLEAN_STOP and _RELEASE_AFTER_CRASH
     /// (0 or 1); and _VOTERS. Throws bad_option with the variable's name.
     static options from_env();
@@ -156,6 +162,7 @@ public:
     std::chrono::seconds remove_after() const { return remove_after_; }
     std::size_t node_memory() const { return node_memory_; }
     std::chrono::milliseconds save_delay() const { return save_delay_; }
+    std::chrono::milliseconds push_delay() const { return push_delay_; }
     std::chrono::milliseconds stop_grace() const { return stop_grace_; }
     std::chrono::seconds presence_timeout() const { return presence_timeout_; }
     bool detect_failures() const { return detect_failures_; }
@@ -174,7 +181,7 @@ private:
     std::chrono::milliseconds sync_deadline_{3000};
     std::chrono::seconds remove_after_{0};
     std::size_t node_memory_ = 0;
-    std::chrono::milliseconds save_delay_{100}, stop_grace_{1000};
+    std::chrono::milliseconds save_delay_{100}, push_delay_{5}, stop_grace_{1000};
     std::chrono::seconds presence_timeout_{90};
     bool detect_failures_ = false, release_after_crash_ = false, trust_clean_stop_ = false, all_spaces_ = false;
     std::size_t voters_ = 0;

@@ -283,6 +283,9 @@ scale     drop_is_confirmed_from_memory          sim_tests   dropped_space.*
 scale     rights_move_before_the_holders_are_heard  sim_tests  holders.*
 scale     copies_wait_for_the_save_delay         sim_tests   save_delay.*
 scale     push_waits_too_long                    sim_tests   gathered_pushes.*
+scale     awaited_report_waits_for_a_push        sim_tests   push_delay.*
+scale     open_goes_on_in_an_atomic              sim_tests   warm_open.does_not_bring*
+scale     warm_opens_starve_other_work           sim_tests   warm_open.in_a_loop_lets_the_turn_end
 scale     cluster_has_no_limit                   sim_tests   large_cluster.*
 shards    drop_needs_one_answer_less             sim_tests   shard_leaving.waits_for_each_disk*
 shards    drop_counts_old_answers                sim_tests   shard_leaving.forgets_the_answer*

@@ -32,10 +32,10 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     constexpr std::size_t name_bytes_max = 512;
     thread_check::scope inside(context_.threads());
     auto& name = ops.name();
-    if (!reserved && (name.empty() || name.size() > name_bytes_max || !is_utf8(name) || name.starts_with("dunlin")))
-        throw boost::system::system_error(node_errc::bad_name, "type '" + printable(name) + "'");
     auto known = types_.registry.find(name);
     if (known && known->ops == &ops) return *known;
+    if (!reserved && (name.empty() || name.size() > name_bytes_max || !is_utf8(name) || name.starts_with("dunlin")))
+        throw boost::system::system_error(node_errc::bad_name, "type '" + printable(name) + "'");
     if (known && known->known)
         throw_bad_struct("two structs of this program have the public name '" + name +
                          "': rename one, or use DUNLIN_OBJECT_AS");
@@ -78,7 +78,7 @@ void space_body::check_invariants() const {
 void space_body::committed() {
     if (!gossip_.has_machine()) return; // the file was reopened while the start is replaying the log
     turns_.end_waiting_turn();
-    gossip_.run([](auto& m, auto& out) { m.committed(out); });
+    gossip_.committed();
     features_.entries_saved();
     if (stopped()) return; // a caller that waited for the save has stopped the node
     features_.copies_changed();

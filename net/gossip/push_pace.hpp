@@ -1,11 +1,12 @@
 // Push pace: decides whether a new entry is pushed at once, or waits a moment to share one message with later entries.
 //
-// A node is busy if it has made 12 entries in the last full period of 50 ms, and its last entry is less than 25 ms old.
-// At that rate, the next entry is likely to come within the delay. Only then do entries wait.
+// A period is ten push delays, usually 50 ms. A node is busy if it has made 12 entries in the last full period, and its
+// last entry is less than half a period old. At that rate, the next entry is likely to come within the delay. Only then
+// do entries wait.
 //
 // A program may look busy because it writes, waits until a peer has the change, and writes again. Waiting would slow it
-// down a hundred times. This shows when an entry stays alone although many were expected. Then nothing waits for a
-// second.
+// down a hundred times. This shows when an entry stays alone although many were expected. Then nothing waits for 20
+// periods.
 // Threads  It uses no clock, and needs no executor.
 #pragma once
 #include <chrono>
@@ -16,35 +17,39 @@ namespace dunlin {
 class push_pace {
 public:
     using nanoseconds = std::chrono::nanoseconds;
-    /// How long the first entry of a batch waits. The timer may add a little.
-    static constexpr std::chrono::microseconds delay{4500};
 
-    /// `busy_entries`: so many entries in a period make the node busy.
-    explicit push_pace(std::size_t busy_entries) : busy_entries_(busy_entries) {}
+    /// `busy_entries`: so many entries in a period make the node busy. With a `push_delay` of 0, nothing waits.
+    push_pace(std::size_t busy_entries, nanoseconds push_delay)
+        : busy_entries_(busy_entries), period_(delays_in_period * push_delay) {}
+
+    /// How long the first entry of a batch waits. It is less than the push delay, because the timer adds a little.
+    nanoseconds delay() const { return period_ / (delays_in_period + 1); }
 
     /// Counts a new entry, and returns whether it should wait.
     bool waits(nanoseconds now) {
-        if (now >= period_began_ + period) {
-            before_ = now < period_began_ + 2 * period ? count_ : 0;
+        if (now >= period_began_ + period_) {
+            before_ = now < period_began_ + 2 * period_ ? count_ : 0;
             count_ = 0;
             period_began_ = now;
         }
         ++count_;
-        bool const follows_closely = now < last_entry_ + idle_after;
+        bool const follows_closely = now < last_entry_ + period_ / 2;
         last_entry_ = now;
         return before_ >= busy_entries_ && follows_closely && now >= not_before_;
     }
     /// A batch of so many entries has waited for the whole delay.
     void waited(std::size_t entries, nanoseconds now) {
-        auto const expected = before_ / std::size_t(period / delay);
-        if (entries == 1 && expected >= many) not_before_ = now + pause;
+        auto const expected = before_ / (delays_in_period + 1);
+        if (entries == 1 && expected >= many) not_before_ = now + periods_in_pause * period_;
     }
+    /// True if another entry is likely to come within a period.
+    bool expects_entry(nanoseconds now) const { return before_ > 1 && now < last_entry_ + period_ / 2; }
 
 private:
-    static constexpr std::chrono::milliseconds period{50}, idle_after{25}, pause{1000};
-    static constexpr std::size_t many = 8;
+    static constexpr unsigned delays_in_period = 10, periods_in_pause = 20, many = 8;
 
     std::size_t busy_entries_;
+    nanoseconds period_;
     std::size_t count_ = 0, before_ = 0; // the entries of this period, and of the one before
     nanoseconds period_began_{}, last_entry_{}, not_before_{};
 };

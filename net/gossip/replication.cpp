@@ -253,6 +253,7 @@ void replication::ask(instant now, chance& random, actions& out) {
     if (is_quiet())
         pause = std::clamp<instant>(bounds_.pull_quiet, every, every * (2 << (quiet_rounds_ - quiet_after)));
     next_pull_ = now + pause * 4 / 5 + instant(random.below(std::uint64_t(pause.count()) * 2 / 5 + 1));
+    if (is_whole_) next_pull_ = next_beat(next_pull_);
     bool const has_work = !synced_ || wanted_ || source_ || holding() || !waiting_.empty() || !is_level();
     quiet_rounds_ = has_work ? 0 : std::min(quiet_rounds_ + 1, quiet_after + doublings_max);
     // If all nodes start together, no peer says that it is synced. Then this node is synced once it has all entries of

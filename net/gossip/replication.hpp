@@ -175,7 +175,8 @@ struct replication_bounds {
     std::size_t heads_fanout = 3;                // peers that are told of new heads each time
     std::chrono::milliseconds push_patience{20}; // how long to wait for a push that is probably on its way
     std::size_t busy_entries = 12;               // see push_pace.hpp
-    std::size_t gathered_bytes = 64 << 10;       // a batch of entries is pushed when it has this size
+    std::chrono::milliseconds push_delay{5};
+    std::size_t gathered_bytes = 64 << 10; // a batch of entries is pushed when it has this size
     std::chrono::milliseconds pull_deadline{5000};
     std::chrono::milliseconds state_deadline{10000}; // how long to wait for one piece of a state
     // After an incoming state transfer has begun, no entries are pulled for this long.
@@ -209,10 +210,10 @@ class replication {
         bool unknown_more = false; // the peer has entries of a writer that has no slot here
         /// Set if the peer has entries that this node refuses (replica::most_of()). We then do not take its state.
         bool has_refused = false;
-        instant withdrawn_since{}; // since when the peer has had entries that we refuse only because of its proposal
-        instant catching_until{};  // no pushes to the peer before this time: it is catching up by pulling
+        instant withdrawn_since{};  // since when the peer has had entries that we refuse only because of its proposal
+        instant catching_until{};   // no pushes to the peer before this time: it is catching up by pulling
         instant in_a_hurry_until{}; // it has sent `hurry` lately
-        instant not_before{};      // no pulls from the peer before this time: it was busy, or its state failed
+        instant not_before{};       // no pulls from the peer before this time: it was busy, or its state failed
         // `known`: the entries that the peer has. `offered`: those that we need not announce to it any more.
         // `sent_durable`: those that we have told it are on our disk.
         version_vector known, offered, sent_durable;
@@ -282,13 +283,14 @@ class replication {
     std::vector<series> held_; // own entries that are sent when they are durable
     std::size_t held_bytes_ = 0;
     std::uint64_t held_until_ = 0, shown_own_ = 0;
-    push_pace pace_{bounds_.busy_entries};
+    push_pace pace_{bounds_.busy_entries, bounds_.push_delay};
     series gathered_;           // own entries that are pushed at push_due_
     version_vector announced_;  // the heads at the last announcement
     std::size_t next_told_ = 0; // the index of the peer that gets the next announcement
     std::set<node_id> relayed_;
-    bool must_relay_ = false; // an entry of these nodes has come since the last announcement
-    dot hurried_;             // the entry of the last hurry()
+    bool has_deferred_ = false; // reports of the disk wait for the next push or announcement
+    bool must_relay_ = false;   // an entry of these nodes has come since the last announcement
+    dot hurried_;               // the entry of the last hurry()
     fork_detector forks_;
     instant now_{}; // the time that was passed to the latest call
     instant next_pull_{}, heads_due_{}, first_peer_{}, push_due_{};
@@ -330,8 +332,9 @@ public:
     void push_gathered(actions& out);
     /// Asks the counted peers to commit at once, because somebody waits for copies of this entry.
     void hurry(dot change, actions& out);
-    /// Call it when the durable vector has grown.
-    void committed(actions& out);
+    /// Call it when the durable vector has grown. With `may_defer`, reports that no peer has asked for with `hurry` can
+    /// wait for the next push or announcement.
+    void committed(actions& out, bool may_defer = false);
     /// Call it when replica::full() has become false. Pulls the entries that the space could not take meanwhile.
     void room(instant now, actions& out);
 
@@ -444,12 +447,15 @@ private:
     }
     void send_heads(peer& p, bool complete, bool reply, actions& out, bool answer = false);
     void offer(peer& p, actions& out);
+    instant next_beat(instant after) const;
+    void plan_announcement(instant now);
     void flush_heads(instant now, actions& out);
     bool announce(peer& p, actions& out);
     bool learn_durable(peer const& p, std::uint64_t digest, actions& out);
     void push(series const& s, actions& out);
     void hurry(peer& p, actions& out);
     void report_durable(peer& p, actions& out);
+    void report_deferred(actions& out);
     void ask(instant now, chance& random, actions& out);
     void send_digest(peer& p, std::uint64_t digest, actions& out);
     void pull_from(peer& p, instant now, actions& out);

@@ -76,7 +76,7 @@ replication::absorbed replication::walk(peer* from, series const& s, instant now
 }
 
 void replication::applied(peer* from, std::uint32_t slot, entry const& e, instant now, actions& out) {
-    if (heads_due_ == instant{}) heads_due_ = now + bounds_.heads_every;
+    plan_announcement(now);
     must_relay_ = must_relay_ || relayed_.contains(e.writer.node);
     if (from) {
         from->known.raise(slot, e.number);

@@ -177,11 +177,18 @@ void replication::offer(peer& p, actions& out) {
     }
 }
 
+/// All shards of a node do their routine work at the same times. So they share a wake-up, and a packet for each peer.
+instant replication::next_beat(instant after) const { return (after / bounds_.heads_every + 1) * bounds_.heads_every; }
+
+void replication::plan_announcement(instant now) {
+    if (heads_due_ == instant{}) heads_due_ = is_whole_ ? next_beat(now) : now + bounds_.heads_every;
+}
+
 void replication::flush_heads(instant now, actions& out) {
     if (heads_due_ == instant{} || now < heads_due_) return;
     heads_due_ = {};
-    if (is_whole_)
-        for (auto& p : peers_) report_durable(p, out);
+    has_deferred_ = has_deferred_ || is_whole_;
+    report_deferred(out);
     if (std::exchange(must_relay_, false))
         for (auto& p : peers_)
             if (relayed_.contains(p.node)) announce(p, out);

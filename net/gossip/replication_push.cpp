@@ -15,7 +15,7 @@ void replication::publish(series const& s, bool hold, instant now, actions& out)
         gathered_.count += s.count;
     } else {
         gathered_ = s;
-        push_due_ = now + push_pace::delay;
+        push_due_ = now + pace_.delay();
     }
     if (gathered_.size() >= bounds_.gathered_bytes) push_gathered(out);
 }
@@ -45,9 +45,10 @@ void replication::push(series const& s, actions& out) {
         p.known.raise(slot, s.last());
         p.offered.raise(slot, s.last());
     }
+    if (!is_whole_) report_deferred(out);
 }
 
-void replication::committed(actions& out) {
+void replication::committed(actions& out, bool may_defer) {
     if (holding() && space_.durable()[own_slot()] >= held_until_) {
         held_until_ = 0;
         auto ready = std::exchange(held_, {});
@@ -59,14 +60,21 @@ void replication::committed(actions& out) {
         }
         shown_own_ = space_.known().of(own_).number;
     }
-    // In a shard, a commit seldom has more than one entry. So reports go with the next announcement, unless they are
-    // awaited.
+    // A report alone costs a packet. In a shard, a commit seldom has more than one entry.
+    bool const defers = is_whole_ || (may_defer && pace_.expects_entry(now_));
     for (auto& p : peers_) {
-        if (!is_whole_ || now_ < p.in_a_hurry_until)
+        if (!defers || now_ < p.in_a_hurry_until) {
             report_durable(p, out);
-        else if (!p.owed.empty() && heads_due_ == instant{})
-            heads_due_ = now_ + bounds_.heads_every;
+        } else if (rare_path<"gossip: a report of the disk waits">(!p.owed.empty())) {
+            has_deferred_ = true;
+            plan_announcement(now_);
+        }
     }
+}
+
+void replication::report_deferred(actions& out) {
+    if (!std::exchange(has_deferred_, false)) return;
+    for (auto& p : peers_) report_durable(p, out);
 }
 
 void replication::report_durable(peer& p, actions& out) {

@@ -137,9 +137,29 @@ void link::put_frame(kind what, bytes_view text) {
     if (send_.next_number() % link_bounds::frames_per_key == 0) send_.rekey();
 }
 
+void link::put_parts() {
+    if (parts_.empty()) return;
+    put_frame(last, parts_);
+    parts_.clear();
+}
+
+bool link::has_room(bytes_view bytes) const {
+    return !failed_ && !closing_ && queued_bytes() + bytes.size() <= queue_max_;
+}
+
+bool link::queue_part(bytes_view part) {
+    auto const most = std::min(text_max(), message_max_);
+    if (part.size() > most) return queue(part);
+    if (!has_room(part)) return false;
+    if (parts_.size() + part.size() > most) put_parts();
+    parts_.append(part);
+    return true;
+}
+
 bool link::queue(bytes_view message) {
     if (message.size() > message_max_) fail(net_error::message_too_large, stream_->remote_address());
-    if (failed_ || closing_ || queued_bytes() + message.size() > queue_max_) return false;
+    if (!has_room(message)) return false;
+    put_parts();
     for (; message.size() > text_max(); message.remove_prefix(text_max()))
         put_frame(more, message.substr(0, text_max()));
     put_frame(last, message);
@@ -148,6 +168,7 @@ bool link::queue(bytes_view message) {
 
 bool link::try_flush() {
     if (flushing_ || failed_ || closing_) return false;
+    put_parts();
     out_.erase(0, stream_->try_write(asio::buffer(std::as_const(out_))));
     if (!out_.empty()) return false;
     if (out_.capacity() > out_kept_bytes) out_.shrink_to_fit();
@@ -162,7 +183,8 @@ awaitable<void> link::flush() {
         explicit running(bool& f) : flag(f) { flag = true; }
         ~running() { flag = false; }
     } now(flushing_);
-    while (!out_.empty()) {
+    while (queued_bytes()) {
+        put_parts();
         writing_.swap(out_);
         auto bytes = asio::buffer(std::as_const(writing_));
         try {
@@ -193,6 +215,7 @@ awaitable<void> link::close() {
     auto executor = co_await asio::this_coro::executor;
     if (failed_) co_return drop();
     if (!closing_) {
+        put_parts();
         put_frame(goodbye, {});
         closing_ = true;
         goodbye_ = clock_.make_timer(executor);

@@ -24,7 +24,8 @@
 //
 // Messages are encrypted when they are queued, and written together. Each flush needs one write, and a message needs no
 // allocation of its own.
-// State   A link has two buffers, which keep their size: up to 64 KiB for input and 256 KiB for output. Until the other
+// State   A link has buffers that keep their size: up to 64 KiB for input and for parts, and 256 KiB for output. Until
+// the other
 //         node is known, it holds only 256 bytes and that node's introduction.
 // Bounds  The first frame has 73 bytes, and an introduction at most slightly more than 1 KiB. A message has at most
 //         4.25 MiB, and the queue holds at most 8 MiB. The handshake must end within 5 s.
@@ -97,6 +98,8 @@ public:
 
     /// Encrypts the message now; the next flush() writes it. False: the queue is full or the link closed.
     [[nodiscard]] bool queue(bytes_view message);
+    /// Like queue(), but parts that are flushed together may arrive as one message. They then share its encryption.
+    [[nodiscard]] bool queue_part(bytes_view part);
     /// Writes until nothing is queued. If a flush is running already, returns at once: that one writes everything.
     awaitable<void> flush();
     /// Writes what the stream takes at once, which costs less than a coroutine. False: flush() must follow.
@@ -105,7 +108,7 @@ public:
     awaitable<void> send(bytes_view message);
     /// Counts the parts of unfinished messages too.
     std::uint64_t received_bytes() const { return received_bytes_; }
-    std::size_t queued_bytes() const { return out_.size() + writing_.size(); }
+    std::size_t queued_bytes() const { return parts_.size() + out_.size() + writing_.size(); }
 
     /// Sends a goodbye, and closes when the other node has read everything and closed too, or after close_time.
     /// Messages that still arrive are ignored. If another coroutine is waiting in receive(), close() returns without
@@ -145,6 +148,7 @@ private:
     std::size_t from_ = 0, to_ = 0;
     std::uint64_t received_bytes_ = 0;
     std::string partial_; // the first part of a message that comes in several frames
+    std::string parts_;   // not encrypted yet; they follow out_
     std::string out_, writing_;
     bool open_ = false, closing_ = false, flushing_ = false, reading_ = false;
     boost::system::error_code failed_;
@@ -163,6 +167,8 @@ private:
     awaitable<void> arrive(std::size_t least);
     std::optional<frame> next_frame();
     void put_frame(kind what, bytes_view text);
+    void put_parts();
+    bool has_room(bytes_view bytes) const;
     [[noreturn]] void broken(net_error e);
 };
 

@@ -57,7 +57,7 @@ public:
     ~tcp_stream() override { close(); }
 
     awaitable<std::size_t> read_some(asio::mutable_buffer into) override {
-        co_return co_await socket_.async_read_some(into, asio::use_awaitable);
+        return socket_.async_read_some(into, asio::use_awaitable);
     }
     awaitable<void> write(asio::const_buffer bytes) override {
         co_await asio::async_write(socket_, bytes, asio::use_awaitable);

@@ -68,6 +68,7 @@ struct mesh_options {
     std::chrono::seconds ask_after{30}, close_after{90};
     std::size_t congested_bytes = 256 << 10, queue_bytes = 4 << 20;
     std::size_t busy_entries = 12, gathered_bytes = 64 << 10; // as in replication_bounds, for gather_pushes()
+    std::chrono::milliseconds push_delay{5};                  // the same
     std::size_t tools = 32;
     std::size_t questions = 16; // the most unanswered questions of one tool; each may read a whole space
 

@@ -37,7 +37,8 @@ struct mesh::connection {
         frame.clear();
         names.write(said_now..., frame);
         ++messages_out;
-        if (over->queue(frame.view())) return true;
+        // A tool takes one answer from each frame.
+        if (remote.tool ? over->queue(frame.view()) : over->queue_part(frame.view())) return true;
         // The lost frame may have assigned numbers to names. The peer could not read later frames that use them.
         over->drop();
         return false;

@@ -44,7 +44,7 @@ public:
     std::unique_ptr<timer> next_beat; // null while the failure detector is off
     std::map<link_number, connected> links;
     std::vector<link_number> unflushed; // the links for which flush_all() is posted
-    gathered_pushes gathered{push_pace(options.busy_entries), world.clock.make_timer(executor)};
+    gathered_pushes gathered{push_pace(options.busy_entries, options.push_delay), world.clock.make_timer(executor)};
     local_spaces spaces;
     std::set<node_id> registered;
     std::shared_ptr<void const> owner_of_world;    // keeps the clock, chance and transport of `world` alive

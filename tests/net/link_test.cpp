@@ -26,6 +26,22 @@ TEST_F(link_test, two_nodes_of_a_cluster_know_each_other_and_what_they_say_arriv
     }
 }
 
+TEST_F(link_test, parts_share_a_frame_and_keep_their_order_among_whole_messages) {
+    greet_well();
+    auto &a = *called.link, &b = *answered.link;
+    std::string const half(40'000, 'h'), large(70'000, 'l');
+    EXPECT_TRUE(a.queue_part("one ") && a.queue_part("two"));
+    EXPECT_EQ(a.queued_bytes(), 7U);
+    EXPECT_TRUE(a.queue("whole") && a.queue_part(half) && a.queue_part(half) && a.queue_part("!"));
+    EXPECT_TRUE(a.queue_part(large) && a.queue_part("last"));
+    boost::asio::co_spawn(io, a.close(), [](std::exception_ptr const& e) { EXPECT_FALSE(e); });
+    for (std::string const& text : std::vector<std::string>{"one two", "whole", half, half + "!", large, "last"})
+        EXPECT_EQ(received(b), text);
+    EXPECT_EQ(receive_error(b), net_error::closed);
+    io.restart();
+    io.poll();
+}
+
 awaitable<void> echo(dunlin::link& l) {
     std::string message;
     for (int i = 0; i < 3; ++i) {

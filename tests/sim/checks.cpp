@@ -15,7 +15,7 @@ history::history(std::uint64_t s, scenario const* only, std::size_t nodes)
       c(
           what.nodes, s,
           [this](std::size_t, dunlin::options& o) {
-              o.memory(what.memory).log_budget(what.log_budget).save_delay(what.save_delay);
+              o.memory(what.memory).log_budget(what.log_budget).save_delay(what.save_delay).push_delay(what.push_delay);
               if (what.by_name) o.join(std::string(everybody) + ":1");
           },
           false) {

@@ -33,7 +33,7 @@ struct menu {
     double hits_joins = 0;  // the share of the time in which a join attracts a fault
     double one_way = 0.3, writes_ms = 60, open_pinned = 0.5, copies_p = 0.3;
     std::size_t memory = std::size_t(256) << 20, log_budget = std::size_t(256) << 20;
-    std::chrono::milliseconds save_delay{100};
+    std::chrono::milliseconds save_delay{100}, push_delay{5};
     double sync_ms = 0, failing = 0;
     std::size_t keys = 40;
     dunlin::thresholds thresholds;
@@ -163,6 +163,8 @@ inline menu draw_menu(std::uint64_t seed, scenario const* only, std::size_t node
     if (c.happens(0.7)) m.thresholds.busy_entries = std::size_t(c.below(3));
     if (c.happens(0.5)) m.thresholds.gathered_bytes = std::size_t(128) << c.below(5);
     if (c.happens(0.3)) m.thresholds.heads_fanout = 1;
+    if (c.happens(0.5)) m.thresholds.slice_calls = std::size_t(c.below(4));
+    if (c.happens(0.4)) m.push_delay = std::chrono::milliseconds(c.happens(0.2) ? 0 : 1 + c.below(100));
     return m;
 }
 

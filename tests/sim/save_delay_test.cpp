@@ -124,5 +124,74 @@ TEST(gathered_pushes, do_not_slow_a_program_that_waits_for_each_change) {
     EXPECT_LE(slow, 3);
 }
 
+/// Node 0 writes `count` times, and no write may take longer than `limit` to node 1. Returns the packets.
+std::uint64_t packets_of_writes(cluster& c, long count, nanoseconds pause, nanoseconds limit) {
+    auto const before = c.wire().carried_segments();
+    auto const first = score(c, 0, "p");
+    for (long k = 1; k <= count; ++k) {
+        add_one(c, 0);
+        c.advance(pause);
+        EXPECT_GE(score(c, 1, "p"), first + k - limit / pause) << k;
+    }
+    return c.wire().carried_segments() - before;
+}
+
+TEST(push_delay, trades_packets_for_delay_but_not_at_a_quiet_node) {
+    std::map<long, std::uint64_t> packets;
+    for (auto const delay : {0ms, 5ms, 20ms}) {
+        cluster c(2, seed(9), [delay](std::size_t, dunlin::options& o) { o.push_delay(delay); });
+        even_network(c);
+        add_one(c, 0);
+        c.advance(3s);
+        packets[delay.count()] = packets_of_writes(c, 3000, 1ms, delay);
+        c.advance(200ms);
+        packets_of_writes(c, 1, 1ms, 0ms);
+    }
+    EXPECT_GE(packets[0], 3000U);
+    EXPECT_LT(packets[5], 1000U);
+    EXPECT_LT(packets[20], packets[5] * 2 / 3);
+}
+
+TEST(push_delay, never_delays_a_wait_for_copies) {
+    cluster c(2, seed(10), [](std::size_t, dunlin::options& o) { o.push_delay(100ms); });
+    even_network(c);
+    c.advance(3s);
+    for (int k = 0; k < 300; ++k) {
+        add_one(c, 0);
+        add_one(c, 1);
+        c.advance(10ms);
+    }
+    auto const took = time_of(c, 0, [](dunlin::node& n) -> awaitable<void> {
+        auto p = co_await n.open<player>("p");
+        p->score += 1;
+        auto const r = n.seal();
+        co_await r.copies(2, 1min);
+    });
+    EXPECT_LT(took, 20ms);
+}
+
+TEST(push_delay, has_limits) {
+    cluster c(
+        1, seed(11), [](std::size_t, dunlin::options& o) { o.push_delay(101ms); }, false);
+    EXPECT_THROW(c.restart(0), boost::system::system_error);
+}
+
+TEST(disk_reports, arrive_although_the_push_that_they_wait_for_never_comes) {
+    cluster c(2, seed(12));
+    even_network(c);
+    c.advance(3s);
+    auto const space = c.node(0).space("main").body();
+    auto const own = space->context().writer();
+    for (int writes = 30; writes < 50; ++writes) { // so the last commit comes at any time after the last push
+        for (int k = 0; k < writes; ++k) {
+            add_one(c, 0);
+            add_one(c, 1);
+            c.advance(5ms);
+        }
+        c.advance(250ms);
+        EXPECT_EQ(space->machine().copies(own, space->known().of(own).number), 1U) << writes;
+    }
+}
+
 } // namespace
 } // namespace matches

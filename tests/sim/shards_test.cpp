@@ -246,6 +246,19 @@ TEST(shard_pushes, do_not_wait_if_the_program_waits_for_them) {
     }
 }
 
+TEST(shard_pushes, of_many_shards_are_confirmed_at_the_same_moments) {
+    two_holders c;
+    c.write(200, 10ms);
+    c.advance(30ms);
+    int moments = 0;
+    for (int k = 0; k < 200; ++k) {
+        auto const before = c.wire().carried_segments();
+        c.advance(10ms);
+        moments += c.wire().carried_segments() != before;
+    }
+    EXPECT_LT(moments, 20) << "there are 64 shards";
+}
+
 TEST(shard_pushes, are_confirmed_within_two_seconds_though_nobody_waits) {
     two_holders c;
     c.write(100, 1ms);

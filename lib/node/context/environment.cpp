@@ -34,6 +34,7 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_REMOVE_AFTER",
                                       "DUNLIN_NODE_MEMORY",
                                       "DUNLIN_SAVE_DELAY",
+                                      "DUNLIN_PUSH_DELAY",
                                       "DUNLIN_STOP_GRACE",
                                       "DUNLIN_PRESENCE_TIMEOUT",
                                       "DUNLIN_DETECT_FAILURES",
@@ -165,6 +166,7 @@ options options::from_env() {
     time("DUNLIN_REMOVE_AFTER", "seconds, such as 86400", 1s, [&](auto t) { o.remove_after(t); });
     bytes("DUNLIN_NODE_MEMORY", [&](auto n) { o.node_memory(n); });
     time("DUNLIN_SAVE_DELAY", "milliseconds, such as 100", 1ms, [&](auto t) { o.save_delay(t); });
+    time("DUNLIN_PUSH_DELAY", "milliseconds, such as 20", 1ms, [&](auto t) { o.push_delay(t); });
     time("DUNLIN_STOP_GRACE", "milliseconds, such as 20000", 1ms, [&](auto t) { o.stop_grace(t); });
     time("DUNLIN_PRESENCE_TIMEOUT", "seconds, such as 10", 1s, [&](auto t) { o.presence_timeout(t); });
     auto flag = [&](char const* name, auto set) {

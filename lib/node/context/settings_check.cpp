@@ -22,6 +22,9 @@ void check_settings(options const& o) {
     if (auto delay = o.save_delay(); delay < 0s || delay > 10s)
         refuse_start(node_errc::bad_option, setting_text("save_delay", std::to_string(delay.count())) +
                                                 " is not between 0 and 10,000 milliseconds");
+    if (auto delay = o.push_delay(); delay < 0s || delay > 100ms)
+        refuse_start(node_errc::bad_option, setting_text("push_delay", std::to_string(delay.count())) +
+                                                " is not between 0 and 100 milliseconds");
     if (auto grace = o.stop_grace(); grace < 0s || grace > 24h)
         refuse_start(node_errc::bad_option, setting_text("stop_grace", std::to_string(grace.count())) +
                                                 " is not between 0 and 86,400,000 milliseconds");

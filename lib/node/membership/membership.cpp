@@ -64,6 +64,7 @@ mesh_options membership::link_options() const {
         for (auto const& address : file_.former_peers())
             if (std::ranges::find(o.join, address) == o.join.end()) o.join.push_back(address);
     o.busy_entries = node_.thresholds().busy_entries;
+    o.push_delay = node_.settings.push_delay();
     o.gathered_bytes = node_.thresholds().gathered_bytes;
     return o;
 }

@@ -26,6 +26,7 @@ struct space_setup {
     std::size_t log_bytes = std::size_t(256) << 20;
     dunlin::thresholds thresholds;
     std::chrono::milliseconds sync_deadline{3000};
+    std::chrono::milliseconds push_delay{5};
     std::chrono::milliseconds presence_timeout{90'000};
     bool release_after_crash = false;
     bool trusts_clean_stop = false;    // the option is set, and the run before has stopped cleanly

@@ -13,6 +13,7 @@ void gossip_runner::own(replica& space) {
     replication_bounds bounds;
     if (setup.has_own_members) bounds.pull_quiet = sleep_time;
     bounds.busy_entries = setup.thresholds.busy_entries;
+    bounds.push_delay = setup.push_delay;
     bounds.gathered_bytes = setup.thresholds.gathered_bytes;
     bounds.heads_fanout = setup.thresholds.heads_fanout;
     contact_.own(machine_.emplace(space, context_.writer(), bounds));
@@ -59,6 +60,12 @@ void gossip_runner::act() {
 void gossip_runner::publish(series const& s, bool hold) {
     bool const may_gather = has_ticks() && context_.state.allows(activity::messages);
     run([&](auto& m, auto& out) { may_gather ? m.publish(s, hold, context_.now(), out) : m.sealed(s, hold, out); });
+}
+
+/// A node of an older release does not say when it waits for copies.
+void gossip_runner::committed() {
+    bool const may_defer = has_ticks() && context_.state.is(run_stage::serving) && context_.cluster.older_nodes.empty();
+    run([&](auto& m, auto& out) { m.committed(out, may_defer); });
 }
 
 void gossip_runner::pull_refused() {

@@ -37,6 +37,8 @@ public:
     }
     /// Passes a new entry of this node to the peers, see replication::publish().
     void publish(series const& s, bool hold);
+    /// Tells the peers which of their entries are on disk now.
+    void committed();
     /// Makes the machine ask a peer for its state, because something cannot be read here.
     void want_state() {
         machine_->want_state();
