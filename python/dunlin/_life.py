@@ -37,10 +37,7 @@ def _running_here() -> list["Life"]:
 
 
 def running_loop() -> asyncio.AbstractEventLoop | None:
-    try:
-        return asyncio.get_running_loop()
-    except RuntimeError:
-        return None
+    return asyncio._get_running_loop()  # get_running_loop() raises without one, which would slow down each atomic
 
 
 def _sync(node: _native.Node, seconds: float) -> Steps[bool]:

@@ -51,6 +51,7 @@ class Node(Space, Decisions):
         trust_clean_stop: bool | None = None,
         release_after_crash: bool | None = None,
         save_delay: Duration | None = None,
+        push_delay: Duration | None = None,
         sync_deadline: Duration | None = None,
         stop_grace: Duration | None = None,
     ) -> None:
@@ -58,7 +59,8 @@ class Node(Space, Decisions):
         given = {"data": data, "key_file": key_file, "name": name, "zone": zone, "disk": disk, **addresses}
         texts = {option: text for option, value in given.items() if (text := _text_of(option, value))}
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
-        amounts = {"save_delay": save_delay, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
+        delays = {"save_delay": save_delay, "push_delay": push_delay}
+        amounts = {**delays, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
         for option, flag in {"trust_clean_stop": trust_clean_stop, "release_after_crash": release_after_crash}.items():
             if flag not in (None, False, True):

@@ -80,6 +80,24 @@ class _Member:
         note_removal(field)
 
 
+class _ValueMember(_native.ValueMember):
+    """Its base reads it, with `from_native`. It calls `read` for a copy of an object."""
+
+    __slots__ = ("_general", "from_native", "read")
+
+    def __init__(self, of: _native.Type, name: str, form: ValueForm) -> None:
+        super().__init__(of, name)
+        self._general = _Member(name, form)
+        self.from_native = form.watched.shortest_from_native()
+        self.read = self._general.__get__
+
+    def __set__(self, instance: "Object", value: object) -> None:
+        self._general.__set__(instance, value)
+
+    def __delete__(self, instance: "Object") -> None:
+        self._general.__delete__(instance)
+
+
 class _ConvertedMember(_Member):
     """Python converts its earlier values, because the thread of the node cannot call Python."""
 
@@ -153,6 +171,8 @@ class Object(View, metaclass=_WithoutDict):
                 setattr(cls, field, _native.CounterMember(type_of(cls), field))
             elif cls._declared[field].convert:
                 setattr(cls, field, _ConvertedMember(field, form, cls._declared[field]))
+            elif isinstance(form, ValueForm):
+                setattr(cls, field, _ValueMember(type_of(cls), field, form))
             else:
                 setattr(cls, field, _Member(field, form))
         _register(cls, sharded or cls._sharded)
@@ -248,7 +268,7 @@ def _warn_of_ignored_members(cls: type[Object]) -> None:
             where = f"'{base.__name__}.{name}'"
             if name in cls._forms and base is cls:
                 continue
-            if name in cls._forms and not isinstance(value, _Member | _native.CounterMember):
+            if name in cls._forms and not isinstance(value, _Member | _ValueMember | _native.CounterMember):
                 warn(f"{where} is ignored: in '{cls.__name__}' it is a field, and begins empty")
             elif base is not cls:
                 continue

@@ -3,7 +3,8 @@
 Assigning such a value back means "restore it". Otherwise, the assignment only ends a += or |=, and must keep what
 other threads and nodes have done meanwhile.
 
-`_read_from` of a value has its parent and the time of reading. The parent of an opened object is its space.
+`_read_from` of a value has its parent and the time of reading. The parent of an opened object is its space, and its time
+does not matter.
 """
 
 import contextlib

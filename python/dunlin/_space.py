@@ -3,7 +3,7 @@
 import contextlib
 from collections.abc import Iterable, Iterator
 from contextvars import ContextVar
-from typing import Any, TypeVar, overload
+from typing import Any, TypeVar, cast, overload
 
 from . import _native, _rules
 from ._errors import error
@@ -18,6 +18,7 @@ from ._waiting import Steps, await_, only, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
+_LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
 _shard_of_method: ContextVar["Space | None"] = ContextVar("dunlin.shard", default=None)
 
 
@@ -38,6 +39,13 @@ class Space:
     async def aopen(self, cls: type[T], key: str) -> T:
         """`open` for asyncio."""
         return self._local(cls, key) or await await_(self._open(cls, key))
+
+    def open_many(self, cls: type[T], keys: Iterable[str]) -> list[T]:
+        """Like `open` for each key, in their order. The objects that are not in memory are loaded together."""
+        return wait(self._open_many(cls, keys))
+
+    async def aopen_many(self, cls: type[T], keys: Iterable[str]) -> list[T]:
+        return await await_(self._open_many(cls, keys))
 
     def create(self, cls: type[T], key: str | None = None, /, **fields: object) -> T:
         """Makes an object with these values and the defaults, in one atomic. Without a key, it gets a UUID.
@@ -217,16 +225,35 @@ class Space:
                 if not of.life.node or cls._sharded:
                     return None
                 of = of.native
-            field = of.local(cls._type, key)  # type: ignore[arg-type]
+            return of.instance(cls, cls._type, key)  # type: ignore[arg-type]
         except (TypeError, AttributeError):
             return None
-        return read_from(of, cls._of(field)) if field else None
+
+    def _open_many(self, cls: type[T], keys: Iterable[str]) -> Steps[list[T]]:
+        if isinstance(keys, str):
+            raise TypeError("open_many() takes several keys; for one, use open()")
+        type_of(cls)  # refuses what is no class of objects
+        keys = list(keys)
+        found = [self._local(cls, key) for key in keys]
+        cold = [at for at, one in enumerate(found) if one is None]
+        for first in range(0, len(cold), _LOADS_MAX):
+            some = cold[first : first + _LOADS_MAX]
+            for at, one in zip(some, (yield from self._open_together(cls, [keys[at] for at in some])), strict=True):
+                found[at] = one
+        return cast("list[T]", found)
 
     def _open(self, cls: type[T], key: str) -> Steps[T]:
+        return (yield from self._open_together(cls, [key]))[0]
+
+    def _open_together(self, cls: type[T], keys: list[str]) -> Steps[list[T]]:
         kind = type_of(cls)
         self._refuse_sharded(cls)
-        require(key, str)
-        key.encode()  # names a lone surrogate
+        for key in keys:
+            require(key, str)
+            key.encode()  # names a lone surrogate
         space = yield from self._get()
-        opened: T = read_from(space, cls._of((yield space.open(kind, key))))
+        opened = []
+        for load in [space.open(kind, key) for key in keys]:  # all begin before the first is awaited
+            field = yield load
+            opened.append(read_from(space, cls._of(field)))
         return opened

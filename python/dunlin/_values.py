@@ -549,6 +549,12 @@ class Watched(Codec):
         value = self._of.decode(b"", "") if native is None else self._of.from_native(native)
         return self._read(value) if type(value) is int else value
 
+    def shortest_from_native(self) -> Callable[[Any], Any] | None:
+        """Does what `from_native` does for a native. None if that is nothing."""
+        if type(self._of).from_native is not Codec.from_native:
+            return self.from_native
+        return self._read if self.native_type is int else None
+
     def assigned(self, value: object) -> Any:
         """`to_native` for a value that replaces another."""
         if type(value) is self._read._sum or (isinstance(value, _SUMS) and is_adding()):

@@ -126,11 +126,10 @@ void engine::require_own_process() const {
                      "this node was started before os.fork(); use it only in the child, or only in the parent"));
 }
 
-void engine::dispose(std::function<void()> destroy) {
-    if (is_forked_ || has_ended_) return void(new auto(std::move(destroy)));
-    if (std::unique_lock const locked(mutex_, std::try_to_lock); locked && !atomic_)
-        return std::exchange(destroy, nullptr)();
-    boost::asio::post(executor(), std::move(destroy));
+void engine::dispose(void* object, void (*destroy)(void*), std::shared_ptr<void> const& node) {
+    if (is_forked_ || has_ended_) return void(new auto(std::pair(object, node)));
+    if (std::unique_lock const locked(mutex_, std::try_to_lock); locked && !atomic_) return destroy(object);
+    boost::asio::post(executor(), [object, destroy, node] { destroy(object); });
 }
 
 /// Ending a turn costs far more than a change, so a busy program gets one turn for many changes.

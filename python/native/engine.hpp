@@ -51,8 +51,8 @@ public:
     any_io_executor executor();
     /// Throws in a forked child.
     void require_own_process() const;
-    /// Runs `destroy` under the lock, now or soon. In a forked child, it does nothing.
-    void dispose(std::function<void()> destroy);
+    /// Destroys the object under the lock, now or soon, and keeps `node` until then. In a forked child, both stay.
+    void dispose(void* object, void (*destroy)(void*), std::shared_ptr<void> const& node);
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
     void halt_python() { halts_python_ = true; }
     /// No handler runs after this, because the libraries of the process end next.
@@ -139,8 +139,8 @@ private:
 template <class T> class held {
 public:
     held(engine& e, std::shared_ptr<void> node, T value)
-        : engine_(&e), node_(node),
-          value_(new T(std::move(value)), [&e, node](T* last) { e.dispose([last, node] { delete last; }); }) {}
+        : engine_(&e), node_(std::move(node)),
+          value_(new T(std::move(value)), [&e, node = node_](T* last) { e.dispose(last, destroy, node); }) {}
 
     engine& its_engine() const { return *engine_; }
     /// The node itself has none above it.
@@ -164,6 +164,8 @@ private:
     engine* engine_;
     std::shared_ptr<void> node_;
     std::shared_ptr<T> value_;
+
+    static void destroy(void* value) { delete static_cast<T*>(value); }
 };
 
 } // namespace dunlin::python

@@ -1,5 +1,6 @@
 // Fields: types, and the fields of objects. Each call takes the lock once, so it is one step at its node.
 #include "bindings.hpp"
+#include "members.hpp"
 #include "states.hpp"
 #include <deque>
 #include <dunlin/dunlin.hpp>
@@ -11,66 +12,6 @@ namespace {
 dynamic_value value_for(any_field const& f, nb::handle value) { return to_value(f.get().form().value_kind, value); }
 auto values_for(any_field const& f, nb::handle all) { return to_values(f.get().form().value_kind, all); }
 
-nb::object read_count(any_field const& f, field_form::member const* inside) {
-    auto const [value, name] =
-        f.read([&](dynamic_field const& d) { return std::pair(d.view<counter>(inside).value(), d.identity(inside)); });
-    return make_count(value, name);
-}
-
-void store_count(any_field const& f, field_form::member const* inside, nb::handle count) {
-    f.change([&](dynamic_field const& d) {
-        auto const difference = take_difference(count, d.identity(inside));
-        auto& stored = d.as<counter>(inside);
-        auto const sum = wide_int(stored.value()) + difference;
-        if (saturated(sum) != sum) throw_out_of_bound("a Counter has 64 bits");
-        stored += difference;
-    });
-}
-
-/// The descriptor of a counter in a class. It is in C++, because += is the hottest path.
-struct counter_member {
-    field_form::member const* member;
-};
-
-nb::object field_of(PyObject* instance) {
-    static auto* const name = PyUnicode_InternFromString("_field");
-    return nb::getattr(instance, name);
-}
-
-template <class T> T const& unwrapped(nb::handle h) {
-    T const* found = nullptr;
-    if (!nb::try_cast(h, found, false) || !found) throw nb::type_error("this object does not come from a node");
-    return *found;
-}
-
-/// An object in a copy has a Snapshot (python/dunlin/_snapshot.py) instead of a Field. Then this is null.
-any_field const* as_field(nb::handle object) {
-    any_field const* found = nullptr;
-    return nb::try_cast(object, found, false) ? found : nullptr;
-}
-
-PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
-    if (!instance || instance == Py_None) return Py_NewRef(self);
-    try {
-        auto const object = field_of(instance);
-        auto const* const member = unwrapped<counter_member>(self).member;
-        if (auto const* const f = as_field(object)) return read_count(*f, member).release().ptr();
-        return object.attr("member")(member->name).attr("count")().release().ptr();
-    } catch (...) { return raise_in_python(), nullptr; }
-}
-
-int set_counter(PyObject* self, PyObject* instance, PyObject* value) {
-    try {
-        auto const object = field_of(instance);
-        auto const* const own = as_field(object);
-        auto const live = own ? nb::object() : object.attr("follow")();
-        auto const& f = own ? *own : unwrapped<any_field>(live);
-        auto const* const member = unwrapped<counter_member>(self).member;
-        value ? store_count(f, member, value) : f.change([&](dynamic_field const& d) { d[*member].erase(); });
-        return 0;
-    } catch (...) { return raise_in_python(), -1; }
-}
-
 void bind_types(nb::module_& m) {
     using declarations = std::vector<std::pair<std::string, std::string>>;
     bind_class<dynamic_type>(m, "Type").def("__init__",
@@ -80,13 +21,6 @@ void bind_types(nb::module_& m) {
                                                 for (auto const& [field, type] : fields) all.push_back({field, type});
                                                 new (self) dynamic_type(name, all, structs);
                                             });
-    static PyType_Slot const slots[] = {{Py_tp_descr_get, reinterpret_cast<void*>(get_counter)},
-                                        {Py_tp_descr_set, reinterpret_cast<void*>(set_counter)},
-                                        {}};
-    nb::class_<counter_member>(m, "CounterMember", nb::is_final(), nb::type_slots(slots))
-        .def("__init__", [](counter_member* self, dynamic_type const& type, std::string const& name) {
-            new (self) counter_member{&type.form().at(name)};
-        });
 }
 
 /// These bind a function of dynamic_field that takes numbers. They wrap its result if it is a field.
@@ -479,6 +413,7 @@ void bind_counters(nb::class_<any_field>& c) {
 
 void bind_fields(nb::module_& m) {
     bind_types(m);
+    bind_members(m);
     auto c = bind_class<any_field>(m, "Field");
     c.def("key", [](any_field const& f) { return f.read([](dynamic_field const& d) { return d.key(); }); })
         .def("identity", [](any_field const& f) { return f.read([](dynamic_field const& d) { return d.identity(); }); })

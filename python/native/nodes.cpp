@@ -43,6 +43,8 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
     for (auto const& [name, number] : numbers) {
         if (name == "save_delay")
             o.save_delay(in_ms(number));
+        else if (name == "push_delay")
+            o.push_delay(in_ms(number));
         else if (name == "trust_clean_stop")
             o.trust_clean_stop(number != 0);
         else if (name == "release_after_crash")

@@ -1,5 +1,6 @@
 // Spaces: objects, atomics, receipts, watches and queries, also those of sharded spaces.
 #include "bindings.hpp"
+#include "members.hpp"
 #include "values.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/shards/offers.hpp>
@@ -39,7 +40,7 @@ template <class T, class F> auto outside_atomic(held<T> const& of, F f) {
 object_watch::when when_of(bool saved) { return saved ? object_watch::when::saved : object_watch::when::applied; }
 
 /// Nothing if the caller must wait for open(), which also waits for the cluster, and refuses a bad key.
-std::optional<held<dynamic_field>> object_at_once(any_space const& s, dynamic_type type, std::string const& key) {
+std::optional<any_field> object_at_once(any_space const& s, dynamic_type type, std::string const& key) {
     engine::access const locked(s.its_engine());
     auto const& all = s.get();
     if (locked.is_in_atomic()) return s.with(all.open_now(type, key));
@@ -48,11 +49,18 @@ std::optional<held<dynamic_field>> object_at_once(any_space const& s, dynamic_ty
     return found ? std::optional(s.with(std::move(found))) : std::nullopt;
 }
 
+nb::object instance_at_once(nb::pointer_and_handle<any_space> s, nb::type_object const& cls, dynamic_type type,
+                            std::string const& key) {
+    auto found = object_at_once(*s.p, type, key);
+    return found ? make_instance(cls, std::move(*found), s.h) : nb::none();
+}
+
 void bind_objects(nb::module_& m) {
     bind_class<any_space>(m, "Space")
         .def("name", [](any_space const& s) { return s.get().space().name(); })
         .def("declare", [](any_space const& s, dynamic_type type) { s.read([&](auto& all) { all.declare(type); }); })
         .def("local", object_at_once)
+        .def("instance", instance_at_once)
         .def("is_synced", [](any_space const& s) { return s.read([](auto& all) { return all.space().synced(); }); })
         .def("sync",
              [](any_space const& s) {

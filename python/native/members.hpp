@@ -1,0 +1,17 @@
+// Members: the instances of Python's classes, and the descriptors of their fields. Each request uses them many times,
+// so they are in C++. python/dunlin/_object.py has the rest.
+#pragma once
+#include "states.hpp"
+
+namespace dunlin::python {
+
+/// An instance of a subclass of dunlin.Object, for an object that was opened in `space`.
+nb::object make_instance(nb::handle cls, any_field field, nb::handle space);
+
+/// For a counter, or with `inside` for that member of a struct.
+nb::object read_count(any_field const& f, field_form::member const* inside);
+void store_count(any_field const& f, field_form::member const* inside, nb::handle count);
+
+void bind_members(nb::module_& m);
+
+} // namespace dunlin::python
