@@ -1,4 +1,4 @@
-# The programs of `./run bench stack`, `cluster` and `decisions`, and a short run of each as a test. The tests ignore the timings.
+# The programs of `./run bench request`, `stack`, `cluster` and `decisions`, and a short run of each as a test. The tests ignore the timings.
 # All sides must start, give the right answers and exit. A test is skipped if the servers that it compares with are not installed.
 set(ahead dunlin_ahead) # these programs are built alone, so they do not use the precompiled headers of the tests
 dunlin_program(stack_service benchmarks/stack/service.cpp)
@@ -7,18 +7,27 @@ dunlin_program(spaces_node benchmarks/cluster/spaces_node.cpp)
 dunlin_program(decisions_node benchmarks/cluster/decisions_node.cpp)
 dunlin_program(shards_node benchmarks/cluster/shards_node.cpp)
 target_link_libraries(shards_node PRIVATE dunlin_gateway)
-add_dependencies(long stack_service shards_node spaces_node decisions_node)
+dunlin_program(request_dunlin benchmarks/request/on_dunlin.cpp)
+dunlin_program(request_sqlite benchmarks/request/on_sqlite.cpp)
+target_link_libraries(request_sqlite PRIVATE ${sqlite})
+add_dependencies(long stack_service shards_node spaces_node decisions_node request_dunlin request_sqlite)
 
-# Only this competitor needs hiredis. Without it, the test compares the other two sides.
+# Only these competitors need hiredis. Without it, the test of the stack compares the other two sides.
 find_path(hiredis_INCLUDE_DIR hiredis/async.h)
 find_library(hiredis_LIBRARY NAMES hiredis)
 mark_as_advanced(hiredis_INCLUDE_DIR hiredis_LIBRARY)
 set(redis_side)
 if(hiredis_INCLUDE_DIR AND hiredis_LIBRARY)
   dunlin_program(stack_redis_service benchmarks/stack/redis_service.cpp)
-  target_include_directories(stack_redis_service SYSTEM PRIVATE ${hiredis_INCLUDE_DIR})
-  target_link_libraries(stack_redis_service PRIVATE ${hiredis_LIBRARY})
-  add_dependencies(long stack_redis_service)
+  dunlin_program(request_redis benchmarks/request/on_redis.cpp)
+  foreach(program stack_redis_service request_redis)
+    target_include_directories(${program} SYSTEM PRIVATE ${hiredis_INCLUDE_DIR})
+    target_link_libraries(${program} PRIVATE ${hiredis_LIBRARY})
+    add_dependencies(long ${program})
+  endforeach()
+  dunlin_test(long bench_request /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/request/request.py --only cpp
+    --programs $<TARGET_FILE_DIR:request_dunlin> --folder ${PROJECT_BINARY_DIR} --rounds 1 --scale 0.05)
+  set_tests_properties(bench_request PROPERTIES SKIP_RETURN_CODE 2)
   set(redis_side --redis-service $<TARGET_FILE:stack_redis_service>)
 endif()
 

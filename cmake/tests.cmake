@@ -20,7 +20,7 @@
 #   tests/web/, js/test/                         js_service, and tests in Node.js: see cmake/web.cmake
 #   tests/python/                                python_peer: see cmake/python.cmake
 #   tests/soak/                                  soak_service: see cmake/soak.cmake
-#   benchmarks/stack/, benchmarks/cluster/       stack_service, decisions_node and others: see cmake/stack.cmake
+#   benchmarks/{request,stack,cluster}/          stack_service, decisions_node and others: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
 #
 # Any other source file in these folders is linked into each program of its folder.

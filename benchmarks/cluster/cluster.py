@@ -32,9 +32,11 @@ figure = servers.figure
 class Row(NamedTuple):
     nodes: int
     rate: int | None  # increments a second; None is as fast as possible
+    push_delay: int | None = None  # in milliseconds; None is the default
 
     def title(self) -> str:
-        return f"{self.nodes} nodes, " + (f"{self.rate:,} writes a second" if self.rate else "as fast as possible")
+        load = f"{self.rate:,} writes a second" if self.rate else "as fast as possible"
+        return f"{self.nodes} nodes, {load}" + (f", `push_delay` {self.push_delay} ms" if self.push_delay else "")
 
 
 class Cost(NamedTuple):
@@ -83,8 +85,8 @@ def measure_row(row: Row, clusters: list[Cluster], wanted: argparse.Namespace) -
             f"| {figure(redis.rate)} | {figure(dunlin.rate)} |")
 
 
-def print_costs(lines: list[str]) -> None:
-    head = "| Cluster and load | CPU time per write, µs: Redis | dunlin | Ratio | Writes per second: Redis | dunlin |"
+def print_costs(title: str, lines: list[str]) -> None:
+    head = f"| {title} | CPU time per write, µs: Redis | dunlin | Ratio | Writes per second: Redis | dunlin |"
     print("\n".join([head, "|---" * 6 + "|", *lines]), end="\n\n", flush=True)
 
 
@@ -92,10 +94,11 @@ def writes(wanted: argparse.Namespace, folder: str) -> None:
     lines = []
     for row in wanted.rows:
         with ExitStack() as stack:
+            settings = [f"DUNLIN_PUSH_DELAY={row.push_delay}"] if row.push_delay else []
             clusters = [Redis(new_side(stack, "Redis", folder), row.nodes),
-                        Dunlin(new_side(stack, "dunlin", folder), wanted.service, row.nodes)]
+                        Dunlin(new_side(stack, "dunlin", folder), wanted.service, row.nodes, settings)]
             lines.append(measure_row(row, clusters, wanted))
-    print_costs(lines)
+    print_costs("Cluster and load", lines)
 
 
 def shards(wanted: argparse.Namespace, folder: str) -> None:
@@ -103,7 +106,7 @@ def shards(wanted: argparse.Namespace, folder: str) -> None:
     with ExitStack() as stack:
         redis = RedisCluster(new_side(stack, "Redis Cluster", folder), nodes)
         dunlin = ShardedDunlin(new_side(stack, "shards", folder), wanted.shards_node, nodes)
-        print_costs([measure_row(Row(nodes, rate), [redis, dunlin], wanted) for rate in (1000, None)])
+        print_costs("Sharded", [measure_row(Row(nodes, rate), [redis, dunlin], wanted) for rate in (1000, None)])
         times = [float(dunlin.page(dunlin.ports[0], "/latency")) for _ in range(wanted.rounds)]
         print(f"A call to another node takes {figure(statistics.median(times))} µs.\n", flush=True)
 
@@ -196,8 +199,8 @@ def positive(text: str) -> int:
 
 
 def nodes_and_rate(text: str) -> Row:
-    nodes, rate = text.split(":")
-    return Row(positive(nodes), None if rate == "max" else positive(rate))
+    nodes, rate, *delay = text.split(":", 2)
+    return Row(positive(nodes), None if rate == "max" else positive(rate), *map(positive, delay))
 
 
 def rows(text: str) -> list[Row]:
@@ -218,8 +221,8 @@ def read_arguments() -> argparse.Namespace:
     add("--folder", type=Path, default=TOP / "build", help="where the nodes keep their data (default: build)")
     add = parser.add_argument_group("writes and shards").add_argument
     add("--holders", type=positive, default=12, help="the nodes of the part shards, 6 or more (default: %(default)s)")
-    add("--rows", type=rows, default="3:1000,6:1000,3:max,12:max", metavar="NODES:RATE,...",
-        help="RATE is writes a second, or max (default: %(default)s)")
+    add("--rows", type=rows, default="3:1000,3:1000:20,3:max,12:1000,12:max,12:max:20", metavar="NODES:RATE[:MS],...",
+        help="RATE is writes a second, or max; MS is the push_delay (default: %(default)s)")
     add("--rounds", type=positive, default=3, help="default: %(default)s")
     add("--seconds", type=positive, default=3, help="for each row, side and round (default: %(default)s)")
     add = parser.add_argument_group("idle and spaces").add_argument

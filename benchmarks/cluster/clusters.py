@@ -7,7 +7,7 @@ import subprocess
 import sys
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from io import BufferedRWPair
 from pathlib import Path
@@ -101,11 +101,11 @@ class Cluster(ABC):
 class Dunlin(Cluster):
     """Nodes of benchmarks/stack/service.cpp. Each takes writes over HTTP, and answers before it saves them."""
 
-    def __init__(self, side: servers.Side, program: Path, nodes: int) -> None:
+    def __init__(self, side: servers.Side, program: Path, nodes: int, settings: Iterable[str] = ()) -> None:
         super().__init__(side, [])
-        first = None
+        first, command = None, ["env", *settings, program]
         for i in range(nodes):
-            web, link = servers.start_node(side, f"node {i}", [program], first).split()
+            web, link = servers.start_node(side, f"node {i}", command, first).split()
             self.ports.append(int(web.rsplit(":", 1)[1]))
             first = first or link
         self.wait_for_links()

@@ -22,12 +22,13 @@ TOP = Path(__file__).resolve().parents[2]
 OUTPUT = TOP / "build" / "page"
 DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
-WHOLE_SECONDS = 1180
+WHOLE_SECONDS = 1780
 # In order; the last part gets the rest.
-PART_SECONDS = {"stack": 180, "cluster": 180, "decisions": 480, "peers": 270, "dunlin": WHOLE_SECONDS}
+PART_SECONDS = {"request": 240, "stack": 180, "cluster": 480, "decisions": 480, "peers": 270, "dunlin": WHOLE_SECONDS}
 QUICK_SECONDS = 45  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
                   "redis-tools": "Redis", "libhiredis-dev": "hiredis", "wrk": "wrk"}
+REQUEST_PACKAGES = {"redis-tools": "Redis", "libhiredis-dev": "hiredis", "python3": "Python", "python3-redis": "redis-py"}
 CLUSTER_PACKAGES = {"redis-tools": "Redis", "wrk": "wrk"}
 
 
@@ -85,6 +86,12 @@ class Run:
         say(problem)
         self.problems.append(problem)
 
+    def request(self, deadline: float) -> str:
+        rounds, scale = (1, 0.05) if self.is_short else (3, 1)
+        printed = execute("request", [sys.executable, "-B", TOP / "benchmarks/request/request.py", f"--rounds={rounds}",
+                                      f"--scale={scale}", f"--programs={self.programs}", f"--folder={DATA}"], deadline)
+        return f"{printed.strip()}\n\nRounds: {rounds}. Versions: {machine.package_versions(REQUEST_PACKAGES)}."
+
     def stack(self, deadline: float) -> str:
         rounds = 1 if self.is_short else 3
         printed = execute("stack", [sys.executable, "-B", TOP / "benchmarks/stack/bench.py",
@@ -97,8 +104,9 @@ class Run:
 
     def cluster(self, deadline: float) -> str:
         rounds, seconds = (1, 1) if self.is_short else (3, 2)
-        printed = execute("cluster", [sys.executable, "-B", TOP / "benchmarks/cluster/cluster.py", "writes",
+        printed = execute("cluster", [sys.executable, "-B", TOP / "benchmarks/cluster/cluster.py", "writes", "shards",
                                       f"--service={self.programs / 'stack_service'}", f"--seconds={seconds}",
+                                      f"--shards-node={self.programs / 'shards_node'}",
                                       f"--rounds={rounds}", f"--folder={DATA}"], deadline)
         return (f"{printed.strip()}\n\n"
                 f"Rounds: {rounds}, of {seconds} s each. Versions: {machine.package_versions(CLUSTER_PACKAGES)}.")

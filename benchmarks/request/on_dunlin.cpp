@@ -1,0 +1,90 @@
+// The request of request.hpp on dunlin. A node with DUNLIN_JOIN only receives the changes. The first line of the output
+// is the node's address.
+#include "request.hpp"
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/posix/stream_descriptor.hpp>
+#include <boost/asio/read_until.hpp>
+#include <dunlin/dunlin.hpp>
+
+namespace request_bench {
+namespace asio = boost::asio;
+
+struct item {
+    dunlin::latest<std::string> name;
+    dunlin::latest<std::int64_t> link;
+    dunlin::counter count;
+};
+DUNLIN_OBJECT(item, name, link, count)
+
+asio::awaitable<std::int64_t> request(dunlin::node& node, std::int64_t from, bool saves) {
+    std::int64_t sum = 0;
+    std::array<dunlin::ref<item>, steps.size()> changed;
+    for (std::size_t step = 0; step < steps.size(); ++step) {
+        std::int64_t links = 0;
+        for (std::int64_t k = 0; k < steps[step]; ++k) {
+            auto one = co_await node.open<item>(std::to_string(item_at(from, k)));
+            links += one->link.value();
+            sum += std::ssize(one->name.value()) + one->count.value();
+            if (!k) changed[step] = std::move(one);
+        }
+        sum += from = links;
+    }
+    auto const made = node.atomic([&] {
+        for (auto const& one : changed) one->count += 1;
+    });
+    if (saves) co_await made.saved();
+    co_return sum;
+}
+
+asio::awaitable<void> fill(dunlin::node& node) {
+    for (std::int64_t k = 0; k < items; ++k) {
+        auto const one = co_await node.open<item>(std::to_string(k));
+        one->name = name_of(k);
+        one->link = link_of(k);
+    }
+    co_await node.seal().saved();
+}
+
+asio::awaitable<std::int64_t> total(dunlin::node& node) {
+    std::vector<std::string> keys;
+    for (std::int64_t k = 0; k < items; ++k) keys.push_back(std::to_string(k));
+    auto const all = co_await node.open_many<item>(keys);
+    std::int64_t sum = 0;
+    for (auto const& one : all) sum += one->count.value();
+    co_return sum;
+}
+
+asio::awaitable<void> serve_node(dunlin::node& node, bool is_first) {
+    co_await node.start();
+    if (is_first) co_await fill(node);
+    std::cout << node.address() << std::endl;
+    asio::posix::stream_descriptor input(node.executor(), STDIN_FILENO);
+    std::int64_t number = 0;
+    for (std::string line;; line.clear()) {
+        auto buffer = asio::dynamic_buffer(line);
+        co_await asio::async_read_until(input, buffer, '\n', asio::use_awaitable);
+        command const next(line);
+        std::int64_t sum = 0;
+        if (next.is_total()) sum = co_await total(node);
+        for (std::int64_t k = 0; k < next.count; ++k) {
+            auto const read = co_await request(node, number++, next.saves());
+            sum += read;
+            // Only a program that does nothing else can be faster than the disk.
+            if (k % 256 == 0) co_await node.ready();
+        }
+        std::cout << sum << std::endl;
+    }
+}
+} // namespace request_bench
+
+int main() {
+    return request_bench::status_of([] {
+        boost::asio::io_context io{1};
+        auto const settings = dunlin::options::from_env();
+        dunlin::node node{io.get_executor(), settings};
+        boost::asio::co_spawn(io, request_bench::serve_node(node, settings.join().empty()),
+                              [](std::exception_ptr const& e) { std::rethrow_exception(e); });
+        io.run();
+    });
+}
