@@ -3,7 +3,7 @@
 import contextlib
 from collections.abc import Iterable, Iterator
 from contextvars import ContextVar
-from typing import Any, TypeVar, cast, overload
+from typing import Any, TypeVar, overload
 
 from . import _native, _rules
 from ._errors import error
@@ -42,10 +42,12 @@ class Space:
 
     def open_many(self, cls: type[T], keys: Iterable[str]) -> list[T]:
         """Like `open` for each key, in their order. The objects that are not in memory are loaded together."""
-        return wait(self._open_many(cls, keys))
+        keys, found = self._local_many(cls, keys)
+        return found if all(found) else wait(self._open_missing(cls, keys, found))
 
     async def aopen_many(self, cls: type[T], keys: Iterable[str]) -> list[T]:
-        return await await_(self._open_many(cls, keys))
+        keys, found = self._local_many(cls, keys)
+        return found if all(found) else await await_(self._open_missing(cls, keys, found))
 
     def create(self, cls: type[T], key: str | None = None, /, **fields: object) -> T:
         """Makes an object with these values and the defaults, in one atomic. Without a key, it gets a UUID.
@@ -229,18 +231,26 @@ class Space:
         except (TypeError, AttributeError):
             return None
 
-    def _open_many(self, cls: type[T], keys: Iterable[str]) -> Steps[list[T]]:
+    def _local_many(self, cls: type[T], keys: Iterable[str]) -> tuple[list[str], list[Any]]:
+        """The keys, and what `_local` gives for each."""
         if isinstance(keys, str):
             raise TypeError("open_many() takes several keys; for one, use open()")
-        type_of(cls)  # refuses what is no class of objects
-        keys = list(keys)
-        found = [self._local(cls, key) for key in keys]
+        of, kind, keys = self._of, type_of(cls), list(keys)
+        if isinstance(of, Part) and (not of.life.node or cls._sharded):
+            return keys, [None] * len(keys)
+        instance = (of.native if isinstance(of, Part) else of).instance
+        try:
+            return keys, [instance(cls, kind, key) for key in keys]
+        except TypeError:
+            return keys, [None] * len(keys)
+
+    def _open_missing(self, cls: type[T], keys: list[str], found: list[Any]) -> Steps[list[T]]:
         cold = [at for at, one in enumerate(found) if one is None]
         for first in range(0, len(cold), _LOADS_MAX):
             some = cold[first : first + _LOADS_MAX]
             for at, one in zip(some, (yield from self._open_together(cls, [keys[at] for at in some])), strict=True):
                 found[at] = one
-        return cast("list[T]", found)
+        return found
 
     def _open(self, cls: type[T], key: str) -> Steps[T]:
         return (yield from self._open_together(cls, [key]))[0]
