@@ -1,6 +1,6 @@
 """Counts the instructions and allocations of the hottest paths, with callgrind, and compares them with counts.json.
 
-Unlike times, these hardly depend on the machine or its load. They do depend on the compiler and the libraries, and they
+These depend much less on the machine and its load than times do. They depend on the compiler and the libraries, and
 leave out the kernel. Ends with status 1 if a count has grown by more than a tenth.
 """
 
