@@ -2,6 +2,7 @@
 // open_many().
 #include "cluster_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/io_context.hpp>
 #include <boost/asio/post.hpp>
 #include <dunlin/lib/dynamic.hpp>
 
@@ -130,18 +131,25 @@ awaitable<void> add_a_hundred(dunlin::node& n) {
     p->score += 100;
 }
 
-TEST(warm_open, does_not_bring_another_coroutine_into_an_atomic) {
-    cluster c(1, seed(6));
-    fill_players(c, 1);
-    c.run(0, [](dunlin::node& n) -> awaitable<void> {
-        n.atomic([&] {
-            asio::co_spawn(n.executor(), add_a_hundred(n), [](std::exception_ptr const& e) { EXPECT_FALSE(e); });
-            return false;
-        });
-        co_return;
+awaitable<void> spawn_in_an_undone_atomic(dunlin::node& n) {
+    auto const p = co_await n.open<player>("p0");
+    n.atomic([&] {
+        asio::co_spawn(n.executor(), add_a_hundred(n), [](std::exception_ptr const& e) { EXPECT_FALSE(e); });
+        return false;
     });
-    c.advance(1ms);
-    EXPECT_EQ(score(c, 0, "p0"), 101);
+    for (int k = 0; k < 20; ++k) co_await asio::post(n.executor(), asio::use_awaitable);
+    EXPECT_EQ(p->score.value(), 100);
+    co_await n.stop();
+}
+
+/// It needs an io_context, because the simulator never begins a coroutine inside of co_spawn().
+TEST(warm_open, does_not_bring_another_coroutine_into_an_atomic) {
+    asio::io_context io;
+    dunlin::node n(io.get_executor());
+    bool has_ended = false;
+    asio::co_spawn(io, spawn_in_an_undone_atomic(n), [&](std::exception_ptr const& e) { has_ended = !e; });
+    io.run();
+    EXPECT_TRUE(has_ended);
 }
 
 awaitable<error_code> failure_of_open(dunlin::node& n, std::string key) {
