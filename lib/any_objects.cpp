@@ -83,8 +83,8 @@ any_watch& any_watch::operator=(any_watch&&) noexcept = default;
 any_watch::~any_watch() = default;
 
 call_start<std::optional<std::string>> any_watch::waiting() const {
-    return [s = not_empty(state_, "watch").get()](auto who) {
-        auto handler = handler_of(std::move(who));
+    return [s = not_empty(state_, "watch").get(), to = state_->of.space_->executor()](auto who) {
+        auto handler = handler_of(std::move(who), to);
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto changed = [of = s->of, h = std::move(handler)](boost::system::error_code ec,
                                                             std::optional<change_record> change) mutable {
@@ -102,8 +102,8 @@ any_type_watch::any_type_watch(std::shared_ptr<space_body> space, object_type& t
     : space_(std::move(space)), changes_(std::make_unique<object_watch>(space_, nullptr, &type, w)) {}
 
 call_start<std::optional<changed_object>> any_type_watch::waiting() const {
-    return [of = not_empty(changes_, "watch").get()](auto who) {
-        auto handler = handler_of(std::move(who));
+    return [of = not_empty(changes_, "watch").get(), to = space_->executor()](auto who) {
+        auto handler = handler_of(std::move(who), to);
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto changed = [h = std::move(handler)](boost::system::error_code ec,
                                                 std::optional<change_record> change) mutable {
@@ -158,7 +158,7 @@ std::vector<any_field> any_objects::fields(std::string const& type) const {
 /// A call that waits for the cluster, and then runs f(space, type, done). An error comes with the value `none`.
 template <class Value, class F>
 static call_start<Value> call_with_type(space const& s, std::string name, Value none, F f) {
-    return call_with_callback<Value>([s, name = std::move(name), none, f = std::move(f)](auto done) {
+    return call_with_callback<Value>(s.executor(), [s, name = std::move(name), none, f = std::move(f)](auto done) {
         when_ready(s, [body = s.body(), name, none, f, done](boost::system::error_code ec) {
             auto* const type = ec ? nullptr : known_type(*body, name, ec);
             type ? f(body, *type, done) : done(ec, none);

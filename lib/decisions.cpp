@@ -28,7 +28,8 @@ error_code check_text(std::string_view text, char const* advice) {
 template <class Value, class Read> call_start<Value>
 asking(shared_decisions body, owned_error refused, deciding::request r, std::chrono::nanoseconds deadline, Read read) {
     return [body = std::move(body), refused, r = std::move(r), deadline, read](auto who) {
-        auto done = [to = body->context().setup.executor, handler = handler_of(std::move(who)),
+        auto done = [to = body->context().setup.executor,
+                     handler = handler_of(std::move(who), body->context().setup.executor),
                      read](error_code ec, decision_result answer) mutable {
             Value value = ec ? Value() : read(answer, ec);
             if constexpr (std::is_same_v<Value, nothing>)
@@ -102,7 +103,8 @@ call_start<std::optional<std::string>> node::finding_holder(std::string_view kin
 }
 
 call_start<nothing> node::forcing() const {
-    return [b = body()->decisions.body()](auto who) { b->force(handler_of(std::move(who))); };
+    return
+        [b = body()->decisions.body()](auto who) { b->force(handler_of(std::move(who), b->context().setup.executor)); };
 }
 
 // ---- sequences
@@ -111,7 +113,7 @@ unique_numbers node::sequence(std::string name) const { return {body()->decision
 
 call_start<std::uint64_t> unique_numbers::taking(std::chrono::nanoseconds deadline) const {
     return [body = not_empty(body_, "sequence"), name = name_, deadline](auto who) {
-        auto handler = handler_of(std::move(who));
+        auto handler = handler_of(std::move(who), body->context().setup.executor);
         if (auto const why = check_name("the sequence", name))
             return refuse_call(body->context().setup.executor, std::move(handler), why);
         body->next_number("sequence/" + name, body->deadline_after(deadline), std::move(handler));
@@ -152,7 +154,7 @@ call_start<std::int64_t> decided_stock::counting(std::chrono::nanoseconds deadli
 
 call_start<std::shared_ptr<deciding::tenure>> node::owning(std::string name, std::chrono::nanoseconds deadline) const {
     return [b = body()->decisions.body(), name = std::move(name), deadline](auto who) {
-        auto handler = handler_of(std::move(who));
+        auto handler = handler_of(std::move(who), b->context().setup.executor);
         if (auto const why = check_name("the name", name))
             return refuse_call(b->context().setup.executor, std::move(handler), why);
         b->own(deciding::owner_key(name), deadline, std::move(handler));
@@ -176,7 +178,8 @@ std::string const& ownership::value() const { return not_empty(tenure_, "ownersh
 call_start<nothing> ownership::storing(std::string value, std::chrono::nanoseconds deadline) const {
     return [t = not_empty(tenure_, "ownership"), value = std::move(value), deadline](auto who) {
         auto const body = t->body.lock();
-        if (!body || !t->is_valid()) return refuse_call(t->executor, handler_of(std::move(who)), node_errc::not_owner);
+        if (!body || !t->is_valid())
+            return refuse_call(t->executor, handler_of(std::move(who), t->executor), node_errc::not_owner);
         auto const refused = value.size() > deciding::value_bytes_most
                                  ? bad_call("an owner can store at most 64 KiB; keep the rest in an object")
                                  : error_code();
@@ -192,7 +195,7 @@ call_start<nothing> ownership::storing(std::string value, std::chrono::nanosecon
 call_start<nothing> ownership::ending() const {
     return [weak = std::weak_ptr(not_empty(tenure_, "ownership")), to = tenure_->executor](auto who) {
         auto const t = weak.lock();
-        t ? t->when_ended(handler_of(std::move(who))) : post_answer(to, handler_of(std::move(who)), {});
+        t ? t->when_ended(handler_of(std::move(who), to)) : post_answer(to, handler_of(std::move(who), to), {});
     };
 }
 
@@ -201,7 +204,7 @@ call_start<nothing> ownership::releasing(std::chrono::nanoseconds deadline) cons
     return [t = not_empty(tenure_, "ownership"), deadline](auto who) {
         t->release();
         auto const body = t->body.lock();
-        if (!body) return refuse_call(t->executor, handler_of(std::move(who)), node_errc::stopped);
+        if (!body) return refuse_call(t->executor, handler_of(std::move(who), t->executor), node_errc::stopped);
         asking<nothing>(body, {}, {decision::disown, t->key, {}, {}, t->token}, deadline, any_outcome)(std::move(who));
     };
 }

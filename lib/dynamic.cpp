@@ -7,23 +7,8 @@
 
 namespace dunlin {
 
-namespace {
-/// Makes a call that passes the value of `inner` through `f`.
-template <class Value, class Inner, class F> call_start<Value> converted(call_start<Inner> inner, F f) {
-    return [inner = std::move(inner), f](auto who) {
-        auto handler = handler_of(std::move(who));
-        auto slot = boost::asio::get_associated_cancellation_slot(handler);
-        auto answer = [f, h = std::move(handler)](boost::system::error_code ec, Inner value) mutable {
-            std::move(h)(ec, ec ? Value() : f(std::move(value)));
-        };
-        wait_for<void(boost::system::error_code, Inner)>(boost::asio::bind_cancellation_slot(slot, std::move(answer)),
-                                                         inner);
-    };
-}
-} // namespace
-
 call_start<std::optional<dynamic_change>> dynamic_watch::waiting() const {
-    auto const named = [type = type_](std::optional<reported_change> const& c) -> std::optional<dynamic_change> {
+    auto const named = [type = type_](auto&, std::optional<reported_change> const& c) -> std::optional<dynamic_change> {
         if (!c) return std::nullopt;
         dynamic_change what{c->record.key, {}, c->record.erased, c->record.remote};
         for (unsigned number = 0; auto const& m : type->members)
@@ -171,7 +156,7 @@ std::optional<dynamic_ref> dynamic_objects::opening::answer_now() const {
 
 call_start<dynamic_ref> dynamic_objects::opening::start() const {
     return converted<dynamic_ref>(
-        object_.start(), [type = type_](pinned object) { return dynamic_ref(std::move(object), type.form()); });
+        object_.start(), [type = type_](auto&, pinned object) { return dynamic_ref(std::move(object), type.form()); });
 }
 
 static awaitable<std::vector<dynamic_ref>> with_form(dynamic_type type, awaitable<std::vector<pinned>> loading) {

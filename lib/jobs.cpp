@@ -78,7 +78,7 @@ call_start<receipt> changing_job(space const& main, std::string const& queue, st
                                  boost::system::error_code refused, job_change const& change) {
     if (!refused) refused = deciding::check_name("the job", id);
     return [main, queue, id, refused = owned_error(refused), change](auto who) {
-        auto const h = shared_handler_of(std::move(who));
+        auto const h = shared_handler_of(std::move(who), main.executor());
         if (refused) return refuse_call(main.executor(), std::move(*h), refused);
         auto const answer = [h](boost::system::error_code ec, receipt const& made) { std::move (*h)(ec, made); };
         auto opened = [main, queue, id, answer, change](boost::system::error_code failed, object* o) {
@@ -201,7 +201,7 @@ call_start<receipt> job_queue::retrying(std::string id) const {
 
 call_start<std::vector<queued_job>> job_queue::listing_failed(std::size_t limit) const {
     return [main = main_, prefix = name_ + "/", limit](auto who) {
-        auto const h = shared_handler_of(std::move(who));
+        auto const h = shared_handler_of(std::move(who), main.executor());
         auto listed = [to = main.executor(), h, prefix, limit](boost::system::error_code ec, auto all) {
             std::vector<queued_job> jobs;
             for (auto& [key, job] : all) {

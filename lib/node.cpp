@@ -20,7 +20,7 @@ std::shared_ptr<node_body> make_body(any_io_executor executor, options const& o,
 template <class Value, class Make>
 call_start<Value> procedure_call(space const& main, std::weak_ptr<node_body> weak, Make make) {
     return [main, weak, make](auto who) {
-        auto const h = shared_handler_of(std::move(who));
+        auto const h = shared_handler_of(std::move(who), main.executor());
         main.when_synced([weak, make, h, to = main.executor()](boost::system::error_code failed) {
             auto const body = weak.lock();
             if (!failed && (!body || body->context.state.has_ended())) failed = node_errc::stopped;
@@ -64,14 +64,14 @@ node::~node() {
 }
 
 call_start<nothing> node::starting() const {
-    return [b = body()](auto who) { b->start(handler_of(std::move(who))); };
+    return [b = body()](auto who) { b->start(handler_of(std::move(who), b->context.executor)); };
 }
 
 /// Posts to the node's executor if another thread runs it: many programs end with node.stop(use_future).get() in
 /// main().
 call_start<nothing> node::stopping() const {
     return [b = body()](auto who) {
-        auto stop = [weak = std::weak_ptr(b), handler = handler_of(std::move(who))]() mutable {
+        auto stop = [weak = std::weak_ptr(b), handler = handler_of(std::move(who), b->context.executor)]() mutable {
             if (auto alive = weak.lock()) return alive->stop(std::move(handler));
             std::move(handler)(node_errc::stopped); // the node was destroyed meanwhile, and did not save everything
         };
@@ -86,14 +86,14 @@ call_start<nothing> node::stopping() const {
 call_start<nothing> node::removing(std::string member, bool is_forced) const {
     return [b = body(), member = std::move(member), is_forced](auto who) {
         thread_check::scope const inside(*b->context.threads);
-        b->context.tasks.spawn(remove_or_throw(*b, member, is_forced), handler_of(std::move(who)));
+        b->context.tasks.spawn(remove_or_throw(*b, member, is_forced), handler_of(std::move(who), b->context.executor));
     };
 }
 
 call_start<nothing> node::leaving(std::chrono::nanoseconds deadline) const {
     return [b = body(), deadline](auto who) {
         thread_check::scope const inside(*b->context.threads);
-        b->context.tasks.spawn(start_and_leave(*b, deadline), handler_of(std::move(who)));
+        b->context.tasks.spawn(start_and_leave(*b, deadline), handler_of(std::move(who), b->context.executor));
     };
 }
 

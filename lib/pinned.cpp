@@ -85,7 +85,7 @@ void pinned::copy_to(struct_ops const& type, void* to) const {
 call_start<receipt> pinned::spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const {
     own_space();
     return [self = *this, &from, n, deadline](auto who) {
-        auto handler = handler_of(std::move(who));
+        auto handler = handler_of(std::move(who), self.space_->executor());
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto spent = [space = std::weak_ptr(self.space_), h = std::move(handler)](boost::system::error_code ec,
                                                                                   dot at) mutable {

@@ -29,16 +29,10 @@ std::shared_ptr<page_handler> asked_by(page_handler handler, any_io_executor to)
 
 /// Makes a call that passes the page of `inner` through `f`.
 template <class Value, class F> call_start<Value> from_exact_page(call_start<index_page> inner, F f) {
-    return [inner = std::move(inner), f](auto who) {
-        auto handler = handler_of(std::move(who));
-        auto slot = boost::asio::get_associated_cancellation_slot(handler);
-        auto answer = [f, h = std::move(handler)](boost::system::error_code ec, index_page page) mutable {
-            if (!ec && !page.exact) ec = node_errc::object_unknown;
-            std::move(h)(ec, ec ? Value() : f(std::move(page)));
-        };
-        wait_for<void(boost::system::error_code, index_page)>(
-            boost::asio::bind_cancellation_slot(slot, std::move(answer)), inner);
-    };
+    return converted<Value>(std::move(inner), [f](boost::system::error_code& ec, index_page page) {
+        if (!page.exact) ec = node_errc::object_unknown;
+        return ec ? Value() : f(std::move(page));
+    });
 }
 
 index_range range_for_rank(index_range range, std::string key) {
@@ -107,7 +101,7 @@ std::optional<std::size_t> query_body::rank(std::string_view key) const {
 call_start<index_page> query_body::reading() const {
     if (name_ || with_json)
         return service::as_call(with_json ? service::query_objects : service::query, scope_, {name(), range()});
-    return [what = *this](auto who) { what.read(nullptr, handler_of(std::move(who))); };
+    return [what = *this](auto who) { what.read(nullptr, handler_of(std::move(who), what.scope_.executor())); };
 }
 
 call_start<index_page> query_body::reading_exactly() const {
@@ -148,7 +142,7 @@ call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_
     if (with_json || plan_.origin == row_origin::scan)
         throw_bad_call("a scan and a query with objects cannot be watched: watch the rows of an index, or the type");
     return [what = *this, last = not_empty(last, "watch")](auto who) {
-        auto handler = handler_of(std::move(who));
+        auto handler = handler_of(std::move(who), what.scope_.executor());
         if (std::exchange(last->waits, true))
             return refuse_call(what.scope_.executor(), std::move(handler), second_next());
         auto slot = boost::asio::get_associated_cancellation_slot(handler);

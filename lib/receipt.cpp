@@ -7,8 +7,9 @@ namespace dunlin {
 
 namespace {
 call_start<nothing> refused_wait(space_body const& space, boost::system::error_code why) {
-    return
-        [to = space.executor(), why = owned_error(why)](auto who) { refuse_call(to, handler_of(std::move(who)), why); };
+    return [to = space.executor(), why = owned_error(why)](auto who) {
+        refuse_call(to, handler_of(std::move(who), to), why);
+    };
 }
 boost::system::error_code nothing_to_wait_for() {
     return bad_call("the changes of this receipt were undone or never made; check the receipt with `if` first");
@@ -29,7 +30,7 @@ std::string receipt::token() const {
 call_start<nothing> receipt::wait_saved() const {
     auto& space = not_empty(space_, "receipt");
     if (!made_) return refused_wait(*space, nothing_to_wait_for());
-    return [s = space, at = at_](auto who) { s->waits().for_saving(at, handler_of(std::move(who))); };
+    return [s = space, at = at_](auto who) { s->waits().for_saving(at, handler_of(std::move(who), s->executor())); };
 }
 
 call_start<nothing> receipt::wait_copies(std::size_t k, std::chrono::nanoseconds deadline) const {
@@ -39,7 +40,7 @@ call_start<nothing> receipt::wait_copies(std::size_t k, std::chrono::nanoseconds
     if (std::ptrdiff_t(k) < 0)
         return refused_wait(*space, bad_call("copies() of a negative number; ask for 1 or more"));
     return [s = space, at = at_, k, deadline](auto who) {
-        s->waits().for_copies(at, k, deadline, handler_of(std::move(who)));
+        s->waits().for_copies(at, k, deadline, handler_of(std::move(who), s->executor()));
     };
 }
 

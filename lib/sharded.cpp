@@ -21,7 +21,7 @@ sharding::shard_keeper& keeper_at(sharding::address const& in) {
 /// Makes a call that runs `f(node, answer)` on the node's executor, and passes the answer to the executor `to`.
 template <class Value, class F>
 call_start<Value> call_on_node(sharding::address const& in, any_io_executor const& to, F f) {
-    return call_with_callback<Value>([&in, to, f](auto done) {
+    return call_with_callback<Value>(to, [&in, to, f](auto done) {
         boost::asio::dispatch(in.executor, [weak = in.node, f, answer = posted_to(to, done)] {
             auto const alive = weak.lock();
             if (!alive) return answer(node_errc::stopped, Value());

@@ -69,7 +69,7 @@ std::optional<pinned> space::opening::answer_now() const {
 /// It posts twice, so the turn ends, and its entry is sent, before the caller goes on.
 call_start<pinned> space::opening::start() const {
     return [s = space(body_, node_), &t = *type_, key = key_, deadline = deadline_](auto who) {
-        auto h = shared_handler_of(std::move(who));
+        auto h = shared_handler_of(std::move(who), s.body_->executor());
         auto node = s.node_.lock();
         // A deadline of min() stands for options.sync_deadline. Other negative values mean 0.
         bool usual = deadline == std::chrono::nanoseconds::min();
@@ -135,22 +135,23 @@ awaitable<std::vector<pinned>> space::open_all(space in, struct_ops const& type,
 }
 
 call_start<listed_keys> space::listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const {
-    return call_with_callback<listed_keys>([s = *this, &t = body()->type_of(type), cursor, limit](auto done) {
-        s.when_synced([body = s.body_, &t, cursor, limit, done](boost::system::error_code failed) {
-            failed ? done(failed, listed_keys({}, cursor)) : list_keys(*body, t, cursor.after, limit, done);
+    return call_with_callback<listed_keys>(
+        executor(), [s = *this, &t = body()->type_of(type), cursor, limit](auto done) {
+            s.when_synced([body = s.body_, &t, cursor, limit, done](boost::system::error_code failed) {
+                failed ? done(failed, listed_keys({}, cursor)) : list_keys(*body, t, cursor.after, limit, done);
+            });
         });
-    });
 }
 
 call_start<nothing> space::wait_ready() const {
-    return [body = body()](auto who) { body->waits().for_room(handler_of(std::move(who))); };
+    return [body = body()](auto who) { body->waits().for_room(handler_of(std::move(who), body->executor())); };
 }
 
 call_start<nothing> space::reaching(std::string token, std::chrono::nanoseconds deadline) const {
     auto change = token.empty() ? change_token() : change_token::read(token, name());
     return [s = *this, to = executor(), change, deadline](auto who) {
-        if (!change) return refuse_call(to, handler_of(std::move(who)), node_errc::bad_token);
-        auto h = shared_handler_of(std::move(who));
+        if (!change) return refuse_call(to, handler_of(std::move(who), to), node_errc::bad_token);
+        auto h = shared_handler_of(std::move(who), to);
         s.when_started([body = s.body_, to, change = *change, deadline, h](boost::system::error_code failed) {
             if (failed) return refuse_call(to, std::move(*h), failed);
             auto has_it = [&known = body->known(), change] { return known.covers(change.writer, change.number); };
@@ -160,7 +161,7 @@ call_start<nothing> space::reaching(std::string token, std::chrono::nanoseconds 
 }
 
 call_start<std::string> space::digesting() const {
-    return call_with_callback<std::string>([s = *this, body = body()](auto done) {
+    return call_with_callback<std::string>(executor(), [s = *this, body = body()](auto done) {
         s.when_started(
             [body, done](auto failed) { failed ? done(failed, std::string()) : digest_objects(body, done); });
     });
@@ -169,7 +170,7 @@ call_start<std::string> space::digesting() const {
 call_start<nothing> space::ending(std::optional<drop_options> drop) const {
     if (name() == "main" || name() == "dunlin")
         throw_bad_call("the space " + name() + " cannot be closed or dropped, because every node holds it");
-    return call_with_callback<nothing>([s = *this, drop](auto done) {
+    return call_with_callback<nothing>(executor(), [s = *this, drop](auto done) {
         s.when_started([s, drop, answer = posted_to(s.executor(), done)](boost::system::error_code failed) {
             auto node = s.node_.lock();
             if (failed || !node) return answer(failed ? failed : node_errc::stopped);

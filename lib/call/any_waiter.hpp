@@ -11,22 +11,21 @@ namespace dunlin {
 template <class Value> class single_answer {
     std::unique_ptr<waiter_for<Value>> who_;
 
-    void finish(boost::system::error_code ec, bool now) {
-        auto& who = *who_;
-        who.error = ec;
-        who.finish({std::move(who_)}, now);
-    }
-
 public:
     explicit single_answer(std::unique_ptr<waiter_for<Value>> who) : who_(std::move(who)) {}
     void answer(boost::system::error_code ec, Value&& value) {
         if (!who_) return;
-        who_->value = std::move(value);
-        finish(ec, true);
+        auto& who = *who_;
+        who.error = ec;
+        who.value = std::move(value);
+        who.dispatch({std::move(who_)});
     }
     /// The call was cancelled. The caller may be in the middle of anything, so the handler is posted, not called here.
-    void give_up() {
-        if (who_) finish(boost::asio::error::operation_aborted, false);
+    void give_up(boost::asio::any_io_executor const& home) {
+        if (!who_) return;
+        auto& who = *who_;
+        who.error = boost::system::error_code(boost::asio::error::operation_aborted);
+        who.post({std::move(who_)}, home);
     }
 };
 
@@ -43,7 +42,9 @@ template <> struct any_handler_of<nothing> {
     }
 };
 
-template <class Value> typename any_handler_of<Value>::type handler_of(std::unique_ptr<waiter_for<Value>> who) {
+/// `home` is the executor of the call's space. After a cancellation, a handler without an executor runs there.
+template <class Value> typename any_handler_of<Value>::type handler_of(std::unique_ptr<waiter_for<Value>> who,
+                                                                       boost::asio::any_io_executor const& home) {
     auto slot = who->slot;
     auto one = std::make_shared<single_answer<Value>>(std::move(who));
     typename any_handler_of<Value>::type handler(
@@ -52,16 +53,47 @@ template <class Value> typename any_handler_of<Value>::type handler_of(std::uniq
     // of `handler`. So a class that keeps a list of waiting handlers can replace the callback with its own, which
     // removes the cancelled handler from the list.
     if (auto own = boost::asio::get_associated_cancellation_slot(handler); own.is_connected())
-        own.assign([weak = std::weak_ptr(one)](boost::asio::cancellation_type type) {
+        own.assign([weak = std::weak_ptr(one), home](boost::asio::cancellation_type type) {
             auto o = weak.lock();
-            if (o && type != boost::asio::cancellation_type::none) o->give_up();
+            if (o && type != boost::asio::cancellation_type::none) o->give_up(home);
         });
     return handler;
 }
 
 /// For callbacks that must be copyable.
-template <class Value> auto shared_handler_of(std::unique_ptr<waiter_for<Value>> who) {
-    return std::make_shared<typename any_handler_of<Value>::type>(handler_of(std::move(who)));
+template <class Value>
+auto shared_handler_of(std::unique_ptr<waiter_for<Value>> who, boost::asio::any_io_executor const& home) {
+    return std::make_shared<typename any_handler_of<Value>::type>(handler_of(std::move(who), home));
+}
+
+/// Passes an answer on to another waiter, after `convert(error, value)`, which may change the error.
+template <class Value, class Inner, class Convert> class converting_waiter final : public waiter_for<Inner> {
+    std::unique_ptr<waiter_for<Value>> to_;
+    Convert convert_;
+
+public:
+    converting_waiter(std::unique_ptr<waiter_for<Value>> to, Convert convert)
+        : to_(std::move(to)), convert_(std::move(convert)) {
+        this->slot = to_->slot;
+    }
+    void call() override {
+        auto ec = this->error.code();
+        if (!ec) to_->value = convert_(ec, std::move(this->value));
+        to_->error = ec;
+        to_->call();
+    }
+    void dispatch(answered_waiter who) override { to_->dispatch(std::move(who)); }
+    void post(answered_waiter who, boost::asio::any_io_executor const& home) override {
+        to_->post(std::move(who), home);
+    }
+};
+
+/// Makes a call that converts the value of `inner`, unless that fails. `convert` runs on the handler's executor.
+template <class Value, class Inner, class Convert>
+call_start<Value> converted(call_start<Inner> inner, Convert convert) {
+    return [inner = std::move(inner), convert](auto who) {
+        inner(std::make_unique<converting_waiter<Value, Inner, Convert>>(std::move(who), convert));
+    };
 }
 
 } // namespace dunlin

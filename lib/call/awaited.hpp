@@ -10,10 +10,12 @@
 
 namespace dunlin {
 
-/// Makes a call that takes any completion token. `start` gets a callback that can be copied.
-template <class Value, class Start> call_start<Value> call_with_callback(Start start) {
-    return [start = std::move(start)](std::unique_ptr<waiter_for<Value>> who) mutable {
-        auto const handler = shared_handler_of(std::move(who));
+/// Makes a call that takes any completion token. `start` gets a callback that can be copied. For `home`, see
+/// handler_of().
+template <class Value, class Start>
+call_start<Value> call_with_callback(boost::asio::any_io_executor home, Start start) {
+    return [home = std::move(home), start = std::move(start)](std::unique_ptr<waiter_for<Value>> who) mutable {
+        auto const handler = shared_handler_of(std::move(who), home);
         start(
             [handler](boost::system::error_code ec, auto... value) { std::move (*handler)(ec, std::move(value)...); });
     };
@@ -31,10 +33,11 @@ template <class Done> auto posted_to(boost::asio::any_io_executor to, Done done)
 template <class Value = void, class Start> boost::asio::awaitable<Value> awaited(Start start) {
     using boost::asio::use_awaitable;
     using boost::system::error_code;
+    boost::asio::any_io_executor const no_home; // a coroutine has its own executor
     if constexpr (std::is_void_v<Value>)
-        return wait_for<void(error_code)>(use_awaitable, call_with_callback<nothing>(std::move(start)));
+        return wait_for<void(error_code)>(use_awaitable, call_with_callback<nothing>(no_home, std::move(start)));
     else
-        return wait_for<void(error_code, Value)>(use_awaitable, call_with_callback<Value>(std::move(start)));
+        return wait_for<void(error_code, Value)>(use_awaitable, call_with_callback<Value>(no_home, std::move(start)));
 }
 
 } // namespace dunlin

@@ -3,7 +3,7 @@
 // The token is the last argument of the call, and is optional. The default is `deferred`: you can co_await the result,
 // or give it a token later. co_await throws errors, unless the token is as_tuple(deferred). A cancellation ends the
 // wait with operation_aborted and drops the answer, but it does not undo the change. Each handler runs on its own
-// executor.
+// executor, or on that of the space if it has none.
 //
 // The code in this header is compiled for every co_await in a user's program. So the header contains only code that
 // depends on the type of the handler. The rest is compiled once, behind `waiter` (any_waiter.hpp).
@@ -42,9 +42,10 @@ public:
     virtual ~waiter();
     /// Calls the handler with the answer. Call it once, on the handler's executor.
     virtual void call() = 0;
-    /// Runs call() on the handler's executor. `who` owns this waiter. If `now` is true, the call is dispatched and may
-    /// run before finish() returns. Otherwise it is posted.
-    virtual void finish(answered_waiter who, bool now) = 0;
+    /// Runs call() on the handler's executor. `who` owns this waiter. It may run before this function returns.
+    virtual void dispatch(answered_waiter who) = 0;
+    /// Like dispatch(), but always later. A handler without an executor runs on `home`.
+    virtual void post(answered_waiter who, boost::asio::any_io_executor const& home) = 0;
 };
 struct answered_waiter {
     std::unique_ptr<waiter> who;
@@ -69,21 +70,21 @@ template <class Executor> void run_on(Executor const& executor, answered_waiter 
 void run_on(boost::asio::any_io_executor const& executor, answered_waiter who, bool now);
 
 template <class Handler, class Value, class... Result> class waiter_with final : public waiter_for<Value> {
-    // For a handler without an executor. Since Boost 1.90, Asio's own default is an executor that refuses post().
-    using fallback = boost::asio::system_executor;
-
-    boost::asio::associated_executor_t<Handler, fallback> executor_;
     Handler handler_;
 
 public:
-    explicit waiter_with(Handler&& h)
-        : executor_(boost::asio::get_associated_executor(h, fallback())), handler_(std::move(h)) {
+    explicit waiter_with(Handler&& h) : handler_(std::move(h)) {
         this->slot = boost::asio::get_associated_cancellation_slot(handler_);
     }
     void call() override { std::move(handler_)(this->error.code(), Result(std::move(this->value))...); }
-    void finish(answered_waiter who, bool now) override {
-        auto executor = executor_; // a copy, because `who` owns this object and may destroy it
-        run_on(executor, std::move(who), now);
+    // These copy the executor, because `who` owns this object and may destroy it.
+    void dispatch(answered_waiter who) override {
+        auto const executor = boost::asio::get_associated_executor(handler_, boost::asio::system_executor());
+        run_on(executor, std::move(who), true); // the system's executor runs it here and now
+    }
+    void post(answered_waiter who, boost::asio::any_io_executor const& home) override {
+        auto const executor = boost::asio::get_associated_executor(handler_, home);
+        run_on(executor, std::move(who), false);
     }
 };
 

@@ -44,7 +44,7 @@ std::string gateway::address() const { return server_->address(); }
 
 call_start<nothing> gateway::stopping() const {
     return [s = server_](auto who) {
-        auto ended = [s, handler = handler_of(std::move(who))](std::exception_ptr) mutable {
+        auto ended = [s, handler = handler_of(std::move(who), s->executor())](std::exception_ptr) mutable {
             std::move(handler)(boost::system::error_code());
         };
         asio::co_spawn(s->executor(), s->stop(), std::move(ended));

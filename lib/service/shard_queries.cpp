@@ -215,7 +215,7 @@ awaitable<void> change_watch::begin() {
 
 call_start<std::optional<changed_object>> change_watch::next() {
     return [self = shared_from_this()](auto who) {
-        auto handler = handler_of(std::move(who));
+        auto handler = handler_of(std::move(who), self->in_.executor);
         if (auto const other = self->waiting_.lock(); other && other->handler)
             return refuse_call(self->in_.executor, std::move(handler), second_next());
         auto slot = boost::asio::get_associated_cancellation_slot(handler);

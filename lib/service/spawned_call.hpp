@@ -9,7 +9,7 @@
 namespace dunlin::service {
 
 template <class Result, class Make> call_start<Result> spawned_call(any_io_executor executor, Make make) {
-    return call_with_callback<Result>([executor = std::move(executor), make = std::move(make)](auto done) {
+    return call_with_callback<Result>(executor, [executor, make = std::move(make)](auto done) {
         boost::asio::co_spawn(executor, make(), [done](std::exception_ptr const& thrown, Result value) {
             boost::system::error_code failed;
             try {

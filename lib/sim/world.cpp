@@ -15,8 +15,14 @@ boost::asio::execution_context& executor::query(boost::asio::execution::context_
     return lane_->owner;
 }
 
+namespace {
+thread_local int steps_on_this_thread = 0;
+}
+
 void executor::push(job j) const {
     process& p = lane_->owner;
+    // Such a handler races with the world, so its seed could not be replayed.
+    if (p.world_.stepping_ && !steps_on_this_thread) throw std::logic_error("another thread has posted during a step");
     if (!p.alive_) return p.bury(std::move(j));
     if (lane_->jobs.full()) lane_->jobs.set_capacity(lane_->jobs.capacity() * 2);
     lane_->jobs.push_back(std::move(j));
@@ -237,11 +243,13 @@ template <class F> void world::run_as(process* p, F&& f) {
         ~scope() {
             w.running_ = nullptr;
             w.stepping_ = false;
+            --steps_on_this_thread;
             if (p && !p->alive_) p->drain();
         }
     };
     if (stepping_) throw std::logic_error("a step inside a step");
     scope s{*this, p};
+    ++steps_on_this_thread;
     stepping_ = true;
     running_ = p;
     ++steps_;

@@ -98,7 +98,7 @@ awaitable<std::string> request::ask(engine& e, mailbox box, std::uint64_t handle
     static std::uint64_t last_serial = 0;
     auto const serial = ++last_serial;
     call_start<std::string> const asking = [&](auto who) {
-        request const r({e, nullptr, handler_of(std::move(who))});
+        request const r({e, nullptr, handler_of(std::move(who), e.executor())});
         box.put([=] { return nb::make_tuple(handler, serial, nb::cast(r, nb::rv_policy::copy), arguments()); });
     };
     auto [failed, bytes] = co_await wait_for<void(boost::system::error_code, std::string)>(
@@ -107,7 +107,7 @@ awaitable<std::string> request::ask(engine& e, mailbox box, std::uint64_t handle
     if (!failed) co_return std::move(bytes);
     if (awaits_end) {
         call_start<std::string> const cancelling = [&](auto who) {
-            request const r({e, nullptr, handler_of(std::move(who))});
+            request const r({e, nullptr, handler_of(std::move(who), e.executor())});
             box.put([=] { return nb::make_tuple(handler, serial, nb::none(), nb::cast(r, nb::rv_policy::copy)); });
         };
         co_await boost::asio::this_coro::reset_cancellation_state(boost::asio::disable_cancellation());

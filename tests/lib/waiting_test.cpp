@@ -2,6 +2,7 @@
 #include "folder.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/bind_allocator.hpp>
+#include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/experimental/awaitable_operators.hpp>
@@ -11,6 +12,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <dunlin/dunlin.hpp>
 #include <gtest/gtest.h>
+#include <list>
 
 namespace asio = boost::asio;
 
@@ -179,4 +181,29 @@ TEST(waiting, takes_any_token_and_runs_handlers_on_their_own_executor) {
     io.run();
     EXPECT_TRUE(ended);
     EXPECT_EQ(calls, 3);
+}
+
+TEST(waiting, runs_a_cancelled_callback_on_the_executor_of_the_node) {
+    temporary_folder f;
+    asio::io_context io;
+    dunlin::node node(io.get_executor(), dunlin::options().data(f.file("n.db")));
+    std::list<asio::cancellation_signal> signals;
+    std::atomic<std::size_t> answered = 0;
+    auto const callback = [&](char const* name) {
+        auto const check = [&io, &answered, name](error_code ec, auto const&...) {
+            EXPECT_EQ(ec, asio::error::operation_aborted) << name;
+            EXPECT_TRUE(io.get_executor().running_in_this_thread()) << name;
+            ++answered;
+        };
+        return asio::bind_cancellation_slot(signals.emplace_back().slot(), check);
+    };
+    node.open<note>("cold", callback("open"));
+    node.list<note>({}, 10, callback("list"));
+    node.digest(callback("digest"));
+    node.all<note>().read(callback("read"));
+    node.all<note>().count(callback("count"));
+    for (auto& one : signals) one.emit(asio::cancellation_type::terminal);
+    node.stop([](error_code) {});
+    io.run();
+    EXPECT_EQ(answered, signals.size());
 }
