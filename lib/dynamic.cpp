@@ -159,12 +159,20 @@ call_start<dynamic_ref> dynamic_objects::opening::start() const {
         object_.start(), [type = type_](auto&, pinned object) { return dynamic_ref(std::move(object), type.form()); });
 }
 
-static awaitable<std::vector<dynamic_ref>> with_form(dynamic_type type, awaitable<std::vector<pinned>> loading) {
-    auto objects = co_await std::move(loading);
+static std::vector<dynamic_ref> with_form(dynamic_type type, std::vector<pinned> objects) {
     std::vector<dynamic_ref> all;
     all.reserve(objects.size());
     for (auto& one : objects) all.emplace_back(std::move(one), type.form());
-    co_return all;
+    return all;
+}
+
+static awaitable<std::vector<dynamic_ref>> with_form(dynamic_type type, awaitable<std::vector<pinned>> loading) {
+    auto objects = co_await std::move(loading);
+    co_return with_form(type, std::move(objects));
+}
+
+std::vector<dynamic_ref> dynamic_objects::local_many(dynamic_type type, std::span<std::string const> keys) const {
+    return with_form(type, space_.find_all(type, keys));
 }
 
 awaitable<std::vector<dynamic_ref>> dynamic_objects::open_many(dynamic_type type, std::vector<std::string> keys) const {

@@ -122,6 +122,8 @@ public:
     awaitable<std::vector<dynamic_ref>> open_many(dynamic_type type, std::vector<std::string> keys) const;
     /// An empty ref if open() would have to read the file.
     dynamic_ref local(dynamic_type type, std::string_view key) const { return {space_.find(type, key), type.form()}; }
+    /// Like local() for each key, but faster.
+    std::vector<dynamic_ref> local_many(dynamic_type type, std::span<std::string const> keys) const;
     dynamic_ref open_now(dynamic_type type, std::string const& key) const {
         return {space_.load_now(type, key), type.form()};
     }

@@ -48,7 +48,7 @@ list_cursor::name lasting_name(list_cursor const& element, space_body* in) {
 
 char kind_among(field_form const& form, std::string_view letters, char const* what) {
     auto const letter = form.ops->kind()[0];
-    if (letters.find(letter) == letters.npos)
+    if (std::ranges::find(letters, letter) == letters.end())
         throw_bad_call("a field of the type '" + printable(form.name) + "' cannot " + what);
     return letter;
 }
@@ -207,19 +207,23 @@ call_start<receipt> dynamic_field::spending(std::int64_t n, std::chrono::nanosec
     return pinned::spending(as<bounded_counter>(), n, deadline);
 }
 
-static dynamic_value single_value(field_form const& form, void const* field) {
-    auto const letter = kind_among(form, "CBFDRXN", "give one value");
+static char put_single_value(field_form const& form, void const* field, encoder& out) {
+    auto const letter = kind_among(form, "RXNCBFD", "give one value");
     if (letter == 'R' || letter == 'X' || letter == 'N')
-        return {form.value_kind, static_cast<register_ops const*>(form.ops)->shown(field)};
-    encoder out;
-    put_shown_value(*form.ops, field, out);
-    return {form.value_kind, out.take()};
+        static_cast<register_ops const*>(form.ops)->put_shown(field, out);
+    else
+        put_shown_value(*form.ops, field, out);
+    return form.value_kind;
 }
 
-dynamic_value dynamic_field::get() const { return single_value(form(), look()); }
+dynamic_value dynamic_field::get() const {
+    encoder out;
+    auto const kind = put_single_value(form(), look(), out);
+    return {kind, out.take()};
+}
 
-dynamic_value dynamic_field::value_of(field_form::member const& m) const {
-    return single_value(*m.form, look(*m.form->ops, &m));
+char dynamic_field::put_value_of(field_form::member const& m, encoder& out) const {
+    return put_single_value(*m.form, look(*m.form->ops, &m), out);
 }
 
 bool dynamic_field::set(dynamic_value const& v) const {

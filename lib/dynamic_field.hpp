@@ -92,8 +92,8 @@ public:
     // ---- one value
     /// The value of a counter, a flag, a latest, a maximum or a minimum.
     dynamic_value get() const;
-    /// The same for a member of this struct, without making a field of it.
-    dynamic_value value_of(field_form::member const& m) const;
+    /// The same for a member of this struct, but faster. It adds the bytes to `out`, and returns their kind.
+    char put_value_of(field_form::member const& m, encoder& out) const;
     /// Sets a flag or a latest. A maximum or minimum takes the value only if it is better. Returns whether it did.
     bool set(dynamic_value const& v) const;
 

@@ -35,6 +35,17 @@ pinned space::find(struct_ops const& type, std::string_view key) const {
     if (body()->is_shut_out()) return {body_, nullptr};
     return {body_, body()->objects().local(body()->type_of(type), key)};
 }
+std::vector<pinned> space::find_all(struct_ops const& type, std::span<std::string const> keys) const {
+    std::vector<pinned> all(keys.size());
+    if (body()->is_shut_out()) return all;
+    thread_check::scope const inside(body_->context().threads());
+    auto& known = body_->type_of(type);
+    for (std::size_t k = 0; k < keys.size(); ++k) {
+        body_->objects().look_ahead(known, keys, k);
+        all[k] = {body_, body_->objects().local(known, keys[k])};
+    }
+    return all;
+}
 pinned space::load_now(struct_ops const& type, std::string const& key) const {
     return {body_, &body()->objects().open_now(body()->type_of(type), key)};
 }
@@ -117,6 +128,7 @@ awaitable<std::vector<pinned>> space::open_all(space in, struct_ops const& type,
     all.reserve(keys.size());
     while (all.size() < keys.size()) {
         auto const next = keys.begin() + std::ssize(all);
+        body->objects().look_ahead(known, keys, all.size());
         auto* const o = may_open_at_once(*body, in.node_) ? body->objects().open_at_once(known, *next) : nullptr;
         if (o) {
             all.emplace_back(body, o);

@@ -223,6 +223,7 @@ private:
     call_start<nothing> ending(std::optional<drop_options> drop) const;
     void declare(struct_ops const& type) const;
     pinned find(struct_ops const& type, std::string_view key) const;
+    std::vector<pinned> find_all(struct_ops const& type, std::span<std::string const> keys) const;
     pinned load_now(struct_ops const& type, std::string const& key) const;
     std::unique_ptr<object_watch> watching(struct_ops const& type, object_watch::when w) const;
 };

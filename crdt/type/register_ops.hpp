@@ -116,9 +116,10 @@ public:
     std::size_t heap_bytes(void const* v) const override;
 
     /// The bytes of the value that the program sees.
+    void put_shown(void const* v, encoder& out) const { live(v) ? access_.put(v, out) : out.raw(default_); }
     std::string shown(void const* v) const {
         encoder out;
-        live(v) ? access_.put(v, out) : out.raw(default_);
+        put_shown(v, out);
         return out.take();
     }
     /// Nothing if an empty register reads as zero.

@@ -99,9 +99,7 @@ void store::core::deliver_all(std::vector<completion> done) {
 store::core::nanoseconds store::core::delay_left() {
     std::lock_guard lock(mutex_);
     if (!delayed_bytes_ || stopping_ || !file_.is_open()) return {};
-    auto const now = clock_.steady_now();
-    if (!delayed_until_) delayed_until_ = now + commit_delay_;
-    return std::max(*delayed_until_ - now, nanoseconds(0));
+    return std::max(delayed_until_ - clock_.steady_now(), nanoseconds(0));
 }
 
 void store::core::take_arrived() {
@@ -109,7 +107,6 @@ void store::core::take_arrived() {
     std::lock_guard lock(mutex_);
     waiting_.swap(arrived_);
     delayed_bytes_ = 0;
-    delayed_until_.reset();
 }
 
 /// Does one piece of work: a commit, a retry, a checkpoint, or the stop. Returns how long the runner may wait before
@@ -360,7 +357,6 @@ void store::core::prepare_retry() {
     std::ranges::move(arrived_, std::back_inserter(waiting_));
     arrived_.clear();
     delayed_bytes_ = 0;
-    delayed_until_.reset();
 }
 
 /// Each commit cuts some rows, also one without writes. Returns false if the disk is full.

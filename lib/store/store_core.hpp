@@ -129,6 +129,7 @@ private:
     std::deque<queued> arrived_;        // under mutex_: queued writes that no step has taken yet
     nanoseconds commit_delay_{};        // under mutex_
     std::size_t delayed_bytes_ = 0;     // under mutex_: the size of arrived_ if all of it may wait, and else 0
+    nanoseconds delayed_until_{};       // under mutex_: when delayed_bytes_ are committed
     std::vector<queued> refused_;       // under mutex_: writes queued before open(); they will fail with reopen_needed
     std::deque<read_job> reads_;        // under mutex_: queued reads
     std::vector<read_job> index_reads_; // under mutex_
@@ -163,7 +164,6 @@ private:
     bool gives_up_ = false;
     bool is_stuck_ = false; // the state is disk_full, and no commit has worked since the last that failed
     std::uint64_t delivered_room_ = disk_reserve::no_limit; // the executor sets queue_room to it
-    std::optional<nanoseconds> delayed_until_;
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{}, measure_at_{};
 };
 

@@ -45,8 +45,10 @@ std::string lack_of_room(std::uint64_t needed, std::uint64_t has, std::string co
 
 std::uint64_t store_file::bytes() const {
     if (!connection_) return 0;
+    auto wal = wal_status_; // SQLite would also read its time, which slows down the next commit
+    bool const is_found = has_place() && wal.inode && find_place(name_ + "-wal", wal) == place::here;
     return size_of_sqlite_file(connection_->db, SQLITE_FCNTL_FILE_POINTER) +
-           size_of_sqlite_file(connection_->db, SQLITE_FCNTL_JOURNAL_POINTER);
+           (is_found ? std::uint64_t(wal.size) : size_of_sqlite_file(connection_->db, SQLITE_FCNTL_JOURNAL_POINTER));
 }
 
 std::uint64_t store_file::free_bytes() const {

@@ -22,6 +22,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <utility>
+#ifdef __linux__
+#include <sys/sysmacros.h>
+#endif
 
 namespace dunlin {
 
@@ -39,6 +42,24 @@ std::int64_t changed_ns(struct stat const& of) {
     return std::int64_t(of.st_mtim.tv_sec) * 1'000'000'000 + of.st_mtim.tv_nsec;
 }
 
+constexpr std::int64_t untimed = -1; // the `changed_ns` of a file whose time must not be read
+
+/// Since Linux 6.13, reading the time of a file makes the next write change its inode. A commit may then need a second
+/// write to the disk.
+int stat_without_time(char const* path, struct stat& found) {
+#ifdef STATX_INO
+    constexpr unsigned wanted = STATX_INO | STATX_SIZE;
+    struct statx there {};
+    if (::statx(AT_FDCWD, path, 0, wanted, &there) == 0 && (there.stx_mask & wanted) == wanted) {
+        found.st_dev = makedev(there.stx_dev_major, there.stx_dev_minor);
+        found.st_ino = there.stx_ino;
+        found.st_size = off_t(there.stx_size);
+        return 0;
+    }
+#endif
+    return ::stat(path, &found);
+}
+
 store_errc place_error(int error) {
     return error == ENOSPC || error == EDQUOT ? store_errc::disk_full : store_errc::unwritable;
 }
@@ -48,20 +69,22 @@ store_errc place_error(int error) {
 /// Says whether `path` leads to the file `known` (here), to no file (nowhere), or to another file (elsewhere). In the
 /// first case, it also updates `known`.
 store_file::place store_file::find_place(std::string const& path, file_status& known) {
-    struct stat found;
-    if (::stat(path.c_str(), &found) != 0) {
+    struct stat found {};
+    bool const is_timed = known.changed_ns != untimed;
+    if ((is_timed ? ::stat(path.c_str(), &found) : stat_without_time(path.c_str(), found)) != 0) {
         bool gone = known.inode && (errno == ENOENT || errno == ENOTDIR);
         return gone ? place::nowhere : place::here; // after other errors the file is probably still there
     }
     if (known.inode && (known.device != found.st_dev || known.inode != found.st_ino)) return place::elsewhere;
-    known = {found.st_dev, found.st_ino, changed_ns(found), found.st_size};
+    known = {found.st_dev, found.st_ino, is_timed ? changed_ns(found) : untimed, found.st_size};
     return place::here;
 }
 
 /// Remembers the path and the inode of the open file. The path comes from SQLite and is absolute, so the program may
 /// change its working directory.
 void store_file::note_place() {
-    file_status_ = wal_status_ = {};
+    file_status_ = {};
+    wal_status_ = {.changed_ns = untimed};
     auto name = options_.vfs.empty() ? sqlite3_db_filename(connection_->db, "main") : nullptr;
     name_ = name ? name : "";
     if (!name_.empty()) find_place(name_, file_status_);

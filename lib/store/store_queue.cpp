@@ -48,7 +48,7 @@ void store::core::submit(store_write write, std::function<void(write_result cons
                          std::shared_ptr<void> until_final) {
     auto bytes = bytes_of(write);
     auto object = object_of(write);
-    bool wakes = true;
+    std::optional<nanoseconds> due_within;
     {
         std::lock_guard lock(mutex_);
         if (done) expect_answer();
@@ -59,13 +59,13 @@ void store::core::submit(store_write write, std::function<void(write_result cons
         }
         bool const may_wait = commit_delay_.count() && std::holds_alternative<log_write>(write) &&
                               (delayed_bytes_ || arrived_.empty()) && delayed_bytes_ + bytes < delayed_bytes_max;
-        // The first write that may wait wakes the runner too, which then plans the commit.
-        wakes = !may_wait || !delayed_bytes_;
+        if (!may_wait || !delayed_bytes_) due_within = may_wait ? commit_delay_ : nanoseconds(0);
+        if (may_wait && !delayed_bytes_) delayed_until_ = clock_.steady_now() + commit_delay_;
         delayed_bytes_ = may_wait ? delayed_bytes_ + bytes : 0;
         queued_bytes_ += bytes;
         arrived_.push_back({std::move(write), std::move(done), bytes, std::move(until_final)});
     }
-    if (wakes) runner->wake();
+    if (due_within) runner->wake_within(*due_within);
 }
 
 void store::core::hurry() {

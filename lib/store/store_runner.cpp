@@ -9,55 +9,73 @@
 #include <vector>
 
 namespace dunlin {
-namespace {
 
 using std::chrono::nanoseconds;
+
+static thread_local commit_leader* would_lead = nullptr;
 
 /// The storage thread. It spins for a moment after reads, because a caller that has got an answer often asks again.
 /// Waking a thread costs more than the work itself: on an idle virtual machine it takes 20 us on each side, while
 /// loading a cold object takes 5 us.
 class store_thread final : public store_runner {
+    friend class commit_leader;
+    using time_point = std::chrono::steady_clock::time_point;
     static constexpr nanoseconds awake_max = std::chrono::microseconds(50);
     // The thread wakes after this time even without work, so that a step can check whether the file was deleted.
     static constexpr nanoseconds rests_at_most = std::chrono::seconds(6);
     any_io_executor executor_;
+    step work_;
     std::mutex mutex_;
+    std::mutex stepping_; // held for a step, or by a commit_leader
     std::condition_variable changed_;
-    std::atomic<bool> woken_ = false, ending_ = false, sleeping_ = false;
+    std::atomic<bool> woken_ = false, ending_ = false;
     bool const may_spin_ = std::thread::hardware_concurrency() > 1;
-    static constexpr auto no_step = std::chrono::steady_clock::time_point::max();
-    std::atomic<std::chrono::steady_clock::time_point> step_began_ = no_step;
-    bool spins_ = false; // in the next pause
+    static constexpr auto never = time_point::max();
+    std::atomic<time_point> step_began_ = never, sleeps_until_ = never;
+    // After wake_within(), the next sleep is that short. So a stream of such calls need not wake the thread.
+    std::atomic<nanoseconds> next_sleep_max_ = rests_at_most;
+    std::atomic<bool> spins_ = false; // in the next pause
     std::thread thread_;
 
+    static time_point now() { return std::chrono::steady_clock::now(); }
     bool due() const { return woken_ || ending_; }
     void pause(nanoseconds wait) {
-        auto until = std::chrono::steady_clock::now() + std::min(wait, awake_max);
-        bool const spins = std::exchange(spins_, false);
-        while (spins && !due() && std::chrono::steady_clock::now() < until) std::this_thread::yield();
+        auto const until = now() + std::min(wait, awake_max);
+        bool const spins = spins_.exchange(false);
+        while (spins && !due() && now() < until) std::this_thread::yield();
         if (due()) return;
         std::unique_lock lock(mutex_);
-        // No wake-up is lost: this thread sets sleeping_ and then reads woken_, while wake() sets woken_ and then reads
-        // sleeping_.
-        sleeping_ = true;
-        changed_.wait_for(lock, std::min(wait, rests_at_most), [&] { return due(); });
-        sleeping_ = false;
+        // No wake-up is lost: this thread sets sleeps_until_ and then reads woken_, while wake() sets woken_ and then
+        // reads sleeps_until_.
+        sleeps_until_ = now() + std::min(wait, next_sleep_max_.exchange(rests_at_most));
+        changed_.wait_until(lock, sleeps_until_.load(), [&] { return due(); });
+        sleeps_until_ = never;
     }
-    void run(step const& work) {
-        for (auto wait = nanoseconds(0);; wait = work()) {
-            step_began_ = no_step;
+    nanoseconds run_step() {
+        step_began_ = now();
+        auto const wait = work_();
+        step_began_ = never;
+        return wait;
+    }
+    void run() {
+        for (auto wait = nanoseconds(0);;) {
             if (wait.count() > 0) pause(wait);
+            std::lock_guard const lock(stepping_);
             if (ending_) return;
             woken_ = false;
-            step_began_ = std::chrono::steady_clock::now();
+            wait = run_step();
         }
     }
     void notify() {
-        if (!sleeping_) return;
+        if (sleeps_until_.load() == never) return;
         // Lock and unlock the mutex. After that, the storage thread either waits already or has yet to check due(). So
         // it cannot miss the notification.
         { std::lock_guard lock(mutex_); }
         changed_.notify_one();
+    }
+    void step_within(nanoseconds delay) {
+        if (delay.count() && sleeps_until_.load() <= now() + std::min(delay, rests_at_most)) return;
+        if (!woken_.exchange(true)) notify();
     }
 
 public:
@@ -68,18 +86,48 @@ public:
         if (thread_.joinable()) thread_.join();
     }
     void start(step work) override {
-        thread_ = std::thread([this, work = std::move(work)] { run(work); });
+        work_ = std::move(work);
+        thread_ = std::thread([this] { run(); });
     }
     void wake() override {
-        if (!woken_.exchange(true)) notify();
+        if (would_lead && !woken_ && sleeps_until_.load() != never && stepping_.try_lock())
+            std::exchange(would_lead, nullptr)->of_ = this;
+        else
+            step_within({});
+    }
+    void wake_within(nanoseconds delay) override {
+        if (!delay.count()) return wake();
+        next_sleep_max_ = std::min(delay, rests_at_most);
+        step_within(delay);
     }
     void stay_awake() override { spins_ = may_spin_; }
     void deliver(std::function<void()> completion) override { boost::asio::post(executor_, std::move(completion)); }
     nanoseconds running_for() const override {
-        auto const now = std::chrono::steady_clock::now();
-        return now - std::min(now, step_began_.load());
+        auto const at = now();
+        return at - std::min(at, step_began_.load());
     }
 };
+
+commit_leader::commit_leader() { would_lead = this; }
+
+commit_leader::~commit_leader() {
+    if (would_lead == this) would_lead = nullptr;
+    end();
+}
+
+void commit_leader::run() noexcept {
+    constexpr int steps_max = 2; // the commit, and the step that finds nothing more to do
+    for (int k = 0; of_ && k < steps_max && !next_step_in_.count() && !of_->ending_; ++k)
+        next_step_in_ = of_->run_step();
+}
+
+void commit_leader::end() {
+    if (!of_) return;
+    of_->step_within(next_step_in_);
+    std::exchange(of_, nullptr)->stepping_.unlock();
+}
+
+namespace {
 
 class inline_runner final : public store_runner {
     any_io_executor executor_;

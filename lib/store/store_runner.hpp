@@ -9,7 +9,7 @@
 //               completion at once. A simulation first waits for the virtual time that the disk took
 //
 // Threads  Call start() and the destructor on the owner's executor, wake() on any thread, and deliver() from a step.
-//          Two steps never run at the same time. The destructor waits for the running step. No other step follows, and
+//          Two steps never run at the same time, also not with a commit_leader. The destructor waits for the running step. No other step follows, and
 //          completions that were not delivered may be lost.
 #pragma once
 #include "../../net/system/seams.hpp"
@@ -24,6 +24,8 @@ public:
     virtual ~store_runner() = default;
     virtual void start(step work) = 0;
     virtual void wake() = 0;
+    /// Like wake(), but the step may come so much later.
+    virtual void wake_within(std::chrono::nanoseconds /*delay*/) { wake(); }
     virtual void deliver(std::function<void()> completion) = 0;
     /// A step calls this if more work is likely to come within microseconds.
     virtual void stay_awake() {}
@@ -31,6 +33,31 @@ public:
     virtual bool is_inline() const { return false; }
     /// For how long the present step has been running; zero between steps. Call it on the executor.
     virtual std::chrono::nanoseconds running_for() const { return {}; }
+};
+
+class store_thread;
+
+/// Lets a thread that is going to block for a commit make it itself, which saves the wake-up of the storage thread.
+///
+/// While it exists, wake() on this thread leaves a sleeping storage thread asleep, and makes this thread the leader.
+/// No other step runs then until end(), so the leader must not wait for the owner of the store.
+class commit_leader {
+public:
+    commit_leader();
+    ~commit_leader();
+    commit_leader(commit_leader const&) = delete;
+    commit_leader& operator=(commit_leader const&) = delete;
+
+    bool leads() const { return of_; }
+    /// Runs the steps that are due, but only a few.
+    void run() noexcept;
+    /// Leaves the rest to the storage thread.
+    void end();
+
+private:
+    friend class store_thread;
+    store_thread* of_ = nullptr;
+    std::chrono::nanoseconds next_step_in_{};
 };
 
 /// Runs the steps on a new thread.

@@ -36,8 +36,8 @@ def _running_here() -> list["Life"]:
     return _running.setdefault(os.getpid(), [])
 
 
-def running_loop() -> asyncio.AbstractEventLoop | None:
-    return asyncio._get_running_loop()  # get_running_loop() raises without one, which would slow down each atomic
+# get_running_loop() raises without one, which would slow down each atomic.
+running_loop: Callable[[], asyncio.AbstractEventLoop | None] = asyncio._get_running_loop
 
 
 def _sync(node: _native.Node, seconds: float) -> Steps[bool]:

@@ -9,7 +9,7 @@ from . import _native
 from ._errors import error
 from ._life import running_loop
 from ._values import Duration, seconds
-from ._waiting import Steps, twins
+from ._waiting import Steps, await_, may_block_thread, only, twins, wait_for
 
 
 class Receipt:
@@ -31,15 +31,18 @@ class Receipt:
             raise error("bad_call", "this atomic has not ended, or was undone; use its receipt after the with block")
         return self._native
 
-    def _saved(self) -> Steps[None]:
+    def saved(self) -> None:
         """Waits until the changes are on the disk of this node."""
-        yield self._made().saved()
+        wait_for(self._made().saved(may_block_thread()))
+
+    async def asaved(self) -> None:
+        """Waits until the changes are on the disk of this node."""
+        await await_(only(self._made().saved()))
 
     def _copies(self, count: int, timeout: Duration | None = 5) -> Steps[None]:
         """Waits until the changes are on so many disks. After a timeout, they stay."""
         yield self._made().copies(count, None if timeout is None else seconds(timeout))
 
-    saved, asaved = twins(_saved)
     copies, acopies = twins(_copies)
 
 
@@ -53,13 +56,22 @@ def _scope_of_dependency() -> Any:
     return None
 
 
+class _ThisThread(threading.local):
+    def __init__(self) -> None:
+        self.is_of_anyio = type(threading.current_thread()).__module__.startswith("anyio.")
+
+
+_this_thread = _ThisThread()
+
+
 class Atomic(Receipt):
     """Makes all changes of a with block at once, or none if it raises. After the block, it is their receipt."""
 
+    _open: _native.Atomic | None = None
+
     def __init__(self, space: _native.Space) -> None:
-        super().__init__(None)
+        self._native = None
         self._space = space
-        self._open: _native.Atomic | None = None
 
     def __enter__(self) -> Self:
         self._open = _native.Atomic(self._space)
@@ -68,7 +80,7 @@ class Atomic(Receipt):
         loop = running_loop()
         self._guard = loop.call_soon(self._open.interrupt) if loop else None
         # FastAPI runs a dependency and its route as two tasks. The route must not go on as if it were in the atomic.
-        if not loop and type(threading.current_thread()).__module__.startswith("anyio."):
+        if not loop and _this_thread.is_of_anyio:
             _native.refuse_other_tasks()
         if loop and "fastapi" in sys.modules and (scope := _scope_of_dependency()):
             self._end_before_answer(scope)
@@ -93,6 +105,7 @@ class Atomic(Receipt):
             if kind is None:
                 self._native = begun.commit()
         finally:
-            begun.undo()
+            if self._native is None:
+                begun.undo()
             if self._guard:
                 self._guard.cancel()

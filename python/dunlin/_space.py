@@ -113,7 +113,8 @@ class Space:
 
     def atomic(self) -> Atomic:
         """For a with statement. Inside, you may open objects, but not wait for anything else."""
-        space, shard = self._now(), _shard_of_method.get()
+        of, shard = self._of, _shard_of_method.get()
+        space = of.native if isinstance(of, Part) and of.life.node else self._now()
         if shard and space.name() == "main":  # so a method is the same with shards and without
             space = shard._now()
         if not space.is_synced():  # open() cannot wait for the cluster inside
@@ -235,14 +236,16 @@ class Space:
         """The keys, and what `_local` gives for each."""
         if isinstance(keys, str):
             raise TypeError("open_many() takes several keys; for one, use open()")
-        of, kind, keys = self._of, type_of(cls), list(keys)
-        if isinstance(of, Part) and (not of.life.node or cls._sharded):
-            return keys, [None] * len(keys)
-        instance = (of.native if isinstance(of, Part) else of).instance
+        of, keys = self._of, list(keys)
         try:
-            return keys, [instance(cls, kind, key) for key in keys]
-        except TypeError:
-            return keys, [None] * len(keys)
+            if not isinstance(of, Part):
+                return keys, of.instances(cls, cls._type, keys)  # type: ignore[arg-type]
+            if of.life.node and not cls._sharded:
+                return keys, of.native.instances(cls, cls._type, keys)  # type: ignore[arg-type]
+        except (TypeError, AttributeError):
+            pass
+        type_of(cls)  # refuses a wrong class, also without keys
+        return keys, [None] * len(keys)
 
     def _open_missing(self, cls: type[T], keys: list[str], found: list[Any]) -> Steps[list[T]]:
         cold = [at for at, one in enumerate(found) if one is None]

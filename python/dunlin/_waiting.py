@@ -12,6 +12,7 @@ import select
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Generator
+from types import BuiltinFunctionType
 from typing import Any, NamedTuple, ParamSpec, TypeAlias, TypeVar
 
 from . import _native
@@ -75,6 +76,11 @@ def take_letters(mailbox: _native.Mailbox, timeout: float) -> list[Any]:
     return mailbox.take()
 
 
+def may_block_thread() -> bool:
+    """False under gevent and eventlet, where that would stop other greenlets."""
+    return isinstance(getattr(select, "poll", None), BuiltinFunctionType)
+
+
 def _timed_out(timeout: float | None) -> Exception:
     return error("timed_out", f"nothing has happened for {timeout} s")
 
@@ -136,6 +142,14 @@ def wait(steps: Steps[R]) -> R:
     except BaseException:
         _give_up(steps, step)
         raise
+
+
+def wait_for(operation: _native.Operation) -> None:
+    """Quick if it has ended already."""
+    if operation.is_done():
+        operation.result()
+    else:
+        wait(only(operation))
 
 
 async def await_(steps: Steps[R]) -> R:

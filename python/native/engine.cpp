@@ -28,15 +28,31 @@ std::uint64_t last_atomic_of_task() {
 [[noreturn]] void throw_interrupted() {
     throw_bad_call("this atomic was undone, because its task has awaited something; await before or after it");
 }
+
+class blocked_signals {
+public:
+    blocked_signals() {
+        sigset_t all;
+        ::sigfillset(&all);
+        ::pthread_sigmask(SIG_SETMASK, &all, &before_);
+    }
+    ~blocked_signals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+    blocked_signals(blocked_signals const&) = delete;
+    blocked_signals& operator=(blocked_signals const&) = delete;
+
+private:
+    sigset_t before_{};
+};
+
+template <class F> void logging_errors(F run) {
+    try {
+        run();
+    } catch (std::exception const& e) { log_to_standard_error(severity::error, e.what(), {}); }
+}
 } // namespace
 
-/// The thread inherits the mask.
 void start_thread(std::function<void()> run) {
-    sigset_t all, before;
-    ::sigfillset(&all);
-    ::pthread_sigmask(SIG_SETMASK, &all, &before);
-    std::unique_ptr<sigset_t, void (*)(sigset_t*)> const restores(
-        &before, [](sigset_t* mask) { ::pthread_sigmask(SIG_SETMASK, mask, nullptr); });
+    blocked_signals const inherited;
     std::thread(std::move(run)).detach();
 }
 
@@ -45,6 +61,7 @@ void sleep_for_ever() {
 }
 
 thread_local bool engine::is_changing_ = false;
+thread_local std::vector<engine::work>* engine::kept_by_leader_ = nullptr;
 
 /// Runs each handler under the lock.
 class engine::locking_executor {
@@ -60,8 +77,11 @@ public:
     bool operator==(locking_executor const&) const noexcept = default;
 
     template <class F> void execute(F f) const {
+        if (kept_by_leader_) return void(kept_by_leader_->emplace_back(std::move(f)));
+        ++engine_->queued_;
         auto locked = [e = engine_, f = std::move(f)]() mutable {
             e->lock_on_own_thread();
+            --e->queued_;
             std::lock_guard const unlocks(e->mutex_, std::adopt_lock);
             F own(std::move(f)); // what it has captured is destroyed under the lock too
             own();
@@ -112,9 +132,7 @@ engine::engine() {
 
 void engine::run() {
     auto const keeps_running = boost::asio::make_work_guard(io_);
-    for (;;) try {
-            io_.run();
-        } catch (std::exception const& e) { log_to_standard_error(severity::error, e.what(), {}); }
+    for (;;) logging_errors([this] { io_.run(); });
 }
 
 any_io_executor engine::executor() { return locking_executor(*this); }
@@ -126,10 +144,36 @@ void engine::require_own_process() const {
                      "this node was started before os.fork(); use it only in the child, or only in the parent"));
 }
 
-void engine::dispose(void* object, void (*destroy)(void*), std::shared_ptr<void> const& node) {
-    if (is_forked_ || has_ended_) return void(new auto(std::pair(object, node)));
+void engine::dispose(void* object, void (*destroy)(void*)) {
+    if (is_forked_ || has_ended_) return;
     if (std::unique_lock const locked(mutex_, std::try_to_lock); locked && !atomic_) return destroy(object);
-    boost::asio::post(executor(), [object, destroy, node] { destroy(object); });
+    boost::asio::post(executor(), [object, destroy] { destroy(object); });
+}
+
+void engine::lead(commit_leader& leader) {
+    if (!leader.leads()) return;
+    auto* const state = PyEval_SaveThread();
+    run_as_leader(leader);
+    without_unwinding([state] { PyEval_RestoreThread(state); });
+}
+
+/// Handlers keep their order: none is run here while an earlier one waits, and later answers of the store come after
+/// leader.end(). The leader never waits for the lock, because its holder may be waiting for the store.
+void engine::run_as_leader(commit_leader& leader) noexcept {
+    constexpr std::size_t handlers_max = 16;
+    blocked_signals const as_on_other_threads;
+    std::vector<work> kept;
+    kept_by_leader_ = &kept;
+    leader.run();
+    std::unique_lock const locked(mutex_, std::try_to_lock);
+    std::size_t next = 0;
+    if (locked && !atomic_ && !has_ended_ && !queued_) {
+        leader.end();
+        for (; next < std::min(kept.size(), handlers_max); ++next) logging_errors(std::move(kept[next]));
+    }
+    kept_by_leader_ = nullptr;
+    for (; next < kept.size(); ++next) boost::asio::post(executor(), std::move(kept[next]));
+    leader.end();
 }
 
 /// Ending a turn costs far more than a change, so a busy program gets one turn for many changes.

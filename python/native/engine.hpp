@@ -2,6 +2,7 @@
 //
 // These rules keep a Python program from crashing or blocking the process:
 //   - The engine's thread never takes the GIL, and touches no Python object. It answers through mailboxes.
+//   - A Python thread that blocks for a commit may stand in for it, under the lock and without the GIL (lead()).
 //   - No Python code runs under an `access`. So a thread may keep the GIL while it waits for the lock.
 //   - An open atomic keeps all other threads out, also between calls. They wait for its end without the GIL.
 //   - Python has C++ objects only as `held`, which any thread may drop at any time.
@@ -13,6 +14,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <condition_variable>
 #include <dunlin/lib/dynamic.hpp>
+#include <dunlin/lib/store/store_runner.hpp>
 #include <mutex>
 #include <nanobind/nanobind.h>
 #include <set>
@@ -51,8 +53,10 @@ public:
     any_io_executor executor();
     /// Throws in a forked child.
     void require_own_process() const;
-    /// Destroys the object under the lock, now or soon, and keeps `node` until then. In a forked child, both stay.
-    void dispose(void* object, void (*destroy)(void*), std::shared_ptr<void> const& node);
+    /// Destroys the object under the lock, now or soon. In a forked child, it stays.
+    void dispose(void* object, void (*destroy)(void*));
+    /// Makes the commit on this thread, without the GIL. If the engine is idle, this thread also runs what follows.
+    void lead(commit_leader& leader);
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
     void halt_python() { halts_python_ = true; }
     /// No handler runs after this, because the libraries of the process end next.
@@ -108,7 +112,9 @@ private:
     boost::asio::io_context io_;
     std::recursive_timed_mutex mutex_;
     std::condition_variable_any atomic_ended_;
-    std::atomic<int> waiting_ = 0; // Python threads that want the lock
+    std::atomic<int> waiting_ = 0;                          // Python threads that want the lock
+    std::atomic<int> queued_ = 0;                           // handlers that wait for the engine's thread
+    static thread_local std::vector<work>* kept_by_leader_; // what this thread posts in lead()
     std::atomic<bool> is_forked_ = false, has_ended_ = false;
     // These change only with the GIL and the lock, so either is enough for reading.
     std::optional<open_atomic> atomic_;
@@ -133,39 +139,42 @@ private:
     bool is_open(std::uint64_t id) const;
     void end_atomic();
     void pace(work w);
+    void run_as_leader(commit_leader& leader) noexcept;
 };
 
 /// A C++ object that Python holds. Copies share it. It keeps its node from being destroyed.
 template <class T> class held {
 public:
     held(engine& e, std::shared_ptr<void> node, T value)
-        : engine_(&e), node_(std::move(node)),
-          value_(new T(std::move(value)), [&e, node = node_](T* last) { e.dispose(last, destroy, node); }) {}
+        : box_(new box{e, std::move(node), std::move(value)}, [](box* last) { last->of.dispose(last, destroy); }) {}
 
-    engine& its_engine() const { return *engine_; }
+    engine& its_engine() const { return box_->of; }
     /// The node itself has none above it.
-    std::shared_ptr<void> node() const { return node_ ? node_ : value_; }
+    std::shared_ptr<void> node() const { return box_->node ? box_->node : box_; }
     /// Another object of the same node.
-    template <class U> held<U> with(U other) const { return {*engine_, node(), std::move(other)}; }
+    template <class U> held<U> with(U other) const { return {box_->of, node(), std::move(other)}; }
 
     /// These two call f with the object. f must not use Python.
     template <class F> auto read(F f) const {
-        engine::access const locked(*engine_);
-        return f(*value_);
+        engine::access const locked(box_->of);
+        return f(box_->value);
     }
     template <class F> auto change(F f) const {
-        engine::change const locked(*engine_);
-        return f(*value_);
+        engine::change const locked(box_->of);
+        return f(box_->value);
     }
     /// For the engine's thread, for code under an access, and for what never changes.
-    T& get() const { return *value_; }
+    T& get() const { return box_->value; }
 
 private:
-    engine* engine_;
-    std::shared_ptr<void> node_;
-    std::shared_ptr<T> value_;
+    struct box {
+        engine& of;
+        std::shared_ptr<void> node; // it outlives the value
+        T value;
+    };
+    std::shared_ptr<box> box_;
 
-    static void destroy(void* value) { delete static_cast<T*>(value); }
+    static void destroy(void* last) { delete static_cast<box*>(last); }
 };
 
 } // namespace dunlin::python

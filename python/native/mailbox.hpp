@@ -65,6 +65,9 @@ public:
 
     /// If it has not ended, `token` is put into the mailbox when it does. That replaces an earlier wish.
     bool has_ended(mailbox const& box, std::uint64_t token) const;
+    bool is_done() const {
+        return state_.read([](auto const& s) { return s->has_ended; });
+    }
     nb::object result() const;
     void cancel() const;
 
@@ -86,9 +89,9 @@ private:
 
 class request {
 public:
-    /// Puts (handler, serial, request, arguments) into the mailbox, and returns what Python answers. If it is cancelled,
-    /// it puts (handler, serial, None, None). With `awaits_end`, the last is a request, which Python answers when the
-    /// function has ended.
+    /// Puts (handler, serial, request, arguments) into the mailbox, and returns what Python answers. If it is
+    /// cancelled, it puts (handler, serial, None, None). With `awaits_end`, the last is a request, which Python answers
+    /// when the function has ended.
     static awaitable<std::string> ask(engine& e, mailbox box, std::uint64_t handler, for_python arguments,
                                       bool awaits_end = false);
 

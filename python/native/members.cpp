@@ -1,17 +1,60 @@
 #include "members.hpp"
 #include "bindings.hpp"
 #include <dunlin/dunlin.hpp>
+#include <structmember.h>
 
 namespace dunlin::python {
 
-nb::object make_instance(nb::handle cls, any_field field, nb::handle space) {
-    static auto* const field_slot = PyUnicode_InternFromString("_field");
-    static auto* const origin_slot = PyUnicode_InternFromString("_read_from"); // see python/dunlin/_origins.py
+namespace {
+/// A name in the __slots__ of a class. Python would look it up at each use, which takes as long as a whole read.
+class slot {
+public:
+    constexpr explicit slot(char const* name) : name_(name) {}
+
+    nb::object get(nb::handle instance) {
+        auto* const* const place = place_in(instance);
+        return place && *place ? nb::borrow(*place) : nb::getattr(instance, name_);
+    }
+    /// For a new instance.
+    void fill(nb::handle instance, nb::object value) {
+        auto** const place = place_in(instance);
+        if (!place || *place) throw nb::type_error("this class is no subclass of dunlin.Object");
+        *place = value.release().ptr();
+    }
+
+private:
+    char const* name_;
+    PyMemberDescrObject* found_ = nullptr; // the GIL guards it
+
+    PyObject** place_in(nb::handle instance) {
+        if (!found_ || !PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(found_))) {
+            auto descriptor = nb::getattr(instance.type(), name_, nb::none());
+            if (!Py_IS_TYPE(descriptor.ptr(), &PyMemberDescr_Type)) return nullptr;
+            if (!PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(descriptor.ptr()))) return nullptr;
+            Py_XSETREF(found_, reinterpret_cast<PyMemberDescrObject*>(descriptor.release().ptr()));
+        }
+        return reinterpret_cast<PyObject**>(reinterpret_cast<char*>(instance.ptr()) + found_->d_member->offset);
+    }
+};
+
+nb::handle field_type() {
+    static auto const type = nb::type<any_field>();
+    return type;
+}
+
+constinit slot field_slot("_field"), from_native_slot("from_native");
+constinit slot origin_slot("_read_from"); // see python/dunlin/_origins.py
+} // namespace
+
+nb::object make_instance(nb::handle cls, any_field field, nb::handle origin) {
     static auto const new_object = reinterpret_cast<newfunc>(PyType_GetSlot(&PyBaseObject_Type, Py_tp_new));
     auto made = nb::steal(new_object(reinterpret_cast<PyTypeObject*>(cls.ptr()), nb::tuple().ptr(), nullptr));
-    if (!made.is_valid() || PyObject_GenericSetAttr(made.ptr(), field_slot, nb::cast(std::move(field)).ptr()) < 0 ||
-        PyObject_GenericSetAttr(made.ptr(), origin_slot, nb::make_tuple(space, 0).ptr()) < 0)
-        throw nb::python_error();
+    if (!made.is_valid()) throw nb::python_error();
+    auto wrapper = nb::inst_alloc(field_type());
+    new (nb::inst_ptr<any_field>(wrapper)) any_field(std::move(field));
+    nb::inst_mark_ready(wrapper);
+    field_slot.fill(made, std::move(wrapper));
+    origin_slot.fill(made, nb::borrow(origin));
     return made;
 }
 
@@ -40,11 +83,6 @@ struct value_member {
     field_form::member const* member;
 };
 
-nb::object field_of(PyObject* instance) {
-    static auto* const name = PyUnicode_InternFromString("_field");
-    return nb::getattr(instance, name);
-}
-
 [[noreturn]] void throw_foreign() { throw nb::type_error("this object does not come from a node"); }
 
 /// Python calls the slots of a descriptor only with an instance of its class.
@@ -55,14 +93,13 @@ template <class Descriptor> field_form::member const* member_of(PyObject* self) 
 
 /// An object in a copy has a Snapshot (python/dunlin/_snapshot.py) instead of a Field. Then this is null.
 any_field const* as_field(nb::handle object) {
-    static auto const field_type = nb::type<any_field>();
-    return object.type().is(field_type) && nb::inst_ready(object) ? nb::inst_ptr<any_field>(object) : nullptr;
+    return object.type().is(field_type()) && nb::inst_ready(object) ? nb::inst_ptr<any_field>(object) : nullptr;
 }
 
 PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
     if (!instance || instance == Py_None) return Py_NewRef(self);
     try {
-        auto const object = field_of(instance);
+        auto const object = field_slot.get(instance);
         auto const* const member = member_of<counter_member>(self);
         if (auto const* const f = as_field(object)) return read_count(*f, member).release().ptr();
         return object.attr("member")(member->name).attr("count")().release().ptr();
@@ -71,7 +108,7 @@ PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
 
 int set_counter(PyObject* self, PyObject* instance, PyObject* value) {
     try {
-        auto object = field_of(instance);
+        auto object = field_slot.get(instance);
         if (!as_field(object)) object = object.attr("follow")();
         auto const* const f = as_field(object);
         if (!f) throw_foreign();
@@ -90,15 +127,16 @@ any_field const* field_with(nb::handle object, field_form::member const* member)
 }
 
 PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
-    static auto* const name = PyUnicode_InternFromString("from_native");
     if (!instance || instance == Py_None) return Py_NewRef(self);
     try {
-        auto const object = field_of(instance);
+        auto const object = field_slot.get(instance);
         auto const* const member = member_of<value_member>(self);
         auto const* const f = field_with(object, member);
         if (!f) return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
-        auto native = from_value(f->read([&](dynamic_field const& d) { return d.value_of(*member); }));
-        auto const from_native = nb::getattr(self, name);
+        encoder bytes;
+        auto const kind = f->read([&](dynamic_field const& d) { return d.put_value_of(*member, bytes); });
+        auto native = from_value(kind, bytes.view());
+        auto const from_native = from_native_slot.get(self);
         return (from_native.is_none() ? native : from_native(native)).release().ptr();
     } catch (...) { return raise_in_python(), nullptr; }
 }

@@ -5,8 +5,8 @@
 
 namespace dunlin::python {
 
-/// An instance of a subclass of dunlin.Object, for an object that was opened in `space`.
-nb::object make_instance(nb::handle cls, any_field field, nb::handle space);
+/// An instance of a subclass of dunlin.Object, for an opened object. `origin` is (its space, 0).
+nb::object make_instance(nb::handle cls, any_field field, nb::handle origin);
 
 /// For a counter, or with `inside` for that member of a struct.
 nb::object read_count(any_field const& f, field_form::member const* inside);

@@ -66,6 +66,7 @@ NB_MODULE(_native, m) {
         .def("fileno", &mailbox::descriptor);
     bind_class<operation>(m, "Operation")
         .def("has_ended", &operation::has_ended)
+        .def("is_done", &operation::is_done)
         .def("result", &operation::result)
         .def("cancel", &operation::cancel);
     bind_class<request>(m, "Request").def("answer", &request::answer);

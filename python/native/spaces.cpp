@@ -39,20 +39,57 @@ template <class T, class F> auto outside_atomic(held<T> const& of, F f) {
 
 object_watch::when when_of(bool saved) { return saved ? object_watch::when::saved : object_watch::when::applied; }
 
+bool is_plain_key(std::string const& key) { return !key.empty() && key.size() <= 512; }
+
 /// Nothing if the caller must wait for open(), which also waits for the cluster, and refuses a bad key.
 std::optional<any_field> object_at_once(any_space const& s, dynamic_type type, std::string const& key) {
     engine::access const locked(s.its_engine());
     auto const& all = s.get();
     if (locked.is_in_atomic()) return s.with(all.open_now(type, key));
-    bool const is_plain = all.space().synced() && !key.empty() && key.size() <= 512;
-    auto found = is_plain ? all.local(type, key) : dynamic_ref();
+    auto found = all.space().synced() && is_plain_key(key) ? all.local(type, key) : dynamic_ref();
     return found ? std::optional(s.with(std::move(found))) : std::nullopt;
 }
 
 nb::object instance_at_once(nb::pointer_and_handle<any_space> s, nb::type_object const& cls, dynamic_type type,
                             std::string const& key) {
     auto found = object_at_once(*s.p, type, key);
-    return found ? make_instance(cls, std::move(*found), s.h) : nb::none();
+    return found ? make_instance(cls, std::move(*found), nb::make_tuple(s.h, 0)) : nb::none();
+}
+
+/// Like object_at_once() for each key.
+std::vector<std::optional<any_field>> objects_at_once(any_space const& s, dynamic_type type,
+                                                      std::vector<std::string> const& keys) {
+    std::vector<std::optional<any_field>> found(keys.size());
+    engine::access const locked(s.its_engine());
+    auto const& all = s.get();
+    if (locked.is_in_atomic()) {
+        for (std::size_t k = 0; k < keys.size(); ++k) found[k] = s.with(all.open_now(type, keys[k]));
+    } else if (all.space().synced() && std::ranges::all_of(keys, is_plain_key)) {
+        auto place = found.begin();
+        for (auto& one : all.local_many(type, keys)) {
+            if (one) *place = s.with(std::move(one));
+            ++place;
+        }
+    }
+    return found;
+}
+
+nb::list instances_at_once(nb::pointer_and_handle<any_space> s, nb::type_object const& cls, dynamic_type type,
+                           std::vector<std::string> const& keys) {
+    auto const origin = nb::make_tuple(s.h, 0);
+    nb::list all;
+    for (auto& one : objects_at_once(*s.p, type, keys))
+        all.append(one ? make_instance(cls, std::move(*one), origin) : nb::none());
+    return all;
+}
+
+operation saving(held<receipt> const& r, bool may_block) {
+    auto const start = [](receipt const& made, auto done) { made.saved(std::move(done)); };
+    if (!may_block) return {r, start};
+    commit_leader leader;
+    operation begun(r, start);
+    r.its_engine().lead(leader);
+    return begun;
 }
 
 void bind_objects(nb::module_& m) {
@@ -61,6 +98,7 @@ void bind_objects(nb::module_& m) {
         .def("declare", [](any_space const& s, dynamic_type type) { s.read([&](auto& all) { all.declare(type); }); })
         .def("local", object_at_once)
         .def("instance", instance_at_once)
+        .def("instances", instances_at_once)
         .def("is_synced", [](any_space const& s) { return s.read([](auto& all) { return all.space().synced(); }); })
         .def("sync",
              [](any_space const& s) {
@@ -99,10 +137,7 @@ void bind_objects(nb::module_& m) {
     bind_class<held<receipt>>(m, "Receipt")
         .def("is_made", [](held<receipt> const& r) { return bool(r.get()); })
         .def("token", [](held<receipt> const& r) { return r.read(std::mem_fn(&receipt::token)); })
-        .def("saved",
-             [](held<receipt> const& r) {
-                 return operation(r, [](receipt const& made, auto done) { made.saved(std::move(done)); });
-             })
+        .def("saved", saving, nb::arg() = false)
         .def(
             "copies",
             [](held<receipt> const& r, std::size_t count, std::optional<double> timeout) {

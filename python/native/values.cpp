@@ -144,9 +144,8 @@ dynamic_value to_value(char kind, nb::handle from) {
     }
 }
 
-nb::object from_value(dynamic_value const& v) {
-    auto const& bytes = v.bytes();
-    switch (v.kind()) {
+nb::object from_value(char kind, bytes_view bytes) {
+    switch (kind) {
     case 'i':
         return nb::int_(decoder(bytes).i());
     case 'u':
@@ -156,7 +155,7 @@ nb::object from_value(dynamic_value const& v) {
     case 'b':
         return nb::bool_(decoder(bytes).u8() != 0);
     case 'n':
-        return nb::str(v.as<decimal>().text().c_str());
+        return nb::str(dynamic_value(kind, std::string(bytes)).as<decimal>().text().c_str());
     case 's':
         return checked_object(PyUnicode_DecodeUTF8(bytes.data(), std::ssize(bytes), "surrogateescape"));
     default:

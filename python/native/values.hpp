@@ -7,7 +7,8 @@ namespace dunlin::python {
 
 /// Throws TypeError, OverflowError, or ValueError for a value that would read back as another.
 dynamic_value to_value(char kind, nb::handle from);
-nb::object from_value(dynamic_value const& v);
+nb::object from_value(char kind, bytes_view bytes);
+inline nb::object from_value(dynamic_value const& v) { return from_value(v.kind(), v.bytes()); }
 
 /// The names and kinds of the members of a struct, as this program writes them, at every level of a value.
 struct value_layout {

@@ -19,6 +19,7 @@
 #include <boost/system/error_code.hpp>
 #include <map>
 #include <optional>
+#include <span>
 
 namespace dunlin {
 
@@ -37,6 +38,9 @@ public:
 
     // ---- objects in memory
     object* find(object_type const& type, std::string_view key) const { return table_.find(type, key); }
+    /// Has the processor fetch the objects of the first keys together, because waiting for memory is most of an open.
+    void prefetch(object_type const& type, std::span<std::string const> keys) const;
+    static constexpr std::size_t prefetched_max = 16;
     std::vector<object*> all() const { return table_.all(); }
     std::size_t size() const { return table_.size(); }
     object& make(object_type& type, std::string_view key);

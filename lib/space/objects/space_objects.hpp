@@ -26,6 +26,10 @@ public:
     // ---- getting an object
     /// Returns null if the object is not in memory. It is not pinned.
     object* find(object_type const& type, std::string_view key) const { return cache_.find(type, key); }
+    /// Call it before each of several keys is opened; `at` is its position.
+    void look_ahead(object_type const& type, std::span<std::string const> keys, std::size_t at) const {
+        if (at % object_cache::prefetched_max == 0) cache_.prefetch(type, keys.subspan(at));
+    }
     /// Returns the object, pinned, if it is in memory. If not, a space with a file returns null; others create it.
     object* local(object_type& type, std::string_view key);
     /// Makes an object whose key was never used, without reading the file. It is pinned.

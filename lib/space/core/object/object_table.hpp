@@ -15,6 +15,7 @@ class object_table {
         object_type const* type;
         std::string_view key;
     };
+    struct likely : name {}; // equals the first object that the hash leads to
     struct by_name {
         using is_transparent = void;
         using is_avalanching = void;
@@ -28,6 +29,8 @@ class object_table {
         bool operator()(object const* a, object const* b) const { return a == b; }
         bool operator()(name const& n, object const* o) const { return o->type == n.type && o->key == n.key; }
         bool operator()(object const* o, name const& n) const { return (*this)(n, o); }
+        bool operator()(likely const&, object* const&) const { return true; }
+        bool operator()(object* const&, likely const&) const { return true; }
     };
     using part = boost::unordered_flat_set<object*, by_name, same>;
     std::array<part, 64> parts_; // selected by hash bits that the small tables do not use
@@ -41,6 +44,13 @@ public:
         auto& in = parts_[part_of(n)];
         auto it = in.find(n);
         return it == in.end() ? nullptr : *it;
+    }
+    /// The place in the table that find() would read. It is seldom that of another object, because none is compared.
+    object* const* guess(object_type const& type, std::string_view key) const {
+        likely const n{{&type, key}};
+        auto const& in = parts_[part_of(n)];
+        auto const it = in.find(n);
+        return it == in.end() ? nullptr : &*it;
     }
     void insert(object& o) { size_ += parts_[part_of({o.type, o.key})].insert(&o).second; }
     void erase(object& o) { size_ -= parts_[part_of({o.type, o.key})].erase(&o); }
