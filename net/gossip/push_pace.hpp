@@ -9,8 +9,10 @@
 // periods.
 // Threads  It uses no clock, and needs no executor.
 #pragma once
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 
 namespace dunlin {
 
@@ -42,6 +44,13 @@ public:
         auto const expected = before_ / (delays_in_period + 1);
         if (entries == 1 && expected >= many) not_before_ = now + periods_in_pause * period_;
     }
+    /// Whether a batch that has just got an entry waits for the rest of its delay. That costs a wake-up, and saves a
+    /// packet for each peer only if another entry comes.
+    bool is_worth_waiting(nanoseconds rest, std::size_t peers) const {
+        return 2 * rest * std::int64_t(peers) > 3 * usual_gap();
+    }
+    /// A little before the next batch will be due, if one has just left.
+    nanoseconds next_due(nanoseconds now) const { return now + usual_gap() * 4 / 5 + delay(); }
     /// True if another entry is likely to come within a period.
     bool expects_entry(nanoseconds now) const { return before_ > 1 && now < last_entry_ + period_ / 2; }
 
@@ -52,6 +61,8 @@ private:
     nanoseconds period_;
     std::size_t count_ = 0, before_ = 0; // the entries of this period, and of the one before
     nanoseconds period_began_{}, last_entry_{}, not_before_{};
+
+    nanoseconds usual_gap() const { return period_ / std::int64_t(std::max<std::size_t>(before_, 1)); }
 };
 
 } // namespace dunlin

@@ -327,7 +327,8 @@ public:
     /// later ones are held back until these are on disk.
     void sealed(series const& s, bool hold, actions& out);
     /// Like sealed(), but a busy node gathers the entries for a moment (push_pace.hpp).
-    void publish(series const& s, bool hold, instant now, actions& out);
+    /// If a batch leaves before its tick, it returns a time to which that tick may be put off.
+    std::optional<instant> publish(series const& s, bool hold, instant now, actions& out);
     /// Pushes the gathered entries now.
     void push_gathered(actions& out);
     /// Asks the counted peers to commit at once, because somebody waits for copies of this entry.

@@ -5,10 +5,10 @@
 
 namespace dunlin {
 
-void replication::publish(series const& s, bool hold, instant now, actions& out) {
+std::optional<instant> replication::publish(series const& s, bool hold, instant now, actions& out) {
     wake(now);
     bool const waits = !peers_.empty() && pace_.waits(now) && !hold && !holding();
-    if (!rare_path<"gossip: an entry waits for further ones">(waits)) return sealed(s, hold, out);
+    if (!rare_path<"gossip: an entry waits for further ones">(waits)) return sealed(s, hold, out), std::nullopt;
     if (gathered_.count) {
         require(s.first == gathered_.last() + 1, "replication: gathered entries have a gap");
         gathered_.bodies += s.bodies;
@@ -17,7 +17,10 @@ void replication::publish(series const& s, bool hold, instant now, actions& out)
         gathered_ = s;
         push_due_ = now + pace_.delay();
     }
-    if (gathered_.size() >= bounds_.gathered_bytes) push_gathered(out);
+    bool const is_last = gathered_.count > 1 && !pace_.is_worth_waiting(push_due_ - now, peers_.size());
+    if (gathered_.size() >= bounds_.gathered_bytes || is_last) push_gathered(out);
+    if (!rare_path<"gossip: a batch leaves with its last entry">(is_last)) return std::nullopt;
+    return pace_.next_due(now);
 }
 
 void replication::sealed(series const& s, bool hold, actions& out) {

@@ -152,6 +152,23 @@ TEST(push_delay, trades_packets_for_delay_but_not_at_a_quiet_node) {
     EXPECT_LT(packets[20], packets[5] * 2 / 3);
 }
 
+TEST(push_delay, is_not_waited_out_if_no_further_entry_is_likely) {
+    cluster c(3, seed(13));
+    even_network(c);
+    c.advance(3s);
+    packets_of_writes(c, 200, 3ms, 5ms);
+    int at_once = 0;
+    auto const before = c.wire().carried_segments();
+    for (long k = 201; k <= 600; ++k) {
+        add_one(c, 0);
+        c.advance(1ms);
+        at_once += score(c, 1, "p") == k;
+        c.advance(2ms);
+    }
+    EXPECT_NEAR(at_once, 200, 20) << "every second entry ends a batch";
+    EXPECT_LT(c.wire().carried_segments() - before, 560U) << "without batches, each write takes two packets";
+}
+
 TEST(push_delay, never_delays_a_wait_for_copies) {
     cluster c(2, seed(10), [](std::size_t, dunlin::options& o) { o.push_delay(100ms); });
     even_network(c);

@@ -58,8 +58,13 @@ void gossip_runner::act() {
 
 /// Without ticks, nothing would push gathered entries.
 void gossip_runner::publish(series const& s, bool hold) {
-    bool const may_gather = has_ticks() && context_.state.allows(activity::messages);
-    run([&](auto& m, auto& out) { may_gather ? m.publish(s, hold, context_.now(), out) : m.sealed(s, hold, out); });
+    if (!has_ticks() || !context_.state.allows(activity::messages))
+        return run([&](auto& m, auto& out) { m.sealed(s, hold, out); });
+    std::optional<instant> later;
+    run([&](auto& m, auto& out) { later = m.publish(s, hold, context_.now(), out); });
+    if (!later || !has_ticks()) return;
+    tick_at_ = instant::max(); // a timer that is only cancelled would still wake the thread
+    tick_by(std::min({*later, features_due(ticked_at_), machine_->next_tick()}));
 }
 
 /// A node of an older release does not say when it waits for copies.
@@ -136,12 +141,15 @@ void gossip_runner::receive(peer_number from, space_message&& content) {
 
 // ---- time
 
+instant gossip_runner::features_due(instant last_tick) const {
+    return std::max<instant>(context_.observer().tick_due(), last_tick + std::chrono::milliseconds(100));
+}
+
 void gossip_runner::schedule() {
     using namespace std::chrono_literals;
     if (!has_ticks()) return;
     auto const now = context_.now();
-    auto const by_features = std::max<instant>(context_.observer().tick_due(), now + 100ms);
-    tick_by(std::min({by_features, machine_->next_tick(), now < awake_until_ ? now + 2s : instant::max()}));
+    tick_by(std::min({features_due(now), machine_->next_tick(), now < awake_until_ ? now + 2s : instant::max()}));
 }
 
 void gossip_runner::tick_by(instant due) {
@@ -156,6 +164,7 @@ void gossip_runner::tick_by(instant due) {
 void gossip_runner::tick() {
     tick_at_ = instant::max();
     if (has_ended()) return;
+    ticked_at_ = context_.now();
     notice_pause();
     context_.observer().tick();
     bool const may_tick = context_.state.allows(activity::messages);

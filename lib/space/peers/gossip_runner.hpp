@@ -81,7 +81,8 @@ private:
     actions actions_;
     std::unique_ptr<timer> timer_;
     instant tick_at_ = instant::max(); // max: no tick is planned
-    instant slept_{};                  // the longest pause that was planned since the last check for a suspension
+    instant ticked_at_{};
+    instant slept_{}; // the longest pause that was planned since the last check for a suspension
     instant awake_since_ = instant::min() / 2, awake_until_{};
     std::optional<std::set<node_id>> holders_; // see await_only()
     bool was_full_ = false;                    // entries of peers were refused for lack of room
@@ -92,6 +93,7 @@ private:
     void tick();
     bool has_ticks() const { return contact_.links() && machine_ && !has_ended(); }
     void tick_by(instant due);
+    instant features_due(instant last_tick) const;
     bool notice_pause();
 };
 
