@@ -7,10 +7,12 @@ dunlin_program(spaces_node benchmarks/cluster/spaces_node.cpp)
 dunlin_program(decisions_node benchmarks/cluster/decisions_node.cpp)
 dunlin_program(shards_node benchmarks/cluster/shards_node.cpp)
 target_link_libraries(shards_node PRIVATE dunlin_gateway)
+dunlin_program(floor_node benchmarks/cluster/floor_node.cpp)
+target_link_libraries(floor_node PRIVATE ${sqlite} sodium::sodium)
 dunlin_program(request_dunlin benchmarks/request/on_dunlin.cpp)
 dunlin_program(request_sqlite benchmarks/request/on_sqlite.cpp)
 target_link_libraries(request_sqlite PRIVATE ${sqlite})
-add_dependencies(long stack_service shards_node spaces_node decisions_node request_dunlin request_sqlite)
+add_dependencies(long stack_service shards_node floor_node spaces_node decisions_node request_dunlin request_sqlite)
 
 # Only these competitors need hiredis. Without it, the test of the stack compares the other two sides.
 find_path(hiredis_INCLUDE_DIR hiredis/async.h)
@@ -45,8 +47,8 @@ set(ahead tests_ahead)
 
 dunlin_test(long bench_stack /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/stack/bench.py
   $<TARGET_FILE:stack_service> ${redis_side} --seconds 1 --rounds 1)
-dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes shards rankings idle spaces
-  --shards-node $<TARGET_FILE:shards_node> --holders 6
+dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes shards floor rankings idle spaces
+  --shards-node $<TARGET_FILE:shards_node> --floor-node $<TARGET_FILE:floor_node> --holders 6
   --service $<TARGET_FILE:stack_service> --spaces-node $<TARGET_FILE:spaces_node> --folder ${PROJECT_BINARY_DIR}
   --rows 3:200,3:max --seconds 1 --rounds 1 --nodes 5 --spaces 20 --wait 1 --window 1)
 set(short_decisions /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/decisions.py --folder ${PROJECT_BINARY_DIR}

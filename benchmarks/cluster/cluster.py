@@ -2,6 +2,7 @@
 
   writes  the CPU time of all nodes for one increment, in dunlin and in Redis with replicas
   shards  the same for a sharded space and for Redis Cluster; and the time of a call to another node
+  floor   the loads of these two on a program that does only what dunlin's promises need (floor_node.cpp)
   rankings  the CPU time of five nodes for a query of 256 shards
   idle    what each node of a large cluster uses while nothing changes
   spaces  what each of three nodes uses for many spaces in which nothing changes
@@ -20,11 +21,12 @@ from typing import NamedTuple
 
 import usage
 from clusters import PATIENCE, TOP, Cluster, Dunlin, Redis, cpu_of, servers, settle
+from floor import Floor, ShardedFloor
 from sharded import RedisCluster, ShardedDunlin
 
 NODES_WITH_SPACES = 3
 TOOLS = {"writes": {"wrk": "wrk", "redis-benchmark": "redis-tools"}, "idle": {"ss": "iproute2"},
-         "shards": {"redis-cli": "redis-tools"}, "rankings": {},
+         "shards": {"redis-cli": "redis-tools"}, "rankings": {}, "floor": {"wrk": "wrk", "redis-benchmark": "redis-tools"},
          "spaces": {"ss": "iproute2"}}  # the programs that each part needs, and their Debian packages
 figure = servers.figure
 
@@ -71,7 +73,7 @@ def cost_of_a_round(cluster: Cluster, rate: int | None, seconds: int) -> Cost:
 def measure_row(row: Row, clusters: list[Cluster], wanted: argparse.Namespace) -> str:
     """A line with the medians of Redis and of dunlin."""
     for cluster in clusters:
-        cost_of_a_round(cluster, row.rate, 1)  # creates the counters
+        cost_of_a_round(cluster, row.rate, wanted.seconds)  # creates the counters
     rounds = []
     for _ in range(wanted.rounds):
         rounds.append([cost_of_a_round(cluster, row.rate, wanted.seconds) for cluster in clusters])
@@ -85,8 +87,8 @@ def measure_row(row: Row, clusters: list[Cluster], wanted: argparse.Namespace) -
             f"| {figure(redis.rate)} | {figure(dunlin.rate)} |")
 
 
-def print_costs(title: str, lines: list[str]) -> None:
-    head = f"| {title} | CPU time per write, µs: Redis | dunlin | Ratio | Writes per second: Redis | dunlin |"
+def print_costs(title: str, lines: list[str], ours: str = "dunlin") -> None:
+    head = f"| {title} | CPU time per write, µs: Redis | {ours} | Ratio | Writes per second: Redis | {ours} |"
     print("\n".join([head, "|---" * 6 + "|", *lines]), end="\n\n", flush=True)
 
 
@@ -109,6 +111,20 @@ def shards(wanted: argparse.Namespace, folder: str) -> None:
         print_costs("Sharded", [measure_row(Row(nodes, rate), [redis, dunlin], wanted) for rate in (1000, None)])
         times = [float(dunlin.page(dunlin.ports[0], "/latency")) for _ in range(wanted.rounds)]
         print(f"A call to another node takes {figure(statistics.median(times))} µs.\n", flush=True)
+
+
+def floor(wanted: argparse.Namespace, folder: str) -> None:
+    lines = []
+    for row in (one for one in wanted.rows if not one.push_delay):
+        with ExitStack() as stack:
+            clusters = [Redis(new_side(stack, "Redis", folder), row.nodes),
+                        Floor(new_side(stack, "floor", folder), wanted.floor_node, row.nodes)]
+            lines.append(measure_row(row, clusters, wanted))
+    print_costs("Cluster and load", lines, "floor")
+    with ExitStack() as stack:
+        clusters = [RedisCluster(new_side(stack, "Redis Cluster", folder), wanted.holders),
+                    ShardedFloor(new_side(stack, "floor", folder), wanted.floor_node, wanted.holders)]
+        print_costs("Sharded", [measure_row(Row(wanted.holders, rate), clusters, wanted) for rate in (1000, None)], "floor")
 
 
 def rankings(wanted: argparse.Namespace, folder: str) -> None:
@@ -189,7 +205,7 @@ def spaces(wanted: argparse.Namespace, folder: str) -> None:
 
 # ---- the command line -----------------------------------------------------------------------------------------------
 
-PARTS = {"writes": writes, "shards": shards, "rankings": rankings, "idle": idle, "spaces": spaces}
+PARTS = {"writes": writes, "shards": shards, "floor": floor, "rankings": rankings, "idle": idle, "spaces": spaces}
 
 
 def positive(text: str) -> int:
@@ -211,15 +227,17 @@ def read_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="./run bench cluster", description=__doc__, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("parts", nargs="*", metavar="PART", help="writes (the default), shards, rankings, idle or spaces")
+    add("parts", nargs="*", metavar="PART", help="writes (the default), shards, floor, rankings, idle or spaces")
     add("--service", type=Path, default=TOP / "build/release/stack_service", metavar="PROGRAM",
         help="use this build of benchmarks/stack/service.cpp")
     add("--spaces-node", type=Path, default=TOP / "build/release/spaces_node", metavar="PROGRAM",
         help="use this build of benchmarks/cluster/spaces_node.cpp")
     add("--shards-node", type=Path, default=TOP / "build/release/shards_node", metavar="PROGRAM",
         help="use this build of benchmarks/cluster/shards_node.cpp")
+    add("--floor-node", type=Path, default=TOP / "build/release/floor_node", metavar="PROGRAM",
+        help="use this build of benchmarks/cluster/floor_node.cpp")
     add("--folder", type=Path, default=TOP / "build", help="where the nodes keep their data (default: build)")
-    add = parser.add_argument_group("writes and shards").add_argument
+    add = parser.add_argument_group("writes, shards and floor").add_argument
     add("--holders", type=positive, default=12, help="the nodes of the part shards, 6 or more (default: %(default)s)")
     add("--rows", type=rows, default="3:1000,3:1000:20,3:max,12:1000,12:max,12:max:20", metavar="NODES:RATE[:MS],...",
         help="RATE is writes a second, or max; MS is the push_delay (default: %(default)s)")
@@ -234,11 +252,12 @@ def read_arguments() -> argparse.Namespace:
     wanted = parser.parse_args()
     wanted.parts = wanted.parts or ["writes"]
     wanted.service, wanted.spaces_node = wanted.service.resolve(), wanted.spaces_node.resolve()
-    wanted.shards_node = wanted.shards_node.resolve()
+    wanted.shards_node, wanted.floor_node = wanted.shards_node.resolve(), wanted.floor_node.resolve()
     for part in wanted.parts:
         if part not in PARTS:
             parser.error(f"There is no part {part}. The parts are {', '.join(PARTS)}.")
-        programs = {"spaces": wanted.spaces_node, "shards": wanted.shards_node, "rankings": wanted.shards_node}
+        programs = {"spaces": wanted.spaces_node, "shards": wanted.shards_node, "rankings": wanted.shards_node,
+                    "floor": wanted.floor_node}
         program = programs.get(part, wanted.service)
         if not program.is_file():
             parser.error(f"There is no program {program}.")

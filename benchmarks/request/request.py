@@ -124,7 +124,7 @@ def languages_of(programs: Path) -> dict[str, Language]:
     in_python = {kind: [sys.executable, "-B", str(HERE / "workers.py"), kind] for kind in kinds}
     return {
         "cpp": Language("C++", in_cpp, {"run": 10_000, "save": 1500}),
-        "python": Language("Python", in_python, {"run": 4000, "save": 1000}),
+        "python": Language("Python", in_python, {"run": 10_000, "save": 1500}),
     }
 
 
