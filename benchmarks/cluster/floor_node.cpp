@@ -1,4 +1,4 @@
-// The least that a node with dunlin's promises must do, on the same libraries, for `./run bench cluster --floor`.
+// The least that a node with dunlin's promises must do, on the same libraries, for `./run bench cluster floor`.
 //
 // It parses HTTP and JSON, hashes each entry, encrypts a batch for each peer within the push delay, and commits its log
 // every 100 ms. It has no CRDTs, no causal order, no tokens, no repair and no limits, and it ends at the first error.
@@ -18,11 +18,11 @@
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/parse.hpp>
 #include <charconv>
+#include <dunlin/lib/store/sqlite.hpp>
+#include <dunlin/net/system/crypto.hpp>
 #include <iostream>
 #include <mutex>
 #include <random>
-#include <sodium.h>
-#include <sqlite3.h>
 #include <sstream>
 #include <thread>
 
@@ -32,9 +32,9 @@ namespace http = boost::beast::http;
 using asio::use_awaitable;
 using asio::ip::tcp;
 using namespace std::chrono_literals;
-using byte = unsigned char;
+using dunlin::tag_size;
 
-constexpr std::size_t counters = 1001, shards = 256, tag_bytes = crypto_aead_chacha20poly1305_ietf_ABYTES;
+constexpr std::size_t counters = 1001, shards = 256;
 
 struct entry {
     std::uint64_t number, stamp, counter, more;
@@ -88,7 +88,8 @@ class node {
     std::vector<peer> peers_;
     std::array<std::vector<std::size_t>, shards> holders_;
     std::array<std::uint64_t, counters> values_{};
-    std::array<byte, 32> key_{}, hash_{};
+    dunlin::secret32 key_;
+    dunlin::octets<16> hash_{};
     std::uint64_t last_number_ = 0;
     bool is_push_planned_ = false;
 
@@ -97,22 +98,21 @@ class node {
     }
 
     void apply(entry const& e) {
-        crypto_generichash(hash_.data(), hash_.size(), reinterpret_cast<byte const*>(&e), sizeof e, nullptr, 0);
+        hash_ = dunlin::hash128({reinterpret_cast<char const*>(&e), sizeof e});
         values_.at(e.counter) += e.more;
         log_.add(e);
     }
 
     void push() {
         is_push_planned_ = false;
-        std::vector<byte> packet;
+        std::vector<char> packet;
         for (auto& p : peers_) {
             if (p.gathered.empty()) continue;
-            auto const size = std::uint32_t(p.gathered.size() * sizeof(entry) + tag_bytes);
+            auto const size = std::uint32_t(p.gathered.size() * sizeof(entry) + tag_size);
             packet.resize(sizeof size + size);
             std::memcpy(packet.data(), &size, sizeof size);
-            crypto_aead_chacha20poly1305_ietf_encrypt(packet.data() + sizeof size, nullptr,
-                                                      reinterpret_cast<byte const*>(p.gathered.data()),
-                                                      size - tag_bytes, nullptr, 0, nullptr, key_.data(), key_.data());
+            std::memcpy(packet.data() + sizeof size, p.gathered.data(), size - tag_size);
+            dunlin::seal(key_, {}, {}, std::span(packet).subspan(sizeof size));
             asio::write(p.socket, asio::buffer(packet));
             p.gathered.clear();
         }
@@ -130,7 +130,7 @@ class node {
     }
 
     asio::awaitable<void> hear(tcp::socket& from) {
-        std::vector<byte> arrived(1 << 20);
+        std::vector<char> arrived(1 << 20);
         std::vector<entry> entries;
         for (std::size_t have = 0;;) {
             have += co_await from.async_read_some(asio::buffer(arrived) + have, use_awaitable);
@@ -138,10 +138,8 @@ class node {
                 std::memcpy(&size, arrived.data(), sizeof size);
                 if (have < sizeof size + size) break;
                 entries.resize(size / sizeof(entry));
-                if (crypto_aead_chacha20poly1305_ietf_decrypt(reinterpret_cast<byte*>(entries.data()), nullptr, nullptr,
-                                                              arrived.data() + sizeof size, size, nullptr, 0,
-                                                              key_.data(), key_.data()))
-                    std::abort();
+                if (!dunlin::open(key_, {}, {}, std::span(arrived).subspan(sizeof size, size))) std::abort();
+                std::memcpy(entries.data(), arrived.data() + sizeof size, size - tag_size);
                 for (auto const& e : entries) apply(e);
                 have -= sizeof size + size;
                 std::memmove(arrived.data(), arrived.data() + sizeof size + size, have);
@@ -154,7 +152,7 @@ class node {
         std::uint64_t counter = 0;
         std::from_chars(target.data() + target.rfind('/') + 1, target.data() + target.size(), counter);
         if (request.method() == http::verb::patch) {
-            std::array<byte, 1024> memory{};
+            std::array<unsigned char, 1024> memory{};
             boost::json::monotonic_resource there(memory.data(), memory.size());
             add(counter, boost::json::parse(request.body(), &there).at("value").to_number<std::uint64_t>());
         }
@@ -233,6 +231,6 @@ public:
 } // namespace floor_node
 
 int main(int count, char** arguments) {
-    if (count != 3 || sodium_init() < 0) return std::cerr << "usage: floor_node FILE COPIES\n", 2;
+    if (count != 3) return std::cerr << "usage: floor_node FILE COPIES\n", 2;
     floor_node::node(arguments[1], std::stoul(arguments[2])).run();
 }

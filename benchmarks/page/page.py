@@ -87,7 +87,7 @@ class Run:
         self.problems.append(problem)
 
     def request(self, deadline: float) -> str:
-        rounds, scale = (1, 0.05) if self.is_short else (3, 1)
+        rounds, scale = (1, 0.05) if self.is_short else (5, 1)
         printed = execute("request", [sys.executable, "-B", TOP / "benchmarks/request/request.py", f"--rounds={rounds}",
                                       f"--scale={scale}", f"--programs={self.programs}", f"--folder={DATA}"], deadline)
         return f"{printed.strip()}\n\nRounds: {rounds}. Versions: {machine.package_versions(REQUEST_PACKAGES)}."

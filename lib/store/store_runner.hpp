@@ -9,8 +9,8 @@
 //               completion at once. A simulation first waits for the virtual time that the disk took
 //
 // Threads  Call start() and the destructor on the owner's executor, wake() on any thread, and deliver() from a step.
-//          Two steps never run at the same time, also not with a commit_leader. The destructor waits for the running step. No other step follows, and
-//          completions that were not delivered may be lost.
+//          Two steps never run at once. The destructor waits for the running step, also that of a commit_leader. No
+//          other step follows, and completions that were not delivered may be lost.
 #pragma once
 #include "../../net/system/seams.hpp"
 

@@ -62,6 +62,9 @@ class Node(Space, Decisions):
         delays = {"save_delay": save_delay, "push_delay": push_delay}
         amounts = {**delays, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
+        for option, most in {"save_delay": 10, "push_delay": 0.1}.items():  # the node would name it in milliseconds
+            if not 0 <= numbers.get(option, 0) <= most:
+                raise error("bad_option", f"{option}={delays[option]!r}: pass seconds between 0 and {most}")
         for option, flag in {"trust_clean_stop": trust_clean_stop, "release_after_crash": release_after_crash}.items():
             if flag not in (None, False, True):
                 raise error("bad_option", f"{option}={flag!r}: pass True or False")

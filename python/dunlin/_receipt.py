@@ -9,7 +9,7 @@ from . import _native
 from ._errors import error
 from ._life import running_loop
 from ._values import Duration, seconds
-from ._waiting import Steps, await_, may_block_thread, only, twins, wait_for
+from ._waiting import Lasting, Steps, await_, may_block_thread, twins, wait, wait_for
 
 
 class Receipt:
@@ -31,13 +31,26 @@ class Receipt:
             raise error("bad_call", "this atomic has not ended, or was undone; use its receipt after the with block")
         return self._native
 
-    def saved(self) -> None:
-        """Waits until the changes are on the disk of this node."""
-        wait_for(self._made().saved(may_block_thread()))
+    def saved(self, timeout: Duration | None = None) -> None:
+        """Waits until the changes are on the disk of this node. After a timeout, they stay."""
+        if timeout is None:
+            wait_for(self._made().saved(may_block_thread()))
+        else:
+            wait(self._saved(timeout))
 
-    async def asaved(self) -> None:
-        """Waits until the changes are on the disk of this node."""
-        await await_(only(self._made().saved()))
+    async def asaved(self, timeout: Duration | None = None) -> None:
+        """`saved` for asyncio."""
+        await await_(self._saved(timeout))
+
+    def _saved(self, timeout: Duration | None) -> Steps[None]:
+        limit = None if timeout is None else seconds(timeout, "timeout")
+        saving = self._made().saved()
+        try:
+            yield Lasting(saving, limit)
+        except GeneratorExit:
+            saving.cancel()
+            raise
+        saving.result()
 
     def _copies(self, count: int, timeout: Duration | None = 5) -> Steps[None]:
         """Waits until the changes are on so many disks. After a timeout, they stay."""

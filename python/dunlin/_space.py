@@ -18,6 +18,7 @@ from ._waiting import Steps, await_, only, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
+_NO_KEYS = (str, type(Object))  # slips in place of the keys of open_many
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
 _shard_of_method: ContextVar["Space | None"] = ContextVar("dunlin.shard", default=None)
 
@@ -234,8 +235,8 @@ class Space:
 
     def _local_many(self, cls: type[T], keys: Iterable[str]) -> tuple[list[str], list[Any]]:
         """The keys, and what `_local` gives for each."""
-        if isinstance(keys, str):
-            raise TypeError("open_many() takes several keys; for one, use open()")
+        if isinstance(keys, _NO_KEYS):
+            raise TypeError("open_many() takes a class, and then several keys; for one key, use open()")
         of, keys = self._of, list(keys)
         try:
             if not isinstance(of, Part):

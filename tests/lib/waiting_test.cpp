@@ -198,10 +198,11 @@ TEST(waiting, runs_a_cancelled_callback_on_the_executor_of_the_node) {
         return asio::bind_cancellation_slot(signals.emplace_back().slot(), check);
     };
     node.open<note>("cold", callback("open"));
-    node.list<note>({}, 10, callback("list"));
+    dunlin::page_cursor begin;
+    node.list<note>(begin, 10, callback("list"));
     node.digest(callback("digest"));
-    node.all<note>().read(callback("read"));
-    node.all<note>().count(callback("count"));
+    node.all<note>().keys().read(callback("read"));
+    node.all<note>().keys().count(callback("count"));
     for (auto& one : signals) one.emit(asio::cancellation_type::terminal);
     node.stop([](error_code) {});
     io.run();

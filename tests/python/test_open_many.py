@@ -60,6 +60,8 @@ def test_it_names_what_is_wrong():
     with dunlin.Node() as node:
         with pytest.raises(TypeError, match="several keys"):
             node.open_many(Item, "abc")
+        with pytest.raises(TypeError, match="a class, and then"):
+            node.open_many(["a"], Item)
         with pytest.raises(TypeError, match="str is needed here, not int"):
             node.open_many(Item, ["a", 7])
         with pytest.raises(TypeError, match="no subclass"):
@@ -108,5 +110,5 @@ def test_a_class_with_values_can_be_collected():
 def test_push_delay_is_checked():
     with dunlin.Node(push_delay=0.02) as node:
         node.start()
-    with pytest.raises(dunlin.Error, match="between 0 and 100 milliseconds"):
-        dunlin.Node(push_delay=20).start()
+    with pytest.raises(dunlin.BadValue, match="push_delay=20: pass seconds"):
+        dunlin.Node(push_delay=20)

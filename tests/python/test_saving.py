@@ -91,3 +91,27 @@ def test_the_caller_writes_the_file_unless_greenlets_share_its_thread(is_patched
         print(written() - before > 10 * 4096)
     """)
     assert printed == str(not is_patched)
+
+
+def test_a_timeout_ends_the_wait_for_a_full_disk_and_the_change_stays():
+    printed = run_script("""
+        import asyncio, logging, resource
+        logging.disable()
+        node = dunlin.Node(data="state")
+        page = node.open(Page, "home")
+        node.receipt().saved(timeout=60)
+        _, most = resource.getrlimit(resource.RLIMIT_FSIZE)
+        resource.setrlimit(resource.RLIMIT_FSIZE, (1, most))
+        page.visits += 1
+        change = node.receipt()
+        for wait in (change.saved, lambda limit: asyncio.run(change.asaved(limit))):
+            try:
+                wait(0.05)
+            except dunlin.TimedOut:
+                print("late")
+        resource.setrlimit(resource.RLIMIT_FSIZE, (most, most))
+        change.saved()
+        node.stop()
+        print(dunlin.Node(data="state").open(Page, "home").visits)
+    """)
+    assert printed.split() == ["late", "late", "1"]

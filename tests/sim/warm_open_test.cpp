@@ -70,7 +70,10 @@ TEST(warm_open, works_for_a_type_that_is_declared_at_run_time) {
         auto const keys = keys_up_to(2);
         auto const all = co_await objects.open_many(page, keys);
         EXPECT_FALSE(all.at(0).exists());
-        EXPECT_EQ(all.at(1).value_of(page.form().at("visits")), one["visits"].get());
+        dunlin::encoder bytes;
+        auto const kind = objects.local_many(page, keys).at(1).put_value_of(page.form().at("visits"), bytes);
+        EXPECT_EQ(dunlin::dynamic_value(kind, bytes.take()), one["visits"].get());
+        EXPECT_EQ(all.at(1)["visits"].get(), one["visits"].get());
     };
     EXPECT_TRUE(goes_through_executor(c, visit));
     EXPECT_FALSE(goes_through_executor(c, visit));

@@ -208,8 +208,9 @@ object* space_objects::load_now(object_type& type, std::string const& key, error
     auto const row = file_->load_now(name, after_writes);
     if (auto* const o = row ? take_row(type, key, name.hash, *row) : nullptr) return o;
     auto const file = file_->state();
-    ec = row                              ? error_code(node_errc::object_unknown)
-         : file == store_state::disk_full ? error_code(store_errc::disk_full)
+    ec = row                                      ? error_code(node_errc::object_unknown)
+         : context_.state.is(run_stage::draining) ? error_code(node_errc::stopped) // the store stops before the space
+         : file == store_state::disk_full         ? error_code(store_errc::disk_full)
          : file != store_state::open
              ? error_code(store_errc::reopen_needed)
              : reworded(node_errc::timed_out, "the disk has not read " + object_text(type, key) +
