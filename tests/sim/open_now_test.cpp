@@ -54,16 +54,11 @@ TEST(open_now, blames_the_stop_and_not_the_disk_while_the_node_stops) {
     c.kill(0);
     c.restart(0);
     c.advance(3s);
-    c.partition({0}, {1}); // so the stop waits for the peer
-    bool has_stopped = false;
-    c.node(0).stop([&](boost::system::error_code) { has_stopped = true; });
-    std::set<std::string> told;
-    for (int k = 0; !has_stopped; ++k) {
-        auto const ec = code_of([&] { c.node(0).open_now<runner>(key_of(k % 300)); });
-        if (ec && ec != dunlin::node_errc::stopped) told.insert(ec.message());
-        c.time().step();
-    }
-    EXPECT_EQ(told, std::set<std::string>());
+    auto const space = c.node(0).space("main").body();
+    c.node(0).stop([](boost::system::error_code) {});
+    ASSERT_TRUE(c.time().run_until([&] { return space->file()->state() == dunlin::store_state::stopped; }, 1min));
+    ASSERT_FALSE(space->stopped());
+    EXPECT_EQ(code_of([&] { c.node(0).open_now<runner>("p3"); }), dunlin::node_errc::stopped);
 }
 
 TEST(open_now, has_the_changes_that_are_on_their_way_to_the_row) {
