@@ -59,6 +59,10 @@ TEST(commit_leader, leaves_the_rest_to_the_storage_thread) {
         if (runs) leader->run();
         EXPECT_LT(work.done, 10);
         leader.reset();
+        leader.emplace();
+        work.runner->wake();
+        EXPECT_TRUE(!leader->leads() || work.done == 10) << "the storage thread sleeps, although work is left";
+        leader.reset();
         work.await(10);
         EXPECT_NE(work.last_thread, std::this_thread::get_id());
     }
