@@ -24,6 +24,9 @@ public:
     push_pace(std::size_t busy_entries, nanoseconds push_delay)
         : busy_entries_(busy_entries), period_(delays_in_period * push_delay) {}
 
+    /// Each peer costs a packet, so pushes that go to many peers are gathered for several push delays.
+    static unsigned delays_for(std::size_t peers) { return unsigned(std::clamp<std::size_t>(peers / 2, 1, 4)); }
+
     /// How long the first entry of a batch waits. It is less than the push delay, because the timer adds a little.
     nanoseconds delay() const { return period_ / (delays_in_period + 1); }
 

@@ -163,7 +163,8 @@ bool replication::is_on_its_way(peer const* named_by, writer_id const& w) const 
 void replication::pull_unless_pushed(peer& p, bool is_on_its_way, instant now, actions& out) {
     if (patient_until_ != instant{}) return;
     if (!is_on_its_way) return pull_from(p, now, out);
-    patient_until_ = now + bounds_.push_patience;
+    auto const longest_batch = push_pace::delays_for(peers_.size()) * bounds_.push_delay;
+    patient_until_ = now + std::max(bounds_.push_patience, 2 * longest_batch);
 }
 
 /// Among the peers that have entries that we lack, returns the one with the fewest empty pulls in a row. So a peer that

@@ -7,6 +7,10 @@ namespace dunlin {
 
 std::optional<instant> replication::publish(series const& s, bool hold, instant now, actions& out) {
     wake(now);
+    // The rate that makes a node busy is the same for any number of peers. For shards, the mesh adds the delays.
+    auto const delays = is_whole_ ? 1 : push_pace::delays_for(peers_.size());
+    push_pace const fitting(delays * bounds_.busy_entries, delays * bounds_.push_delay);
+    if (fitting.delay() != pace_.delay()) pace_ = fitting;
     bool const waits = !peers_.empty() && pace_.waits(now) && !hold && !holding();
     if (!rare_path<"gossip: an entry waits for further ones">(waits)) return sealed(s, hold, out), std::nullopt;
     if (gathered_.count) {

@@ -23,8 +23,7 @@ bool mesh::inside::gather(connection& c, std::string_view space, series const& p
         g.entries += g.last_waits;
     }
     if (!g.last_waits || c.over->queued_bytes() >= options.gathered_bytes) return false;
-    // The more links the pushes are spread over, the longer it takes until two of them meet.
-    auto const delays = std::clamp<std::size_t>(links.size() / 2, 1, 4);
+    auto const delays = push_pace::delays_for(links.size());
     if (g.links.empty()) g.due->expires_after(g.pace.delay() * delays, [this] { flush_gathered(); });
     if (!std::exchange(c.has_gathered, true)) g.links.push_back(c.number);
     return true;

@@ -152,6 +152,22 @@ TEST(push_delay, trades_packets_for_delay_but_not_at_a_quiet_node) {
     EXPECT_LT(packets[20], packets[5] * 2 / 3);
 }
 
+TEST(push_delay, grows_with_the_peers_of_a_busy_node_only) {
+    cluster c(9, seed(14));
+    even_network(c);
+    add_one(c, 0);
+    c.advance(5s);
+    packets_of_writes(c, 500, 1ms, 20ms);
+    EXPECT_LT(packets_of_writes(c, 2000, 1ms, 20ms), 8 * 2000U / 10) << "a batch has more than ten entries";
+    c.advance(500ms);
+    for (long k = 2502; k < 2800; ++k) { // 200 writes a second
+        add_one(c, 0);
+        c.advance(1ms);
+        ASSERT_EQ(score(c, 1, "p"), k);
+        c.advance(4ms);
+    }
+}
+
 TEST(push_delay, is_not_waited_out_if_no_further_entry_is_likely) {
     cluster c(3, seed(13));
     even_network(c);
