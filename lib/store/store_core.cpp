@@ -275,7 +275,8 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
     waiting_.erase(waiting_.begin(), end);
     queued_bytes_ -= bytes;
     if (!queued_bytes_ || !is_near_reserve) erased_bytes = 0;
-    note_sizes();
+    // The size of the file costs two system calls. That is too much for each of many small commits.
+    note_sizes(bytes >= store_file::page_bytes || last_commit_ >= sized_at_ + std::chrono::milliseconds(10));
     if (answers.empty()) return;
     auto n = answers.size();
     deliver(
@@ -285,10 +286,13 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
         n);
 }
 
-void store::core::note_sizes() {
+void store::core::note_sizes(bool with_file_size) {
     measure();
     checkpoint_row_ = file_.checkpoint_row();
-    file_bytes_ = file_.bytes();
+    if (with_file_size) {
+        file_bytes_ = file_.bytes();
+        sized_at_ = last_commit_;
+    }
     log_bytes_ = file_.log_bytes();
     for (auto& [id, info] : file_.take_index_news()) {
         std::lock_guard const lock(mutex_);

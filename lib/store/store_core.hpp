@@ -112,7 +112,7 @@ private:
     bool read_in_background();
     void learn_rows();
     void collect_names();
-    void note_sizes();
+    void note_sizes(bool with_file_size = true);
     void give_up(error_code error);
     void finish_stop();
     void answer_refused();
@@ -165,6 +165,7 @@ private:
     bool is_stuck_ = false; // the state is disk_full, and no commit has worked since the last that failed
     std::uint64_t delivered_room_ = disk_reserve::no_limit; // the executor sets queue_room to it
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{}, measure_at_{};
+    nanoseconds sized_at_{}; // when file_bytes_ was read
 };
 
 } // namespace dunlin
