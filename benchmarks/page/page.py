@@ -24,7 +24,7 @@ DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
 WHOLE_SECONDS = 1780
 # In order; the last part gets the rest.
-PART_SECONDS = {"request": 240, "stack": 180, "cluster": 480, "decisions": 480, "peers": 270, "dunlin": WHOLE_SECONDS}
+PART_SECONDS = {"request": 240, "stack": 240, "cluster": 480, "decisions": 480, "peers": 270, "dunlin": WHOLE_SECONDS}
 QUICK_SECONDS = 45  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
                   "redis-tools": "Redis", "libhiredis-dev": "hiredis", "wrk": "wrk"}
@@ -95,15 +95,15 @@ class Run:
     def stack(self, deadline: float) -> str:
         rounds = 1 if self.is_short else 3
         printed = execute("stack", [sys.executable, "-B", TOP / "benchmarks/stack/bench.py",
-                                    self.programs / "stack_service", "--seconds=1", f"--rounds={rounds}",
+                                    self.programs / "stack_service", "--seconds=1", f"--rounds={rounds}", "--python",
                                     f"--redis-service={self.programs / 'stack_redis_service'}", f"--folder={DATA}"],
                           deadline)
-        python, redis, _, sizes = (block for block in printed.strip().split("\n\n") if block.startswith("|"))
-        return (f"{python}\n\n{redis}\n\n{sizes}\n\n"
+        stack, redis, python, _, sizes = (block for block in printed.strip().split("\n\n") if block.startswith("|"))
+        return (f"{stack}\n\n{python}\n\n{redis}\n\n{sizes}\n\n"
                 f"Rounds: {rounds}, of one second each. Versions: {machine.package_versions(STACK_PACKAGES)}.")
 
     def cluster(self, deadline: float) -> str:
-        rounds, seconds = (1, 1) if self.is_short else (3, 2)
+        rounds, seconds = (1, 1) if self.is_short else (5, 2)
         printed = execute("cluster", [sys.executable, "-B", TOP / "benchmarks/cluster/cluster.py", "writes", "shards",
                                       f"--service={self.programs / 'stack_service'}", f"--seconds={seconds}",
                                       f"--shards-node={self.programs / 'shards_node'}",
