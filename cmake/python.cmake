@@ -6,9 +6,10 @@ set_target_properties(python_peer PROPERTIES EXCLUDE_FROM_ALL ON)
 if(TARGET dunlin_ahead AND NOT DUNLIN_INSTALL)
   file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/for_python.cmake CONTENT "
 target_include_directories(_native PRIVATE ${dunlin_include} $<TARGET_PROPERTY:Boost::headers,INTERFACE_INCLUDE_DIRECTORIES>)
-target_compile_definitions(_native PRIVATE BOOST_ASIO_SEPARATE_COMPILATION)
+target_compile_definitions(_native PRIVATE BOOST_ASIO_SEPARATE_COMPILATION DUNLIN_WITH_GATEWAY)
 target_compile_options(_native PRIVATE -O0)
-target_link_libraries(_native PRIVATE $<FILTER:$<TARGET_OBJECTS:dunlin_ahead>,EXCLUDE,pch> $<TARGET_FILE:dunlin_lib>
+target_link_libraries(_native PRIVATE $<FILTER:$<TARGET_OBJECTS:dunlin_ahead>,EXCLUDE,pch> $<TARGET_FILE:dunlin_gateway>
+  $<TARGET_FILE:dunlin_lib> $<TARGET_FILE:OpenSSL::SSL> $<TARGET_FILE:OpenSSL::Crypto>
   $<TARGET_FILE:dunlin_net> $<TARGET_FILE:dunlin_crdt> $<TARGET_FILE:Boost::json>
   $<TARGET_FILE:sodium::sodium> $<TARGET_FILE:zstd::zstd> ${SQLite3_LIBRARIES})
 ")
