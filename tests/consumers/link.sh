@@ -139,10 +139,10 @@ dependencies() {
     [ -n "$depends" ] || die 'the package depends on nothing'
 }
 
-# The block of the README that follows the line <!-- MARK -->.
+# The block of the C++ tutorial that follows the line <!-- MARK -->.
 block() {
-    awk -v mark="<!-- $1 -->" '$0 == mark { on = 1; next } on && /^```/ { if (++fence == 2) exit; next } fence == 1' "$top/README.md" |
-        grep . || die "README.md has no block '$1'"
+    awk -v mark="<!-- $1 -->" '$0 == mark { on = 1; next } on && /^```/ { if (++fence == 2) exit; next } fence == 1' "$top/docs/tutorial.md" |
+        grep . || die "docs/tutorial.md has no block '$1'"
 }
 
 wait_for() { # TEXT FILE
