@@ -5,14 +5,15 @@
 // do entries wait.
 //
 // A program may look busy because it writes, waits until a peer has the change, and writes again. Waiting would slow it
-// down a hundred times. This shows when an entry stays alone although many were expected. Then nothing waits for 20
-// periods.
+// down a hundred times. This shows when an entry stays alone although many were expected. Once may be the end of a
+// burst. If it happens twice in a row, nothing waits for 20 periods.
 // Threads  It uses no clock, and needs no executor.
 #pragma once
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 
 namespace dunlin {
 
@@ -27,8 +28,10 @@ public:
     /// Each peer costs a packet, so pushes that go to many peers are gathered for several push delays.
     static unsigned delays_for(std::size_t peers) { return unsigned(std::clamp<std::size_t>(peers / 2, 1, 4)); }
 
-    /// How long the first entry of a batch waits. It is less than the push delay, because the timer adds a little.
-    nanoseconds delay() const { return period_ / (delays_in_period + 1); }
+    void push_to(std::size_t peers) { delays_ = delays_for(peers); }
+
+    /// How long the first entry of a batch waits. It is less than the push delays, because the timer adds a little.
+    nanoseconds delay() const { return delays_ * period_ / (delays_in_period + 1); }
 
     /// Counts a new entry, and returns whether it should wait.
     bool waits(nanoseconds now) {
@@ -42,10 +45,11 @@ public:
         last_entry_ = now;
         return before_ >= busy_entries_ && follows_closely && now >= not_before_;
     }
-    /// A batch of so many entries has waited for the whole delay.
+    /// A batch of so many entries has ended its wait.
     void waited(std::size_t entries, nanoseconds now) {
-        auto const expected = before_ / (delays_in_period + 1);
-        if (entries == 1 && expected >= many) not_before_ = now + periods_in_pause * period_;
+        auto const expected = delays_ * before_ / (delays_in_period + 1);
+        bool const is_alone = entries == 1 && expected >= many;
+        if (std::exchange(was_alone_, is_alone) && is_alone) not_before_ = now + periods_in_pause * period_;
     }
     /// Whether a batch that has just got an entry waits for the rest of its delay. That costs a wake-up, and saves a
     /// packet for each peer only if another entry comes.
@@ -62,7 +66,9 @@ private:
 
     std::size_t busy_entries_;
     nanoseconds period_;
-    std::size_t count_ = 0, before_ = 0; // the entries of this period, and of the one before
+    unsigned count_ = 0, before_ = 0; // the entries of this period, and of the one before
+    unsigned delays_ = 1;
+    bool was_alone_ = false; // the last batch
     nanoseconds period_began_{}, last_entry_{}, not_before_{};
 
     nanoseconds usual_gap() const { return period_ / std::int64_t(std::max<std::size_t>(before_, 1)); }

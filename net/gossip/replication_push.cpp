@@ -7,10 +7,7 @@ namespace dunlin {
 
 std::optional<instant> replication::publish(series const& s, bool hold, instant now, actions& out) {
     wake(now);
-    // The rate that makes a node busy is the same for any number of peers. For shards, the mesh adds the delays.
-    auto const delays = is_whole_ ? 1 : push_pace::delays_for(peers_.size());
-    push_pace const fitting(delays * bounds_.busy_entries, delays * bounds_.push_delay);
-    if (fitting.delay() != pace_.delay()) pace_ = fitting;
+    pace_.push_to(is_whole_ ? 1 : peers_.size()); // for a shard, the mesh adds the further delays
     bool const waits = !peers_.empty() && pace_.waits(now) && !hold && !holding();
     if (!rare_path<"gossip: an entry waits for further ones">(waits)) return sealed(s, hold, out), std::nullopt;
     if (gathered_.count) {
@@ -22,6 +19,7 @@ std::optional<instant> replication::publish(series const& s, bool hold, instant 
         push_due_ = now + pace_.delay();
     }
     bool const is_last = gathered_.count > 1 && !pace_.is_worth_waiting(push_due_ - now, peers_.size());
+    if (is_last) pace_.waited(gathered_.count, now);
     if (gathered_.size() >= bounds_.gathered_bytes || is_last) push_gathered(out);
     if (!rare_path<"gossip: a batch leaves with its last entry">(is_last)) return std::nullopt;
     return pace_.next_due(now);

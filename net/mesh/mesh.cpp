@@ -23,8 +23,8 @@ bool mesh::inside::gather(connection& c, std::string_view space, series const& p
         g.entries += g.last_waits;
     }
     if (!g.last_waits || c.over->queued_bytes() >= options.gathered_bytes) return false;
-    auto const delays = push_pace::delays_for(links.size());
-    if (g.links.empty()) g.due->expires_after(g.pace.delay() * delays, [this] { flush_gathered(); });
+    g.pace.push_to(links.size());
+    if (g.links.empty()) g.due->expires_after(g.pace.delay(), [this] { flush_gathered(); });
     if (!std::exchange(c.has_gathered, true)) g.links.push_back(c.number);
     return true;
 }

@@ -168,6 +168,17 @@ TEST(push_delay, grows_with_the_peers_of_a_busy_node_only) {
     }
 }
 
+TEST(push_delay, still_gathers_after_a_burst_that_ended_with_a_lone_entry) {
+    cluster c(2, seed(15));
+    even_network(c);
+    add_one(c, 0);
+    c.advance(3s);
+    packets_of_writes(c, 1000, 250us, 6ms);
+    c.advance(6ms);
+    packets_of_writes(c, 1, 6ms, 0ms);
+    EXPECT_LT(packets_of_writes(c, 2000, 250us, 6ms), 400U);
+}
+
 TEST(push_delay, is_not_waited_out_if_no_further_entry_is_likely) {
     cluster c(3, seed(13));
     even_network(c);
