@@ -48,6 +48,7 @@ private:
         dunlin::space_setup s;
         s.name = "main", s.executor = io.get_executor(), s.clock = &clock, s.chance = &chance, s.node = node(n);
         s.log_bytes = log_bytes;
+        s.push_delay = {}; // no timer runs here, so a gathered entry would never leave
         s.send = [send = std::move(send)](dunlin::peer_number, dunlin::space_message&& said) { send(std::move(said)); };
         auto made = std::make_shared<dunlin::space_body>(std::move(s));
         made->own({node(n), 1, 7});
