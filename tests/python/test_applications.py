@@ -266,9 +266,10 @@ def test_mypy_finds_a_wrong_field_or_value_in_a_query():
 
 
 def test_the_fixture_gives_each_test_fresh_nodes_and_leaves_their_folder_alone():
-    app, tests = re.findall(r"```python\n# (?:app|test_app).py\n(.*?)```", (TOP / "docs/python_web.md").read_text(), re.DOTALL)
-    Path("app.py").write_text(app)
-    Path("test_app.py").write_text(tests + "\ntest_again = test_a_visit_counts\n")
+    page = (TOP / "docs/python_testing.md").read_text()
+    app, tests = re.findall(r"```python\n# (?:shop|test_shop).py\n(.*?)```", page, re.DOTALL)
+    Path("shop.py").write_text(app)
+    Path("test_shop.py").write_text(tests + "\ntest_again = test_a_visit_counts\n")
     done = subprocess.run([sys.executable, "-B", "-m", "pytest", "-q"], capture_output=True, text=True, check=False)
     assert "2 passed" in done.stdout, done.stdout
     assert not Path("state").exists()

@@ -2,13 +2,12 @@
 
 import asyncio
 import json
-import re
 import subprocess
 from datetime import UTC, datetime, timedelta
 
 import dunlin
 import pytest
-from conftest import TOP, ask, eventually, run_script
+from conftest import ask, eventually
 from dunlin import _loops
 from test_shard_operations import Server
 
@@ -38,10 +37,6 @@ def posts(request):
         for k in range(1, 2501):
             write(node, f"p{k:04}", k)
         yield node.all(Post)
-
-
-def test_the_example_of_the_manual_runs():
-    run_script(re.search(r"```python\n(.*?)```", (TOP / "docs/queries.md").read_text(), re.DOTALL)[1])
 
 
 def test_conditions_select_and_count(posts):

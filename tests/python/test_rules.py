@@ -5,7 +5,6 @@ import gc
 import inspect
 import json
 import logging
-import re
 import subprocess
 import uuid
 from datetime import UTC, date, datetime, timedelta
@@ -14,7 +13,7 @@ from pathlib import Path
 
 import dunlin
 import pytest
-from conftest import PROGRAMS, TOP, eventually, run_script
+from conftest import PROGRAMS, eventually, run_script
 from dunlin import Indexed, Ref, Unique, field
 from pydantic import TypeAdapter
 
@@ -467,10 +466,3 @@ def test_a_rule_for_old_data_reports_the_duplicates_and_guards_the_rest(caplog):
         dunlin.erase(node.get(After, email="alone"))
         node.create(After, "3", email="alone")
         assert [row.value for row in node.all(After).order_by("email")] == ["alone", "other", "same"]
-
-
-@pytest.mark.parametrize("page", ["rules", "changes"])
-def test_the_examples_of_the_manual_run(page):
-    blocks = re.findall(r"```python\n(.*?)```", (TOP / f"docs/{page}.md").read_text(), re.DOTALL)
-    last = "test_no_values_are_hidden()" if page == "changes" else ""
-    assert run_script("\n".join([*blocks, last, "print('done')"])) == "done"

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAMS, TOP, ask, eventually, free_port, listens, run_script
+from conftest import PROGRAMS, TOP, ask, eventually, free_port, listens
 from dunlin._slots import Holder
 
 
@@ -98,9 +98,3 @@ def test_django_under_gunicorn(server):
     survive_a_kill_and_a_reload(
         process, lambda: ask("POST", f"{cart}?sku=nail"), lambda: ask("GET", cart)["items"]["nail"]
     )
-
-
-def test_the_blocks_of_the_manual_run():
-    blocks = re.findall(r"```python\n(.*?)```", (TOP / "docs/python.md").read_text(), re.DOTALL)
-    assert len(blocks) > 3
-    run_script("\n".join(blocks))

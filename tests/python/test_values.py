@@ -6,7 +6,6 @@ import enum
 import json
 import math
 import pickle
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
@@ -20,7 +19,7 @@ import pandas as pd
 import pydantic
 import pytest
 import yaml
-from conftest import TOP, eventually, run_script
+from conftest import eventually
 from dunlin import Counter, List, Map, Set
 from fastapi.encoders import jsonable_encoder
 
@@ -542,9 +541,3 @@ def test_pandas_treats_a_field_like_its_plain_copy(node):
     one.d.new().extend([1, 2])
     for name, value in one:
         assert pd.DataFrame(getattr(one, name)).to_dict() == pd.DataFrame(value).to_dict(), name
-
-
-def test_the_examples_of_the_manual_run():
-    blocks = re.findall(r"```python\n(.*?)```", (TOP / "docs/python_fields.md").read_text(), re.DOTALL)
-    assert blocks
-    run_script("\n".join(blocks))

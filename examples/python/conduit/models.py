@@ -1,4 +1,4 @@
-"""The state of Conduit, the blog of the RealWorld project. docs/python_tutorial.md explains it."""
+"""The state of Conduit, the blog of the RealWorld project."""
 
 import os
 from datetime import UTC, datetime
