@@ -27,14 +27,20 @@ head {
         }
     }
 }
+/^namespace dunlin::sim [{]/ { scope = "sim::" }
 $0 ~ "^(template <.*> )?(class|struct) " name " .*[{]" { described = 1 }
-/^    [a-z_]+( = [0-9]+)?, +\/\/ / { sub(/\/\/ /, "///< ") }
+/^ +[a-z_]+( = [0-9]+)?, +\/\/ / { sub(/\/\/ /, "///< ") }
+
+/^\/\/\/ / { sub(/<ranges>/, "`&`") }
 
 name == "object" && /^namespace/ { print "/// \\cond" }
-/^ *static type_ops const& of\(\)|^ *[^ ].* const& body\(\) const|^call_start<.*> next_change\(|^template <> struct boost/ {
+/^ *static type_ops const& of\(\)|^ *[^ ].* const& body\(\) const|^template <> struct boost|^template .* fields_of<sim/ ||
+/^[^ \/].* (next_change|as_refs|index_value_in|throw_not_found|object_json|node_of|net_category|make_error_code)\(/ ||
+/^    (object_type\* held_type|call_start<receipt> spending|template .* void (order_by|where))\(/ {
     match($0, /^ */)
     end = "^" substr($0, 1, RLENGTH) "}"
     one_line = /[;}]$/
+    if (/=$/) end = ";$"
     hidden = 1
     print "/// \\cond"
 }
@@ -45,5 +51,5 @@ function describe(what) { printf "/** \\%s\n\\brief%s\n\\verbatim\n%s\\endverbat
 END {
     if (name == "object") print "/// \\endcond"
     describe("file " file)
-    if (described) describe("class dunlin::" name)
+    if (described) describe("class dunlin::" scope name)
 }
