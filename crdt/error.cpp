@@ -13,26 +13,25 @@ public:
     std::string message(int code) const override {
         switch (crdt_errc(code)) {
         case crdt_errc::out_of_bound:
-            return "dunlin.crdt.out_of_bound: the value would exceed its bound; nothing was changed; keep counters "
-                   "within 64 bits, strings within 1 MiB and positions within their text";
+            return "dunlin.crdt.out_of_bound: the value is out of range, so nothing was changed; keep counters within "
+                   "64 bits, strings within 1 MiB and positions within their text";
         case crdt_errc::malformed:
-            return "dunlin.crdt.malformed: bytes do not follow the format (docs/wire.md); nothing of them was joined; "
+            return "dunlin.crdt.malformed: bytes were ignored, because they do not follow the format (docs/wire.md); "
                    "check the version of the node that sent them";
         case crdt_errc::bad_operation:
-            return "dunlin.crdt.bad_operation: the operation is not possible there; nothing was changed; correct its "
-                   "name, its path or its value (docs/changes_by_name.md lists what each type can do)";
+            return "dunlin.crdt.bad_operation: the operation is not possible there, so nothing was changed; correct "
+                   "its name, its path or its value (docs/changes_by_name.md lists what each type can do)";
         case crdt_errc::too_few_rights:
-            return "dunlin.crdt.too_few_rights: this node cannot spend so much now; nothing was changed; if the "
-                   "counter is high enough, try again, because other nodes now send rights; otherwise spend less";
+            return "dunlin.crdt.too_few_rights: this node cannot spend so much now, so nothing was changed. If the "
+                   "counter is high enough, try again: other nodes are sending their rights";
         case crdt_errc::not_utf8:
-            return "dunlin.crdt.not_utf8: a text is UTF-8; nothing was changed; convert the bytes to UTF-8, or keep "
-                   "them in "
-                   "a latest<std::string>";
+            return "dunlin.crdt.not_utf8: a text must be UTF-8, so nothing was changed; convert the bytes, or keep "
+                   "them in a latest<std::string>";
         case crdt_errc::bad_amount:
-            return "dunlin.crdt.bad_amount: deposit() and try_spend() take 0 or more, and spend() takes 1 or more; "
+            return "dunlin.crdt.bad_amount: deposit() and try_spend() take 0 or more, and spend() takes 1 or more, so "
                    "nothing was changed; check amounts that come from users";
         case crdt_errc::bad_struct:
-            return "dunlin.crdt.bad_struct: this struct cannot be used as it is declared; correct the program";
+            return "dunlin.crdt.bad_struct: this struct cannot be used as it is declared";
         }
         return "dunlin.crdt: unknown code " + std::to_string(code);
     }

@@ -467,9 +467,11 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
 std::vector<dynamic_type> read_types(std::string_view json) {
     constexpr char example[] = R"(; write them like {"page": {"title": "string", "visits": "counter"}})";
     boost::system::error_code failed;
-    auto const all = parse_json(json, failed);
-    if (failed || !all.is_object())
-        throw_bad_struct("the types are no JSON object" + (failed ? " (" + failed.message() + ")" : "") + example);
+    auto all = parse_json(json, failed); // unlike read_json(), it takes a name twice
+    std::string problem;
+    if (failed) all = read_json(json, problem);
+    if (!problem.empty()) throw_bad_struct(problem);
+    if (!all.is_object()) throw_bad_struct(std::string("the types are no JSON object") + example);
     std::vector<dynamic_type> types;
     for (auto const& [name, fields] : all.get_object()) {
         if (!fields.is_object()) throw_bad_struct("the type '" + printable(name) + "' is no JSON object" + example);

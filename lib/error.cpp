@@ -6,48 +6,39 @@
 namespace dunlin {
 
 namespace {
+// Python shows these texts too. If one needs words of C++, python/dunlin/_wording.py must have those of Python.
 constexpr std::pair<node_errc, char const*> messages[] = {
-    {node_errc::overloaded,
-     "dunlin.node.overloaded: changes are made faster than the disk can save them; this one was not made; co_await "
-     "node.ready() and try again"},
+    {node_errc::overloaded, "dunlin.node.overloaded: changes are made faster than the disk can save them, so this one "
+                            "was not made; co_await node.ready() and try again"},
     {node_errc::memory_full,
-     "dunlin.node.memory_full: refs keep so many objects in memory that the limit is reached, or an index needs "
-     "more than half of options.memory; drop refs that you do not need (a key<T> names an object without keeping it in "
-     "memory), "
-     "or raise options.memory or options.node_memory"},
-    {node_errc::timed_out,
-     "dunlin.node.timed_out: not confirmed before the deadline; nothing was undone: the change is kept, and will "
-     "still be saved and sent to the peers"},
+     "dunlin.node.memory_full: the objects in use fill the memory limit, or an index needs more than half of it; keep "
+     "a key<T> instead of a ref, or raise options.memory or options.node_memory"},
+    {node_errc::timed_out, "dunlin.node.timed_out: not confirmed in time, but nothing was undone: the change is kept, "
+                           "and will still be saved and sent to the peers"},
     {node_errc::stopped, "dunlin.node.stopped: the node was stopped; create a new one"},
-    {node_errc::object_unknown,
-     "dunlin.node.object_unknown: the object's row in the file is damaged and set aside; it is being fetched from "
-     "peers; try again when one is linked"},
+    {node_errc::object_unknown, "dunlin.node.object_unknown: this node must first fetch the object from a peer, "
+                                "because its own copy is damaged or not complete; try again when a peer is linked"},
     {node_errc::bad_name,
      "dunlin.node.bad_name: names and keys are 1 to 512 bytes of UTF-8, and names that begin with 'dunlin' are "
      "reserved; choose another"},
-    {node_errc::turn_too_large,
-     "dunlin.node.turn_too_large: the changes of one atomic exceed 3 MiB, or touch what more than 32,768 writers "
-     "wrote; they were undone; split them"},
+    {node_errc::turn_too_large, "dunlin.node.turn_too_large: the atomic was undone, because its changes exceed 3 MiB "
+                                "or touch what more than 32,768 writers wrote; split it"},
     {node_errc::refused_listen,
      "dunlin.node.refused_listen: listening beyond loopback needs a key; make one with `dunlin key new FILE` and "
      "name FILE by options.key_file or DUNLIN_KEY_FILE, or listen on 127.0.0.1"},
-    {node_errc::unsaved,
-     "dunlin.node.unsaved: the file failed while this change was being saved, so it may or may not be on disk; it is "
-     "kept in memory and sent to the peers; check the disk; the node reopens its file by itself"},
-    {node_errc::rights_elsewhere,
-     "dunlin.node.rights_elsewhere: a bounded counter of the object has rights that are not in the pocket of this "
-     "node, so others may spend them; nothing was erased; spend what is left (co_await ref.spend) and erase it then"},
-    {node_errc::removed,
-     "dunlin.node.removed: this node was removed from its cluster for good, and nobody takes its changes; start it "
-     "again: it keeps its old file beside the new one, and joins as a new node"},
+    {node_errc::unsaved, "dunlin.node.unsaved: the file has failed, so this change may not be on disk; check the disk. "
+                         "The change is kept in memory and sent to the peers, and the node reopens its file by itself"},
+    {node_errc::rights_elsewhere, "dunlin.node.rights_elsewhere: nothing was erased, because other nodes may still "
+                                  "spend from a bounded counter of the object; first spend what is left, with spend()"},
+    {node_errc::removed, "dunlin.node.removed: this node was removed from its cluster for good, so nobody takes its "
+                         "changes. Restart it: it keeps its old file beside the new one, and joins as a new node"},
     {node_errc::bad_member,
      "dunlin.node.bad_member: this member cannot be removed; `dunlin status` lists the members with their ids"},
     {node_errc::outdated,
-     "dunlin.node.outdated: this node's copy is older than what the other nodes remember, and nobody takes its "
-     "changes; start it again: it keeps its old file beside the new one and begins empty, and the others refill it"},
+     "dunlin.node.outdated: this node's copy is older than what the other nodes remember, so nobody takes its changes. "
+     "Restart it: it keeps its old file beside the new one, and the others refill it"},
     {node_errc::forked,
-     "dunlin.node.forked: this process was made by fork() or daemon() after the node, whose thread that saves has "
-     "stayed in the other process; create the node after the fork"},
+     "dunlin.node.forked: a node does not work after fork() or daemon(); create the node after the fork"},
     {node_errc::unknown_type,
      "dunlin.node.unknown_type: no program of this cluster has declared such a type, as far as this node knows; "
      "`dunlin schema` lists the types"},
@@ -61,9 +52,9 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "dunlin.node.older_member: a text or a list can be changed only when all nodes of the cluster can read it; "
      "update this one, or `dunlin remove` it if it will never return"},
     {node_errc::bad_option, "dunlin.node.bad_option: this value is not valid; correct it, or leave it out"},
-    {node_errc::bad_call,
-     "dunlin.node.bad_call: this call is not allowed here; it has changed nothing; correct the program"},
-    {node_errc::bad_token, "dunlin.node.bad_token: this is no token of a change in this space; pass it on unchanged"},
+    {node_errc::bad_call, "dunlin.node.bad_call: this call is not allowed here, and has changed nothing"},
+    {node_errc::bad_token,
+     "dunlin.node.bad_token: this is no token of a change in this space; pass the token of a receipt unchanged"},
     {node_errc::forbidden, "dunlin.node.forbidden: you may not do this; sign in as a user who may"},
     {node_errc::closed,
      "dunlin.node.closed: the space was closed or dropped on this node, or that is under way; when it is done, open "
@@ -71,9 +62,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
     {node_errc::last_copy,
      "dunlin.node.last_copy: too few other nodes have confirmed that they keep this space, so it stays open here; open "
      "it on another node, or pass drop_options().copies_left(0) to drop() if the last copy may go"},
-    {node_errc::no_majority,
-     "dunlin.node.no_majority: too few voters answer, so nothing can be decided; `dunlin decisions` names them; the "
-     "call may still take effect, and is safe to repeat"},
+    {node_errc::no_majority, "dunlin.node.no_majority: too few voters answer, so nothing can be decided; `dunlin "
+                             "decisions` names them. The call may still take effect, and is safe to repeat"},
     {node_errc::not_owner,
      "dunlin.node.not_owner: this ownership has ended, and nothing was stored; stop the work, and call own() again"},
     {node_errc::backup_failed,

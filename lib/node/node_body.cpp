@@ -131,6 +131,14 @@ awaitable<void> node_body::give_up_start(boost::system::error_code why) {
 
 // ---- stopping
 
+/// The usual texts of these errors promise further attempts, which a node that stops does not make.
+static std::string lost_at_stop(boost::system::error_code why, std::string const& file) {
+    bool const is_full = why == store_errc::disk_full;
+    return "the node stops, and its last changes could not be saved in " + file + ": " +
+           (is_full ? "the disk or its budget is full; make room" : "the file has failed; check the disk") +
+           " before the next start";
+}
+
 void node_body::stop(done_handler handler) {
     thread_check::scope const inside(*context.threads);
     auto& state = context.state;
@@ -178,9 +186,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
         unsaved = co_await file.save();
         if (!unsaved || unsaved == store_errc::disk_full) break;
     }
-    if (unsaved)
-        context.alarm({"the node stops, and what was changed last could not be saved: " + file.about(unsaved).message(),
-                       severity::error});
+    if (unsaved) context.alarm({lost_at_stop(unsaved, file.name()), severity::error});
     co_await members.stop();
     if (!unsaved && context.has_file()) co_await spaces.finish_checkpoints();
     co_await file.close();

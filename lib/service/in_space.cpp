@@ -124,7 +124,7 @@ object_type& declared_here(space const& in, std::string const& name) {
     auto* const type = in.body()->find_type(name);
     if (!type || !type->known)
         throw system_error(node_errc::unknown_type,
-                           "'" + printable(name) + "' at a holder; call sharded::declare() on every node");
+                           "'" + printable(name) + "' at a holder; call declare() of the sharded space on every node");
     return *type;
 }
 

@@ -54,7 +54,7 @@ void read_additions(bytes_view bytes, index_query& to) {
 
 void require_all_shards(address const& in, shard_texts const& found) {
     if (found.size() < in.shards)
-        throw boost::system::system_error(node_errc::unknown_type, "call sharded::declare() on every node");
+        throw boost::system::system_error(node_errc::unknown_type, "call declare() of the sharded space on every node");
 }
 } // namespace
 

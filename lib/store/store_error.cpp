@@ -24,15 +24,15 @@ constexpr row rows[] = {
     {store_errc::damaged_file, "dunlin.store.damaged_file",
      "the data file is damaged; move it aside and start again: peers refill the node"},
     {store_errc::disk_full, "dunlin.store.disk_full",
-     "the disk or its budget is full: nothing was saved, everything is kept in memory and tried again every second; "
-     "make room"},
+     "the disk or its budget is full; make room. Until then, changes stay in memory, and the node tries to save them "
+     "every second"},
     {store_errc::unknown_outcome, "dunlin.store.unknown_outcome",
-     "the disk failed while saving: the change may or may not be on it; the store is reopened and what is missing is "
-     "written again"},
+     "the disk failed while saving, so the change may not be on it; check the disk. The node reopens its file, and "
+     "writes what is missing"},
     {store_errc::reopen_needed, "dunlin.store.reopen_needed",
-     "the store is closed after a failure of the disk and waits to be reopened; try again later"},
+     "the data file is closed after a failure of the disk, and waits to be reopened; try again later"},
     {store_errc::busy, "dunlin.store.busy", "too many bytes wait to be saved; wait until ready() before changing more"},
-    {store_errc::too_large, "dunlin.store.too_large", "one record is larger than the store takes; split the value"},
+    {store_errc::too_large, "dunlin.store.too_large", "one record is larger than the data file takes; split the value"},
     {store_errc::object_damaged, "dunlin.store.object_damaged",
      "the object's row was damaged and set aside; it comes back from peers, or by writing its whole state"},
     {store_errc::no_slot, "dunlin.store.no_slot",
@@ -40,13 +40,12 @@ constexpr row rows[] = {
     {store_errc::no_locks, "dunlin.store.no_locks",
      "the file system of the data file grants no locks, so two nodes could damage it; start its lock service (for NFS "
      "rpc.statd and lockd, on both machines), or put the file on a local disk"},
-    {store_errc::stopped, "dunlin.store.stopped", "the store was stopped; start a new node to go on"},
+    {store_errc::stopped, "dunlin.store.stopped", "the node was stopped; create a new one"},
     {store_errc::deleted_file, "dunlin.store.deleted_file",
      "the data file was deleted while the node ran; everything was written to a new file of that name"},
     {store_errc::replaced_file, "dunlin.store.replaced_file",
-     "another file has taken the place of the data file while the node ran; it is not touched, and nothing more is "
-     "saved; "
-     "restart this node to go on from that file"},
+     "another file has taken the place of the data file, so nothing more is saved; restart this node to go on from "
+     "that file"},
 };
 
 row const* find(int code) {

@@ -6,6 +6,16 @@
 
 namespace dunlin {
 
+/// For the errors that every user meets, when a node is not started yet or an address is wrong. Null for all others.
+static char const* why_unreached(boost::system::error_code ec) {
+    namespace errc = boost::system::errc;
+    if (ec == net_error::timed_out || ec == errc::timed_out) return "no answer";
+    if (ec == errc::connection_refused) return "no node listens there";
+    if (ec == errc::host_unreachable || ec == errc::network_unreachable) return "the network has no route to it";
+    if (ec == net_error::not_found) return "no host has this name";
+    return nullptr;
+}
+
 /// The errors in the list `lasting` below stay until a person fixes them, so they raise an alarm at once. Most other
 /// errors may end by themselves, for example when a peer restarts. They raise an alarm only after 3 seconds.
 /// `text` is what() of the exception, or the message of the other node.
@@ -34,8 +44,12 @@ static node_alarm link_alarm(std::string const& address, std::string const& sett
         a.patience = std::chrono::seconds(0);
         return a;
     }
+    if (auto const* const why = why_unreached(ec)) {
+        a.text += std::string(why) + "; retrying";
+        return a;
+    }
     a.text += ec.message();
-    if (auto advice = advice_for(ec); !advice.empty()) a.text += "; " + advice + "; it is tried again";
+    if (auto advice = advice_for(ec); !advice.empty()) a.text += "; " + advice + "; retrying";
     if (!thrown && !text.empty()) a.text += " (" + text + ")";
     if (ec == boost::system::errc::too_many_files_open) a.patience = std::chrono::seconds(0);
     if (std::any_of(std::begin(lasting), std::end(lasting), [&](net_error e) { return ec == e; })) {
@@ -64,7 +78,7 @@ link_alarms::link_alarms(node_context& node, mesh& links, std::set<node_id> cons
         auto gone = a.patience.count() ? node_at(address) : std::nullopt;
         if (gone) a.cause = hex_of(*gone);
         if (!is_news(a)) return;
-        if (gone && members.contains(*gone)) a.text += "; if this member never returns, `dunlin remove` it";
+        if (gone && members.contains(*gone)) a.text += ". If this member is gone for good, run `dunlin remove`";
         a.patience = std::chrono::seconds(0);
         node_.alarm(std::move(a));
     });
@@ -102,7 +116,7 @@ void link_alarms::linked(known_peer const& p, bool up) {
         });
     }
     auto id = hex_of(p.node);
-    node_alarm a{alarm_kind::event, (up ? "linked to node " : "the link has ended to node ") + id, severity::note};
+    node_alarm a{alarm_kind::event, (up ? "linked to node " : "no longer linked to node ") + id, severity::note};
     a.fields = {{"peer", id}, {"address", p.addresses.empty() ? std::string() : p.addresses.front()}};
     if (!node_.state.has_ended()) node_.alarm(std::move(a));
 }

@@ -41,8 +41,8 @@ void space_runs::own_run_is_closed(closed_runs const& by, bool has_entries) {
     if (setup.run_has_ended) setup.run_has_ended(by.latest_run(setup.node), has_entries);
     if (has_entries && setup.store) return outdated();
     if (context_.state.is(run_stage::shut_out)) return;
-    context_.needs_restart({alarm_kind::membership, "the others have taken this run of the node for over, in space " +
-                                                        setup.name + ": restart this node"});
+    context_.needs_restart({alarm_kind::membership,
+                            "the cluster considers this process dead, in space " + setup.name + "; restart this node"});
     shut_out(explained(node_errc::outdated, "space " + setup.name));
 }
 
