@@ -36,26 +36,16 @@ if(NOT UNIX OR NOT CMAKE_SIZEOF_VOID_P EQUAL 8)
   message(FATAL_ERROR "dunlin needs a 64-bit POSIX system: it keeps keys and files private by POSIX calls, and counts in 128 bits")
 endif()
 
-# Make imported targets global, so that a project that uses add_subdirectory sees them.
-set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)
-list(PREPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
-foreach(policy CMP0144 CMP0167) # newer versions of CMake find Boost by its own package, also in BOOST_ROOT
-  if(POLICY ${policy})
-    cmake_policy(SET ${policy} NEW)
-  endif()
-endforeach()
-find_package(Boost 1.81 REQUIRED COMPONENTS json)
-find_package(SQLite3 3.37 REQUIRED)
+set(dunlin_optional)
+if(is_part) # only programs that link dunlin::gateway need it
+  list(APPEND dunlin_optional OpenSSL)
+endif()
+if(NOT DUNLIN_TESTS) # only the program needs it, and the tests run the program
+  list(APPEND dunlin_optional CLI11)
+endif()
+include(cmake/dependencies.cmake NO_POLICY_SCOPE)
 # CMake 4.3 has a new name for the target, and warns about the old one. Whoever uses an installation may have another CMake.
 set(sqlite $<IF:$<TARGET_EXISTS:SQLite3::SQLite3>,SQLite3::SQLite3,SQLite::SQLite3>)
-find_package(Threads REQUIRED)
-find_package(sodium REQUIRED)
-if(is_part)
-  find_package(OpenSSL QUIET) # only programs that link dunlin::gateway need it
-else()
-  find_package(OpenSSL REQUIRED)
-endif()
-find_package(zstd REQUIRED)
 
 set(layers ${PROJECT_SOURCE_DIR}) # where crdt/, net/ and lib/ are
 if(DUNLIN_MUTANTS)
@@ -178,12 +168,6 @@ function(dunlin_program name)
   dunlin_ahead(${name})
 endfunction()
 
-# Only the program needs CLI11. Its tests need it, so they do not go without.
-if(DUNLIN_TESTS)
-  find_package(CLI11 2.1 REQUIRED)
-else()
-  find_package(CLI11 2.1 QUIET)
-endif()
 if(TARGET CLI11::CLI11)
   file(GLOB cli CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cli/*.cpp)
   file(GLOB table CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cli/table/*.cpp)

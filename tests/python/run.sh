@@ -19,6 +19,7 @@ run_pytest() { # NAME ARGUMENTS...
 built quick dunlin python_peer
 install_test_packages
 check 'pip install' install_package "${2:-}"
+check 'pip has brought the command' env PATH=/nowhere "$environment/bin/dunlin" --version
 if [ "$1" = hosts ]; then
     check 'the hosts are installed' install_hosts
     run_pytest hosts tests/python/hosts
@@ -26,5 +27,5 @@ if [ "$1" = hosts ]; then
     check 'a short routine' "${routine[@]}" --seconds 40 --seed 1 --only leave rolling_restart fewer_workers reload script
     return
 fi
-check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin examples/python/pages.py examples/python/conduit/*.py
+check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin python/_dunlin_command examples/python/pages.py examples/python/conduit/*.py
 run_pytest python tests/python --ignore tests/python/hosts

@@ -1,0 +1,25 @@
+# Finds the compiler and Python's headers. If one is missing, it stops with a message that also names the missing libraries.
+if(NOT CMAKE_CXX_COMPILER)
+  include(CheckLanguage)
+  check_language(CXX)
+  if(NOT CMAKE_CXX_COMPILER)
+    list(APPEND dunlin_missing "a C++20 compiler")
+    list(APPEND dunlin_packages g++)
+  endif()
+  unset(CMAKE_CXX_COMPILER) # the check has dropped the arguments in CXX, so let CMake look again
+  unset(CMAKE_CXX_COMPILER CACHE)
+endif()
+if(NOT dunlin_missing)
+  enable_language(CXX)
+endif()
+
+find_package(Python 3.11 QUIET COMPONENTS Interpreter Development.Module)
+if(NOT Python_FOUND)
+  list(APPEND dunlin_missing "the headers of Python")
+  list(APPEND dunlin_packages python3-dev)
+endif()
+
+if(dunlin_missing)
+  set(dunlin_optional OpenSSL CLI11)
+  include(${top}/cmake/dependencies.cmake)
+endif()
