@@ -31,18 +31,35 @@ std::vector<dunlin::cluster_key> key_source::read() const {
 }
 
 namespace {
-/// Adds the address to the error of a failed connection. If the key is the cause, also says which key was used.
+/// Adds the address to the error of a failed connection. The usual texts are for nodes, so some get other ones.
 boost::system::error_code about_link(boost::system::error_code ec, std::string const& address, key_source const& key) {
-    constexpr dunlin::net_error of_keys[] = {dunlin::net_error::wrong_key, dunlin::net_error::peer_without_key,
-                                             dunlin::net_error::key_missing, dunlin::net_error::insecure_not_loopback};
-    if (ec == dunlin::net_error::truncated)
-        return dunlin::reworded(ec, "'" + dunlin::printable(address) +
-                                        "': the connection has ended; check the node, and try again");
-    bool names_key = std::any_of(std::begin(of_keys), std::end(of_keys), [&](auto e) { return ec == e; });
-    auto with = key.file.empty() ? "without --key-file or DUNLIN_KEY_FILE" : "with " + key.text();
-    return dunlin::explained(ec, "'" + dunlin::printable(address) + "'" + (names_key ? ", asked " + with : ""));
+    using dunlin::net_error;
+    auto const node = "'" + dunlin::printable(address) + "'";
+    auto const says = [&](std::string const& text) { return dunlin::reworded(ec, node + text); };
+    if (ec == boost::system::errc::connection_refused)
+        return says(" has refused the connection. Check the address, and whether the node runs");
+    if (ec == net_error::timed_out) return says(" does not answer. Check the node, the address and the firewall");
+    if (ec == net_error::truncated) return says(": the connection has ended; check the node, and try again");
+    if (ec == net_error::wrong_key)
+        return says(" has another cluster key than " + key.text() + ". Name the node's key file with --key-file");
+    if (ec == net_error::peer_without_key) return says(" has no cluster key. Leave out " + key.text());
+    if (ec == net_error::key_missing)
+        return says(" needs its cluster key. Name the key file with --key-file or DUNLIN_KEY_FILE");
+    if (ec == net_error::insecure_not_loopback)
+        return says(" is no loopback address, so it needs the cluster key. Name the key file with --key-file or "
+                    "DUNLIN_KEY_FILE");
+    return dunlin::explained(ec, node);
 }
 
+/// The space and the type of a question about objects. The older forms name no space.
+std::optional<std::pair<std::string, std::string>> type_in_question(std::vector<std::string> const& words) {
+    constexpr std::pair<std::string_view, std::size_t> with_space[] = {
+        {"get", 4}, {"set", 6}, {"watch", 5}, {"erase", 4}, {"keys", 6}, {"fields", 3}, {"usage", 4}, {"query", 4}};
+    for (auto const& [name, size] : with_space)
+        if (words.size() >= 3 && words[0] == name)
+            return words.size() == size ? std::pair(words[1], words[2]) : std::pair(std::string("main"), words[1]);
+    return std::nullopt;
+}
 } // namespace
 
 struct connection::link {
@@ -110,6 +127,28 @@ void connection::connect() {
     }
 }
 
+void connection::explain_unknown_type(std::vector<std::string> const& question, dunlin::tool_reply& answer) {
+    constexpr std::size_t shown_max = 20;
+    constexpr char error[] = "dunlin.node.unknown_type";
+    if (!answer.failed || !(answer.text.starts_with(error) || answer.text.starts_with("this node knows no such type")))
+        return;
+    auto const asked = type_in_question(question);
+    if (!asked || asked->second.starts_with("dunlin")) return;
+    auto const listed = link_->await(dunlin::whole_answer(*link_->tool, {"types", asked->first}));
+    boost::system::error_code no_json;
+    auto const types = dunlin::parse_json(listed.text, no_json);
+    if (listed.failed || !types.is_array()) return;
+    std::string names;
+    for (std::size_t shown = 0; auto const& one : types.get_array()) {
+        auto const name = plain_text(one);
+        if (name == asked->second) return; // the node knows better what is wrong
+        if (!name.starts_with("dunlin") && ++shown <= shown_max + 1)
+            names += (names.empty() ? "" : ", ") + (shown > shown_max ? "and more" : name);
+    }
+    answer.text = error + (": the space '" + asked->first + "' has no such type as '" + asked->second + "'. ") +
+                  (names.empty() ? "It has no types yet; --space names another space" : "Its types are " + names);
+}
+
 dunlin::tool_reply connection::ask(std::vector<std::string> const& words) {
     constexpr std::chrono::seconds idle_max{30}; // a node refuses questions on a link that was idle for a minute
     require_utf8(words);
@@ -118,7 +157,10 @@ dunlin::tool_reply connection::ask(std::vector<std::string> const& words) {
         (void)dunlin::parse_address(address_); // report a bad address before a bad key
         if (!link_ || link::steady::now() - link_->used > idle_max) connect();
         may_have_changed = !words.empty() && (words[0] == "set" || words[0] == "erase");
-        return link_->await(dunlin::whole_answer(*link_->tool, words));
+        auto answer = link_->await(dunlin::whole_answer(*link_->tool, words));
+        may_have_changed = false;
+        explain_unknown_type(words, answer);
+        return answer;
     } catch (boost::system::system_error const& e) {
         if (may_have_changed)
             throw boost::system::system_error(dunlin::reworded(

@@ -44,6 +44,8 @@ private:
     std::unique_ptr<link> link_;
 
     void connect();
+    /// If the node has refused the question because of its type, lets the answer name the types that exist.
+    void explain_unknown_type(std::vector<std::string> const& question, dunlin::tool_reply& answer);
 };
 
 /// Asks one question over a connection of its own.

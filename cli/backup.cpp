@@ -1,8 +1,14 @@
-// Backup: the commands that make a backup, and check one.
+// Backup: the commands that make a backup, and check a backup or a data file.
 #include "copy.hpp"
+#include "stopped_files.hpp"
 #include <boost/json.hpp>
+#include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
+#include <fcntl.h>
 #include <iostream>
+#include <poll.h>
+#include <unistd.h>
 
 namespace cli {
 
@@ -70,9 +76,9 @@ struct inventory {
     }
 };
 
-inventory inventory_of(std::string const& backup) {
+inventory inventory_of(std::string const& backup, part_reader const& parts) {
     inventory all;
-    each_copy(parts_of_backup(backup), [&](std::string const& database, dunlin::backup_head const& part) {
+    each_copy(parts, [&](std::string const& database, dunlin::backup_head const& part) {
         all.add(database, part, require_undamaged(backup, database));
     });
     return all;
@@ -85,50 +91,110 @@ void spare_older_objects(std::string const& path) {
         "'" + path +
         "' was not replaced, because nothing was ever written to this node; ask another member, or name another file";
     try {
-        if (!inventory_of(path).objects) return;
+        if (!inventory_of(path, parts_of_backup(path)).objects) return;
     } catch (std::runtime_error const& e) { throw std::runtime_error(refusal + ". " + e.what()); }
     throw std::runtime_error(refusal);
+}
+
+part_reader source_of_backup(call const& c, std::vector<std::string>& warnings) {
+    auto const& from = c.words[0];
+    if ((looks_like_address(from) && from.find('/') == from.npos) || !is_file(from))
+        return parts_of_cluster(from, c.key, {}, &warnings, c.other_workers);
+    if (has_data_files(from)) return part_of_files(from, file_purpose::backup, {}, &warnings);
+    auto const problem = dunlin::path_problem(from, dunlin::file_use::read);
+    throw std::runtime_error("'" + from + "' " + (problem.empty() ? "is no data file" : "cannot be read" + problem) +
+                             ". Name the node or its data file first, and then the file for the backup");
+}
+
+inventory write_backup(part_reader const& source, std::string const& path) {
+    std::optional<dunlin::backup_writer> file;
+    inventory taken;
+    progress shown;
+    std::uint64_t written = 0; // of the present part
+    auto const take = [&](dunlin::bytes_view piece, dunlin::backup_head const& of) {
+        if (!written) file ? file->begin_next_part(of) : void(file.emplace(path, of));
+        file->add(piece);
+        shown.show("copying the data file", double(written += piece.size()) / double(of.bytes));
+    };
+    source(take, [&](dunlin::backup_head const& part) {
+        auto const checked = file.value().end_part([&] { shown.show("checking the copy"); });
+        taken.add(file->copy(), part, checked);
+        written = 0;
+        return true;
+    });
+    if (!taken.objects && !taken.was_ever_used) spare_older_objects(path);
+    file.value().finish();
+    return taken;
+}
+
+[[noreturn]] void fail_to_send() {
+    throw std::runtime_error(
+        "standard output did not take the whole backup: " + std::generic_category().message(errno) +
+        ". Check the program or the disk that gets it, and repeat the command");
+}
+
+void send_to_output(std::string const& path) {
+    progress shown;
+    read_in_pieces(path, [&](dunlin::bytes_view left) {
+        while (!left.empty()) {
+            shown.show("writing the backup");
+            auto const written = ::write(STDOUT_FILENO, left.data(), left.size());
+            if (written >= 0)
+                left.remove_prefix(std::size_t(written));
+            else if (pollfd output{STDOUT_FILENO, POLLOUT, 0}; errno == EAGAIN)
+                ::poll(&output, 1, -1);
+            else if (errno != EINTR)
+                fail_to_send();
+        }
+    });
+    if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != ENOTSUP && errno != EROFS) fail_to_send();
+}
+
+/// The backup is finished in TMPDIR first. So the reader gets nothing of one that fails, and may be as slow as it likes.
+inventory stream_backup(part_reader const& source) {
+    if (::isatty(STDOUT_FILENO))
+        throw wrong_arguments{"a backup is binary, and standard output is a terminal. Redirect it, or name a file"};
+    if (::fcntl(STDOUT_FILENO, F_GETFD) < 0) fail_to_send();
+    private_folder const folder;
+    auto taken = write_backup(source, folder.file("backup"));
+    send_to_output(folder.file("backup"));
+    return taken;
 }
 } // namespace
 
 int backup(call const& c) {
     catch_interrupts();
     auto const& path = c.words[1];
-    if (path == "-") throw wrong_arguments{"a backup needs a file, and cannot go to standard output"};
-    std::optional<dunlin::backup_writer> file;
-    inventory taken;
     std::vector<std::string> warnings;
-    {
-        progress shown;
-        std::uint64_t written = 0; // of the present part
-        auto const take = [&](dunlin::bytes_view piece, dunlin::backup_head const& of) {
-            if (!written) file ? file->begin_next_part(of) : void(file.emplace(path, of));
-            file->add(piece);
-            shown.show("copying the data file", double(written += piece.size()) / double(of.bytes));
-        };
-        parts_of_cluster(c.words[0], c.key, {}, &warnings)(take, [&](dunlin::backup_head const& part) {
-            auto const checked = file.value().end_part([&] { shown.show("checking the copy"); });
-            taken.add(file->copy(), part, checked);
-            written = 0;
-            return true;
-        });
-        if (!taken.objects && !taken.was_ever_used) spare_older_objects(path);
-        file.value().finish();
-    }
+    auto const source = source_of_backup(c, warnings);
+    auto const taken = path == "-" ? stream_backup(source) : write_backup(source, path);
     auto report = taken.json(path);
     report["warnings"] = boost::json::array(warnings.begin(), warnings.end());
+    if (path == "-") {
+        std::cerr << (c.has("--json") ? dunlin::json_text(report)
+                                      : "Wrote a backup of " + std::to_string(taken.objects) + " objects, as of " +
+                                            dunlin::time_text(taken.made) + ".")
+                  << "\n";
+        return 0;
+    }
     if (c.wants_json) return print_json(report);
     taken.print();
     std::cout << "Wrote " << size_text(taken.bytes) << " to " << shown_text(path) << ".\n";
     return 0;
 }
 
-int verify_backup(call const& c) {
+int verify_file(call const& c) {
     catch_interrupts();
-    auto const found = inventory_of(c.words[0]);
-    if (c.wants_json) return print_json(found.json(c.words[0]));
+    auto const& path = c.words[0];
+    bool const is_data = has_data_files(path);
+    std::vector<std::string> warnings;
+    auto const found =
+        inventory_of(path, is_data ? part_of_files(path, file_purpose::check, {}, &warnings) : parts_of_backup(path));
+    auto report = found.json(path);
+    if (is_data) report["warnings"] = boost::json::array(warnings.begin(), warnings.end());
+    if (c.wants_json) return print_json(report);
     found.print();
-    std::cout << "The backup is whole.\n";
+    std::cout << (is_data ? "No damage was found.\n" : "The backup is whole.\n");
     return 0;
 }
 

@@ -1,6 +1,6 @@
 // Cluster: the commands about nodes, their keys and their files.
-#include "commands.hpp"
-#include "terminal.hpp"
+#include "copy.hpp"
+#include "stopped_files.hpp"
 #include <boost/json.hpp>
 #include <dunlin/lib/figures/alarm_lines.hpp>
 #include <dunlin/lib/space/core/schema/schema.hpp>
@@ -134,6 +134,16 @@ int schema_of_cluster(call const& c) {
     print_schema(all);
     return status;
 }
+
+std::string schema_of_files(std::string const& path) {
+    if (!std::filesystem::is_directory(path)) return dunlin::schema_of_file(path);
+    catch_interrupts();
+    std::string text;
+    each_copy(part_of_files(path, file_purpose::check), [&](std::string const& database, dunlin::backup_head const&) {
+        text = dunlin::schema_of_file(database);
+    });
+    return text;
+}
 } // namespace
 
 std::vector<cluster_node> ask_for_nodes(connection& node) {
@@ -181,7 +191,7 @@ int schema(call const& c) {
     auto const& where = c.words[0];
     if (c.has("--cluster")) return schema_of_cluster(c);
     auto const answer =
-        is_file(where) ? dunlin::tool_reply{false, dunlin::schema_of_file(where)} : c.connect().ask({"schema"});
+        is_file(where) ? dunlin::tool_reply{false, schema_of_files(where)} : c.connect().ask({"schema"});
     if (answer.failed || c.wants_json) return print(answer, where);
     print_schema(json::parse(answer.text));
     return 0;

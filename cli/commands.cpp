@@ -26,13 +26,22 @@ std::string call::choice(std::string_view name, std::vector<std::string> const& 
     throw wrong_arguments{std::string(name) + " takes " + all + ", and got '" + text + "'"};
 }
 
+bool looks_like_address(std::string const& word) {
+    auto const colon = word.rfind(':');
+    return colon != word.npos && colon + 1 < word.size() &&
+           word.find_first_not_of("0123456789", colon + 1) == word.npos;
+}
+
 bool is_file(std::string const& word) {
     std::error_code ignored;
     if (std::filesystem::exists(word, ignored)) return true;
+    if (ignored == std::errc::permission_denied)
+        throw std::runtime_error("this user may not look into the folder of '" + word +
+                                 "'. Run this command as the user who owns it");
     bool const is_uri = word.starts_with("file:");
     if (!is_uri && word != ":memory:" && word.find(':') != word.npos) return false;
     throw std::runtime_error("'" + word + "' is neither a file nor an address such as 127.0.0.1:7700" +
-                             (is_uri ? "; name the path alone, without file:" : ""));
+                             (is_uri ? "; name the path alone, without file:" : ". Check the path"));
 }
 
 std::vector<command> const& commands() {
@@ -61,13 +70,12 @@ std::vector<command> const& commands() {
          "keeps everything in memory. It holds all spaces of the cluster, and stops on SIGTERM or Ctrl-C."},
         {"status", "ADDRESS", "links, spaces, keys and alarms of a node", 1, 1, status,
          {{"--quick", nullptr, "without the digest, which reads all objects; the default on a terminal"},
-          {"--digest", nullptr, "with the digest, also on a terminal"}}},
+          {"--digest", nullptr, "with the digest, also on a terminal"}}, "", shows_one_node},
         {"health", "ADDRESS", "what is wrong with a node or its cluster, and what to do", 1, 1, health, {},
-         "The exit status is 3 if something is wrong."},
+         "The exit status is 3 if something is wrong.", shows_one_node},
         {"members", "ADDRESS", "the nodes of the cluster, and the keys that they have", 1, 1, members},
-        {"schema", "ADDRESS or FILE", "the types and fields of each space", 1, 1, schema,
-         {{"--cluster", nullptr, "those of all nodes, with the shards of each sharded space together"}},
-         "FILE is the data file of a node that does not run."},
+        {"schema", "ADDRESS or DATAFILE", "the types and fields of each space", 1, 1, schema,
+         {{"--cluster", nullptr, "those of all nodes, with the shards of each sharded space together"}}, "", reads_files},
         {"ls", "ADDRESS [TYPE [PREFIX]]", "the types, or the keys of a type in their order", 1, 3, list,
          {space, {"--objects", nullptr, "also the objects; the default on a terminal"},
           {"--after", "KEY", "begins behind this key"},
@@ -86,9 +94,10 @@ std::vector<command> const& commands() {
          "A condition is FIELD=VALUE, FIELD__in=A,B,C or FIELD__isnull. For bounds, use __gte, __gt, __lte and __lt.\n"
          "It uses an index that the program has made. Name the fields in the order that `dunlin indexes` shows.\n"
          "    dunlin query 127.0.0.1:7700 player city=Oslo --order score --descending --limit 10"},
-        {"indexes", "ADDRESS", "the indexes in the file of a node, and how far they are built", 1, 1, list_indexes},
+        {"indexes", "ADDRESS", "the indexes in the file of a node, and how far they are built", 1, 1, list_indexes,
+         {}, "", shows_one_node},
         {"indexes drop", "ADDRESS TYPE INDEX", "deletes an index from the file of a node", 3, 3, drop_index, {space},
-         "Each node has its own indexes. The next query that needs this one builds it again."},
+         "Each node has its own indexes. The next query that needs this one builds it again.", changes_one_node},
         {"du", "ADDRESS [TYPE]", "the largest types and objects", 1, 2, sizes,
          {space, {"--limit", "N", "so many objects, up to 100; the default is 10"}}},
         {"get", "ADDRESS TYPE KEY", "an object, as that node sees it", 3, 3, get, {space}},
@@ -106,22 +115,28 @@ std::vector<command> const& commands() {
           {"--follow", nullptr, "waits for the last purge, and begins no new one"},
           {"--cancel", nullptr, "ends the running purge on all members"}},
          "The exit status is 3 if something remains that a purge cannot reach."},
-        {"backup", "ADDRESS FILE", "copies the data of a running node to FILE on this machine", 2, 2, backup, {},
-         "Shards that this node lacks come from other members, so this machine must reach them too."},
-        {"verify", "ADDRESS or FILE", "compares a node with its peers and checks its indexes, or checks a backup", 1, 1,
+        {"backup", "ADDRESS or DATAFILE, and FILE", "makes a checked backup in FILE on this machine", 2, 2, backup, {},
+         "A running node may lack shards. They come from other members, so this machine must reach them too.\n"
+         "FILE may be - for standard output, which gets nothing until the whole backup is checked in TMPDIR.",
+         reads_files},
+        {"verify", "ADDRESS, DATAFILE or BACKUP", "compares a node with its peers, or checks a file for damage", 1, 1,
          [](call const& c) {
              if (c.has("--cluster")) return verify_cluster(c);
-             return is_file(c.words[0]) ? verify_backup(c) : verify(c.words[0], c.key);
+             return c.words[0] == "-" || is_file(c.words[0]) ? verify_file(c) : verify(c.words[0], c.key);
          }, {{"--cluster", nullptr, "compares each node with its peers, and so covers all shards"}},
-         "The exit status is 3 if the nodes differ, or an index was damaged. The node builds that index again."},
+         "A running node also checks its indexes, and builds a damaged one again. The exit status is 3 if the nodes\n"
+         "differ or an index was damaged, and 1 if a file is damaged. BACKUP may be - for standard input.",
+         reads_files | shows_one_node},
         {"restore", "BACKUP FILE", "makes a data file of a backup", 2, 2, restore,
          {{"--member", nullptr, "for a new member of the cluster that the backup is from"},
-          {"--new-cluster", nullptr, "for the first node of a new cluster, whose jobs are paused"}}},
-        {"export", "ADDRESS or BACKUP, and FILE", "writes the objects of one moment as JSON Lines or CSV", 2, 2,
-         export_objects,
+          {"--new-cluster", nullptr, "for the first node of a new cluster, whose jobs are paused"}},
+         "Give one of the two options. BACKUP may be - for standard input. For Python, FILE is an empty folder."},
+        {"export", "ADDRESS, DATAFILE or BACKUP, and FILE", "writes the objects of one moment as JSON Lines or CSV",
+         2, 2, export_objects,
          {type, {"--space", "NAME", "only this space; for CSV the default is main"},
           {"--format", "FORMAT", "jsonl or csv; the default is csv if FILE ends with .csv"}},
-         "FILE may be - for standard output. The export needs room for a copy of the data file in TMPDIR."},
+         "FILE may be - for standard output, and BACKUP - for standard input. The export needs room in TMPDIR for\n"
+         "a copy of the data file, or for two if it reads a DATAFILE.", reads_files},
         {"import", "ADDRESS FILE", "creates the objects of a file that do not exist yet", 2, 2, import_objects,
          {type, space, {"--dry-run", nullptr, "checks the file and counts, but changes nothing"},
           {"--key", "COLUMN", "the column with the keys; the default is key, or else id"},
@@ -148,23 +163,25 @@ std::vector<command> const& commands() {
         {"leave", "ADDRESS", "lets this node hand everything over, and leave the cluster for good", 1, 1, leave,
          {{"--timeout", "SECONDS", "after this time, the node goes on as a member; the default is 3600"},
           {"--cancel", nullptr, "lets a node that is leaving go on as a member"}},
-         "Stop the node afterwards. If it crashes before, start it and repeat the command."},
+         "Stop the node afterwards. If it crashes before, start it and repeat the command.", changes_one_node},
         {"remove", "ADDRESS MEMBER", "takes a member that will never return out of the cluster, for good", 2, 2,
          remove_member, {{"--force", nullptr, "also if it is the last holder of some data, which is then lost"}},
          "MEMBER is the id of a node in `dunlin members`, or its beginning."},
         {"release", "ADDRESS", "lets the cluster spend the rights that this node withholds", 1, 1,
-         [](call const& c) { return release(c.words[0], c.key); }},
+         [](call const& c) { return release(c.words[0], c.key); }, {}, "", changes_one_node},
         {"repair", "ADDRESS [SOURCE]", "replaces the state of a node with that of the node at SOURCE", 1, 2,
          [](call const& c) {
              return c.words.size() > 1 ? repair(c.words[0], c.words[1], c.key) : follow_repair(c.words[0], c.key);
-         }, {}, "The node must then be restarted. Without SOURCE, it follows the repair until it ends."},
-        {"decisions", "ADDRESS", "the voters, who is missing, and what the node owns", 1, 1, decisions},
+         }, {}, "The node must then be restarted. Without SOURCE, it follows the repair until it ends.",
+         changes_one_node},
+        {"decisions", "ADDRESS", "the voters, who is missing, and what the node owns", 1, 1, decisions, {}, "",
+         shows_one_node},
         {"decisions force", "ADDRESS", "chooses the voters anew, when most are gone for good", 1, 1, force_decisions},
         {"decisions trust", "ADDRESS on or off", "whether a voter that restarts believes its file", 2, 2,
          trust_files, {},
          "It holds for the whole cluster. With on, most voters are enough, but a disk that is rolled back unseen can\n"
          "undo a decision. With off, a voter that has restarted needs most of the other voters."},
-        {"jobs", "ADDRESS QUEUE", "the jobs that were set aside, because they keep failing", 2, 2, jobs},
+        {"jobs", "ADDRESS QUEUE", "the dead letters: jobs that keep failing, and were set aside", 2, 2, jobs},
         {"jobs retry", "ADDRESS QUEUE ID", "starts such a job again", 3, 3, retry_job},
         {"jobs start", "ADDRESS", "starts the jobs and the periodic work of a restored cluster", 1, 1, start_jobs},
         {"shards", "ADDRESS", "where the shards are, which have too few copies, and which move", 1, 1, shards},
@@ -189,7 +206,8 @@ std::vector<command> const& commands() {
          "It also gives up a restore that has not ended."},
         {"drain", "ADDRESS", "hands all shards of this node to others, before it is switched off", 1, 1, drain,
          {{"--cancel", nullptr, "lets the node take its share again"},
-          {"--timeout", "SECONDS", "stops waiting after this time, while the drain goes on; the default is 3600"}}},
+          {"--timeout", "SECONDS", "stops waiting after this time, while the drain goes on; the default is 3600"}},
+         "", changes_one_node},
         {"completion", "SHELL", "prints a script that completes commands in bash or zsh", 1, 1, completion, {},
          "Add this line to ~/.bashrc, or with zsh to ~/.zshrc after compinit:\n"
          "    source <(dunlin completion bash)"}};

@@ -9,7 +9,8 @@ struct call {
     std::vector<std::string> words;
     std::multimap<std::string, std::string, std::less<>> options; // by their names, such as "--space"
     key_source key;
-    bool wants_json = true; // standard output is no terminal, or the user has said --json
+    std::vector<std::string> other_workers; // their addresses, if the user has named a Python folder
+    bool wants_json = true;                 // standard output is no terminal, or the user has said --json
 
     bool has(std::string_view option) const { return options.contains(option); }
     std::string option(std::string_view name, std::string usual = {}) const {
@@ -28,6 +29,12 @@ struct command_option {
     char const *name, *value, *help; // `value` is null for a switch
 };
 
+enum command_trait : std::uint8_t {
+    reads_files = 1,     // it also takes the files of stopped nodes
+    shows_one_node = 2,  // each node gives another answer
+    changes_one_node = 4 // so the user must choose among the workers of a folder
+};
+
 struct command {
     std::string name; // one word, or two
     char const *arguments, *summary;
@@ -35,12 +42,15 @@ struct command {
     int (*run)(call const&);
     std::vector<command_option> options{};
     char const* more = ""; // for its own help
+    unsigned traits = 0;
 
     bool takes_address() const { return std::string_view(arguments).starts_with("ADDRESS"); }
 };
 std::vector<command> const& commands();
 
-/// True if the word names a file, and not a node. Throws if it looks like neither.
+/// True if the word has the form host:port.
+bool looks_like_address(std::string const& word);
+/// True if the word names a file or a folder, and not a node. Throws if it looks like neither.
 bool is_file(std::string const& word);
 
 // cluster.cpp
@@ -100,7 +110,7 @@ void print_indexes(boost::json::value const& all);
 boost::json::value check_indexes(connection& node);
 // backup.cpp, restore.cpp, export.cpp, import.cpp
 int backup(call const& c);
-int verify_backup(call const& c);
+int verify_file(call const& c);
 int restore(call const& c);
 int export_objects(call const& c);
 int import_objects(call const& c);

@@ -1,6 +1,8 @@
 #include "copy.hpp"
+#include <boost/asio/io_context.hpp>
 #include <boost/json.hpp>
 #include <dunlin/lib/store/store_aside.hpp>
+#include <dunlin/net/explain.hpp>
 #include <dunlin/net/link/tcp.hpp>
 #include <dunlin/net/system.hpp>
 #include <fcntl.h>
@@ -38,6 +40,14 @@ void put_in_place(std::string const& from, std::string const& to) {
         (::link(from.c_str(), to.c_str()) != 0 && (errno == EEXIST || ::rename(from.c_str(), to.c_str()) != 0)))
         throw std::runtime_error("'" + to + "' cannot be written: " + std::generic_category().message(errno));
     dunlin::sync_folder_with(to);
+}
+
+void read_in_pieces(std::string const& path, std::function<void(dunlin::bytes_view)> const& take) {
+    std::ifstream in(path, std::ios::binary);
+    std::string piece(1 << 20, '\0');
+    while (in.read(piece.data(), std::ssize(piece)).gcount()) take({piece.data(), std::size_t(in.gcount())});
+    if (in.is_open() && !in.bad()) return;
+    throw std::runtime_error("'" + path + "' cannot be read" + dunlin::path_problem(path, dunlin::file_use::read));
 }
 
 void copy_parts(part_reader const& source, std::function<std::string()> const& place,
@@ -82,6 +92,7 @@ dunlin::database_report require_undamaged(std::string const& backup, std::string
 }
 
 struct lone_node::world final : dunlin::clock {
+    boost::asio::io_context io;
     dunlin::machine_clock real;
     dunlin::machine_chance chance;
     dunlin::tcp_transport transport;
@@ -93,9 +104,15 @@ struct lone_node::world final : dunlin::clock {
 };
 
 lone_node::lone_node(std::string const& file, std::optional<std::chrono::milliseconds> moment)
-    : world_(std::make_unique<world>()) {
+    : world_(std::make_shared<world>()) {
     world_->moment = moment;
-    node_.emplace(io_.get_executor(), dunlin::options().data(file),
+    start(file);
+}
+
+lone_node::lone_node(std::string const& file, lone_node& beside) : world_(beside.world_) { start(file); }
+
+void lone_node::start(std::string const& file) {
+    node_.emplace(world_->io.get_executor(), dunlin::options().data(file),
                   dunlin::surroundings{{*world_, world_->chance, world_->transport}, {}, {}, {}, {}});
     node_->on_log([this](dunlin::severity, std::string const& text, dunlin::log_fields const& fields) {
         bool const is_about_file = std::ranges::count(fields, std::pair<std::string, std::string>("kind", "file"));
@@ -117,14 +134,15 @@ std::vector<dunlin::space> lone_node::open_spaces() {
 }
 
 void lone_node::require_sound() {
-    io_.restart();
-    io_.poll();
+    world_->io.restart();
+    world_->io.poll();
     if (!damage_.empty()) throw std::runtime_error("the data is damaged; take it from another member: " + damage_);
 }
 
 void lone_node::run_until(std::function<bool()> const& is_done) {
-    auto const guard = boost::asio::make_work_guard(io_);
-    for (io_.restart(); !is_done(); io_.run_one_for(std::chrono::milliseconds(50)))
+    auto& io = world_->io;
+    auto const guard = boost::asio::make_work_guard(io);
+    for (io.restart(); !is_done(); io.run_one_for(std::chrono::milliseconds(50)))
         shown_.show(objects_ ? "read " + std::to_string(objects_) + " objects" : "opening the copy");
 }
 

@@ -3,7 +3,6 @@
 #include "commands.hpp"
 #include "parts.hpp"
 #include "terminal.hpp"
-#include <boost/asio/io_context.hpp>
 #include <dunlin/lib/node/node_body.hpp>
 #include <filesystem>
 
@@ -26,6 +25,9 @@ public:
 /// Syncs a finished file of a private folder, and gives it a path where nothing is.
 void put_in_place(std::string const& from, std::string const& to);
 
+/// Throws if the file cannot be read to its end.
+void read_in_pieces(std::string const& path, std::function<void(dunlin::bytes_view)> const& take);
+
 /// Writes each part of the source in turn to a file that `place` names, and then calls `use`, and stops if that returns
 /// false.
 void copy_parts(part_reader const& source, std::function<std::string()> const& place,
@@ -42,6 +44,8 @@ class lone_node {
 public:
     /// With `moment`, the wall clock stands still at that time, so that nothing expires.
     lone_node(std::string const& file, std::optional<std::chrono::milliseconds> moment);
+    /// Shares the clock and the executor of another, so both run while either waits.
+    lone_node(std::string const& file, lone_node& beside);
     ~lone_node();
 
     dunlin::node& operator*() { return *node_; }
@@ -52,10 +56,10 @@ public:
     void require_sound();
 
     void run_until(std::function<bool()> const& is_done);
-    /// Passes a handler to `start`, and waits until that is called. Throws its error.
-    template <class Start> void await(Start start) {
+    /// Passes a handler to `begin`, and waits until that is called. Throws its error.
+    template <class Begin> void await(Begin begin) {
         std::optional<boost::system::error_code> result;
-        start([&](boost::system::error_code ec, auto const&...) { result = ec; });
+        begin([&](boost::system::error_code ec, auto const&...) { result = ec; });
         run_until([&] { return result.has_value(); });
         if (*result) throw std::runtime_error(result->message());
     }
@@ -66,12 +70,13 @@ public:
 
 private:
     struct world;
-    boost::asio::io_context io_;
-    std::unique_ptr<world> world_;
+    std::shared_ptr<world> world_;
     std::string damage_;
     std::optional<dunlin::node> node_;
     progress shown_;
     std::uint64_t objects_ = 0; // that were read
+
+    void start(std::string const& file);
 };
 
 } // namespace cli

@@ -3,10 +3,12 @@
 //
 // The exit status is 0 on success, 1 if the command failed (no answer, wrong key, no such object), and 2 if the
 // arguments are wrong. `verify` and `purge` can also end with 3.
-#include "commands.hpp"
+#include "help.hpp"
 #include "terminal.hpp"
+#include "workers.hpp"
 #include <CLI/CLI.hpp>
 #include <dunlin/net/explain.hpp>
+#include <filesystem>
 #include <iostream>
 #include <unistd.h>
 
@@ -18,34 +20,9 @@ namespace {
 #define DUNLIN_RELEASE "unknown"
 #endif
 
-constexpr char general_help[] = R"(
-ADDRESS is host:port of any running node. If it is left out, DUNLIN_ADDRESS is used. If the cluster has a key, name its
-file with --key-file FILE or DUNLIN_KEY_FILE. A terminal gets tables; other outputs, and --json, get JSON.
-
-`dunlin help COMMAND` explains a command and its options. `dunlin --version` prints the release.
-)";
-
-std::string overview() {
-    constexpr std::size_t column = 37;
-    std::string text;
-    for (auto const& c : commands()) {
-        auto const line = "dunlin " + c.name + " " + c.arguments;
-        text +=
-            line + (line.size() < column ? std::string(column - line.size(), ' ') : "\n" + std::string(column, ' '));
-        text.append(c.summary).append("\n");
-    }
-    return text + general_help;
-}
-
 std::string variable(char const* name) {
     auto const* const value = std::getenv(name);
     return value ? value : "";
-}
-
-bool looks_like_address(std::string const& word) {
-    auto const colon = word.rfind(':');
-    return colon != word.npos && colon + 1 < word.size() &&
-           word.find_first_not_of("0123456789", colon + 1) == word.npos;
 }
 
 /// Finds the command, and takes its name out of `words`.
@@ -86,29 +63,22 @@ bool read_options(command const& of, std::vector<std::string> words, call& to) {
     }
     auto const unmarked = [&](std::string const& word) { return word.substr(word.starts_with(mark) ? 1 : 0); };
 
-    CLI::App app(std::string("dunlin ") + of.name + " " + of.arguments + "\n    " + of.summary + "\n");
-    auto options = of.options;
-    if (of.takes_address())
-        options.push_back({"--key-file", "FILE", "the cluster key; the default is DUNLIN_KEY_FILE"});
-    options.push_back({"--json", nullptr, "prints JSON also on a terminal"});
-    if (!of.takes_address()) options.push_back({"--key-file", "FILE", ""});
-    for (auto const& o : options) {
-        auto* const added = o.value ? app.add_option(o.name, CLI::callback_t(), o.help)->type_name(o.value)->take_all()
-                                    : app.add_flag(o.name)->description(o.help);
-        if (!*o.help) added->group(""); // scripts may pass a key to every command
-    }
+    CLI::App app;
+    auto const options = options_of(of);
+    for (auto const& o : options)
+        o.value ? app.add_option(o.name, CLI::callback_t())->take_all() : app.add_flag(o.name);
     app.allow_extras();
-    app.get_formatter()->column_width(24);
     try {
         std::ranges::reverse(marked);
         app.parse(marked);
     } catch (CLI::CallForHelp const&) {
-        auto const text = app.help();
-        std::cout << app.get_description() << (*of.more ? "\n" + std::string(of.more) + "\n" : "")
-                  << text.substr(text.find("\nOptions:"));
+        std::cout << help_of(of);
         return false;
     } catch (CLI::ParseError const& e) {
-        throw wrong_arguments{words.back() == "--key-file" ? "--key-file needs a file after it" : e.what()};
+        auto const last = std::ranges::find(options, words.back(), &command_option::name);
+        if (last == options.end() || !last->value) throw wrong_arguments{e.what()};
+        throw wrong_arguments{words.back() + " needs " + (last->value == std::string("FILE") ? "a file" : last->value) +
+                              " after it"};
     }
     for (auto const& o : options)
         for (auto const& value : app.get_option(o.name)->results()) to.options.emplace(o.name, unmarked(value));
@@ -120,47 +90,76 @@ bool read_options(command const& of, std::vector<std::string> words, call& to) {
     return true;
 }
 
+/// A type may have the name of a folder. So where the first word can be either, a folder needs a slash.
+bool lacks_address(command const& of, std::vector<std::string> const& words, std::string const& usual) {
+    if (words.empty()) return true;
+    if (words[0].find('/') != std::string::npos && names_workers(words[0])) return false;
+    if (words.size() < of.least) return words[0] != usual;
+    return (words.size() < of.most || of.most >= 3) && !looks_like_address(words[0]) && words[0] != usual;
+}
+
 /// Adds the default address, and throws unless the number of arguments is right.
 void complete_arguments(command const& of, std::vector<std::string>& words) {
     std::string given;
     for (auto const& word : words) given += (given.empty() ? "'" : " '") + word + "'";
     auto const address = variable("DUNLIN_ADDRESS");
-    bool const lacks_address = words.empty() || (words.size() < of.least ? words[0] != address
-                                                                         : (words.size() < of.most || of.most >= 3) &&
-                                                                               !looks_like_address(words[0]));
-    if (of.takes_address() && !address.empty() && lacks_address) words.insert(words.begin(), address);
+    if (of.takes_address() && !address.empty() && lacks_address(of, words, address))
+        words.insert(words.begin(), address);
+    bool const has_no_node = of.takes_address() && words.size() < of.least &&
+                             (words.empty() || !(looks_like_address(words[0]) || names_workers(words[0])));
     if (words.size() < of.least || words.size() > of.most)
-        throw wrong_arguments{"'" + (of.name == "key new" ? "key' takes new " : of.name + "' takes ") +
-                              (of.most ? of.arguments : "only options") + ", and got " +
-                              (given.empty() ? "nothing" : given)};
+        throw wrong_arguments{
+            "'" + (of.name == "key new" ? "key' takes new " : of.name + "' takes ") +
+            (of.most ? of.arguments : "only options") + ", and got " + (given.empty() ? "nothing" : given) +
+            (has_no_node ? ". ADDRESS is host:port of a node, or the folder of a Python program" : "")};
 }
 
-int run(std::vector<std::string> words) {
+/// Puts an address in place of a folder. Throws if the word is nothing that the command takes.
+void find_node(command const& of, std::string& word, call& c) {
+    if (looks_like_address(word) && word.find('/') == word.npos) return;
+    bool const takes_files = (of.traits & reads_files) && !c.has("--cluster");
+    find_worker(of, word, c, takes_files);
+    if (takes_files || word.find(':') != word.npos) return;
+    if (std::error_code ignored; std::filesystem::exists(word, ignored))
+        throw std::runtime_error("'" + word + "' is a file, and '" + of.name +
+                                 "' needs a running node. Name its address, or the folder of a Python program");
+    throw std::runtime_error("there is no folder '" + word +
+                             "'. Name the data folder of a Python program, or the host:port of a node");
+}
+
+/// Sets `name` to that of the command, as soon as it is known.
+int run(std::vector<std::string> words, std::string& name) {
     auto const first = words.empty() ? "" : words[0];
     if (first == "--version" || first == "version") return std::cout << "dunlin " DUNLIN_RELEASE "\n", 0;
     if (first == "help" || first == "--help" || first == "-h") {
+        if (words.size() == 2 && words[1] == "--markdown") return (std::cout << reference_page()).flush() ? 0 : 1;
         if (words.size() == 1 || words[1].starts_with('-')) return std::cout << overview(), 0;
         words.erase(words.begin());
         words.emplace_back("--help");
     }
     if (words.size() == 3 && words[0] == "--key-file" && words[2] == "help") return std::cout << overview(), 0;
     auto const& chosen = take_command(words);
+    name = chosen.name;
     call c;
     if (!read_options(chosen, std::move(words), c)) return 0;
     complete_arguments(chosen, c.words);
     c.key = c.has("--key-file") ? key_source{"--key-file", c.option("--key-file")}
                                 : key_source{"DUNLIN_KEY_FILE", variable("DUNLIN_KEY_FILE")};
     c.wants_json = c.has("--json") || !::isatty(STDOUT_FILENO);
+    if (chosen.takes_address()) find_node(chosen, c.words[0], c);
+    if (chosen.name == "repair" && c.words.size() > 1) find_node(chosen, c.words[1], c);
     return chosen.run(c);
 }
 
 } // namespace
 
 int main(int argc, char** argv) {
+    std::string name;
     try {
-        return run(std::vector<std::string>(argv + 1, argv + argc));
+        return run(std::vector<std::string>(argv + 1, argv + argc), name);
     } catch (wrong_arguments const& e) {
-        std::cerr << "dunlin: " << shown_text(e.what) << "\n" << (argc > 1 ? "Try `dunlin help`.\n" : overview());
+        std::cerr << "dunlin: " << shown_text(e.what) << "\n"
+                  << (argc > 1 ? "Try `dunlin help" + (name.empty() ? "" : " " + name) + "`.\n" : overview());
         return 2;
     } catch (boost::system::system_error const& e) { // avoid e.what(), which adds the source location
         auto subject = dunlin::subject_of(e);

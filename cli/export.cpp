@@ -1,6 +1,7 @@
 // Export: writes the objects of one moment as JSON Lines or CSV. It reads them from a copy of the data file, so the
 // node only has to send that file.
 #include "copy.hpp"
+#include "stopped_files.hpp"
 #include "stored_objects.hpp"
 #include "table/cells.hpp"
 #include <boost/json.hpp>
@@ -46,7 +47,7 @@ public:
     std::uint64_t run() {
         auto const& from = call_.words[0];
         std::optional<connection> node;
-        if (!is_file(from)) node.emplace(from, call_.key);
+        if (from != "-" && !is_file(from)) node.emplace(from, call_.key);
         bool has_space = false, has_type = type_.empty();
         auto const name_of = [&](std::string const& space, dunlin::backup_head const& part, bool is_first) {
             auto name = provided_as(space, part, is_first);
@@ -58,8 +59,10 @@ public:
             has_type = true;
             if (is_csv_) set_columns(fields);
         };
-        read_objects({node ? parts_of_cluster(from, call_.key, space_) : parts_of_backup(from, space_), name_of, type_,
-                      node ? &*node : nullptr, begin_type},
+        auto const parts = node ? parts_of_cluster(from, call_.key, space_, nullptr, call_.other_workers)
+                           : has_data_files(from) ? part_of_files(from, file_purpose::objects, space_)
+                                                  : parts_of_backup(from, space_);
+        read_objects({parts, name_of, type_, node ? &*node : nullptr, begin_type},
                      [this](stored_object& o) { write(o); });
         if (!has_space)
             throw std::runtime_error("there is no space '" + space_ + "'; `dunlin status` lists the spaces");

@@ -1,10 +1,14 @@
 #include "parts.hpp"
-#include "terminal.hpp"
+#include "merge.hpp"
 #include <boost/json.hpp>
 #include <dunlin/lib/backup/backup_gaps.hpp>
 #include <dunlin/lib/node/membership/shard_catalog.hpp>
 #include <dunlin/lib/shards/placement.hpp>
+#include <dunlin/net/explain.hpp>
+#include <dunlin/net/system.hpp>
+#include <fstream>
 #include <iostream>
+#include <unistd.h>
 
 namespace cli {
 
@@ -154,10 +158,25 @@ void fetch_pieces(connection& node, offered_part const& part, piece_taker const&
     }
 }
 
+/// Calls `use` with a private copy of the part, which was checked.
+void with_copy_of(connection& node, offered_part const& part, std::function<void(std::string const&)> const& use) {
+    each_copy(
+        [&](piece_taker const& take, part_ender const& ended) { fetch_pieces(node, part, take), ended(part.head); },
+        [&](std::string const& database, backup_head const&) {
+            progress shown;
+            auto const damage = dunlin::check_database(database, [&] { shown.show("checking the copy"); }).damage;
+            if (!damage.empty())
+                throw std::runtime_error(node.address() + ": the data file is damaged (" + damage +
+                                         "); repair this node");
+            use(database);
+        });
+}
+
 class cluster_reader {
     connection first_;
     key_source const key_;
     std::string const only_;
+    std::vector<std::string> const workers_;
     shard_cover cover_{only_};
     std::set<std::string> left_out_;   // sharded spaces without data
     std::map<std::string, int> tries_; // by node id
@@ -195,12 +214,66 @@ class cluster_reader {
             if (needed_as(space) && !part.head.sharded.contains(space)) gaps_.add_unheld(space);
     }
 
+    /// The ordinary spaces that are needed, and that the part lacks.
+    std::set<std::string> missing_spaces(offered_part const& part) const {
+        std::set<std::string> all;
+        for (auto const& space : part.unheld) {
+            auto const shard = dunlin::read_shard_name(space);
+            auto const& name = shard ? shard->first : space;
+            if (!part.head.sharded.contains(name) && !left_out_.contains(name) && (only_.empty() || space == only_))
+                all.insert(space);
+        }
+        return all;
+    }
+
+    /// A space stays in `unheld`, and causes a warning, unless it was merged.
+    void add_spaces_of(std::string const& worker, lone_node& target, offered_part& first) {
+        auto wanted = missing_spaces(first);
+        if (wanted.empty()) return;
+        connection node(worker, key_);
+        offered_part part;
+        try {
+            part = ask_for_part(node);
+        } catch (std::runtime_error const& e) {
+            warnings_.emplace_back(e.what());
+            return;
+        }
+        for (auto const& space : part.unheld) wanted.erase(space);
+        if (wanted.empty()) return;
+        with_copy_of(node, part, [&](std::string const& database) {
+            lone_node source(database, target);
+            hold_still(source);
+            if (auto const space = merge_into(target, source, wanted))
+                throw std::runtime_error(worker + ": the space '" + *space + "' cannot be copied; try again");
+            source.require_sound();
+            for (auto const& space : wanted) {
+                if (!source->body()->spaces.holds(space)) continue;
+                std::erase(first.unheld, space);
+                first.unreached[space] = part.unreached[space];
+            }
+        });
+    }
+
+    void fetch_with_spaces_of_workers(offered_part& part, piece_taker const& take) {
+        with_copy_of(first_, part, [&](std::string const& database) {
+            lone_node target(database, dunlin::machine_clock().wall_now());
+            auto const closed = hold_still(target);
+            for (auto const& worker : workers_) add_spaces_of(worker, target, part);
+            finish_merge(target, closed);
+            part.head.bytes = std::filesystem::file_size(database);
+            read_in_pieces(database, [&](dunlin::bytes_view piece) { take(piece, part.head); });
+        });
+    }
+
     bool fetch(connection& node, offered_part& part, piece_taker const& take, part_ender const& ended) {
         auto& head = part.head;
         std::erase_if(head.sharded, [&](auto const& one) { return left_out_.contains(one.first); });
         cover_.add(head.sharded);
+        if (&node == &first_ && !workers_.empty() && !missing_spaces(part).empty())
+            fetch_with_spaces_of_workers(part, take);
+        else
+            fetch_pieces(node, part, take);
         note_gaps(node, part);
-        fetch_pieces(node, part, take);
         return ended(head);
     }
 
@@ -253,8 +326,9 @@ class cluster_reader {
     }
 
 public:
-    cluster_reader(std::string const& address, key_source const& key, std::string only)
-        : first_(address, key), key_(key), only_(std::move(only)) {}
+    cluster_reader(std::string const& address, key_source const& key, std::string only,
+                   std::vector<std::string> workers)
+        : first_(address, key), key_(key), only_(std::move(only)), workers_(std::move(workers)) {}
 
     /// Returns the warnings.
     std::vector<std::string> run(piece_taker const& take, part_ender const& ended) {
@@ -277,13 +351,46 @@ public:
         return warnings_;
     }
 };
+
+/// A command may read its backup several times, so the copy stays until the program ends.
+std::string const& copy_of_input() {
+    static private_folder const folder;
+    static std::string const path = [] {
+        if (::isatty(STDIN_FILENO))
+            throw wrong_arguments{"standard input is a terminal. Pipe the backup into this command, or name its file"};
+        auto to = folder.file("input");
+        std::ofstream out(to, std::ios::binary);
+        std::string piece(1 << 20, '\0');
+        for (progress shown;;) {
+            shown.show("reading standard input");
+            auto const got = ::read(STDIN_FILENO, piece.data(), piece.size());
+            if (got == 0) return to;
+            if (got < 0 ? errno == EINTR : bool(out.write(piece.data(), got).flush())) continue;
+            throw std::runtime_error("standard input cannot be copied to '" + to +
+                                     "': " + std::generic_category().message(errno));
+        }
+    }();
+    return path;
+}
+
+/// Errors name standard input, and not its copy.
+void read_backup_or_input(std::string const& path, piece_taker const& take, part_ender const& ended) {
+    if (path != "-") return void(dunlin::read_backup(path, take, ended));
+    try {
+        dunlin::read_backup(copy_of_input(), take, ended);
+    } catch (boost::system::system_error const& e) {
+        auto const subject = dunlin::subject_of(e), copy = "'" + dunlin::printable(copy_of_input()) + "'";
+        if (!subject.starts_with(copy)) throw;
+        throw boost::system::system_error(dunlin::reworded(e.code(), "standard input" + subject.substr(copy.size())));
+    }
+}
 } // namespace
 
 part_reader parts_of_backup(std::string path, std::string only) {
     return [path = std::move(path), only = std::move(only)](piece_taker const& take, part_ender const& ended) {
         shard_cover cover(only);
         bool goes_on = true;
-        dunlin::read_backup(path, take, [&](backup_head head) {
+        read_backup_or_input(path, take, [&](backup_head head) {
             cover.add(head.sharded);
             return goes_on = ended(head);
         });
@@ -293,13 +400,11 @@ part_reader parts_of_backup(std::string path, std::string only) {
     };
 }
 
-part_reader parts_of_cluster(std::string address, key_source key, std::string only,
-                             std::vector<std::string>* warnings) {
-    return [address = std::move(address), key = std::move(key), only = std::move(only),
+part_reader parts_of_cluster(std::string address, key_source key, std::string only, std::vector<std::string>* warnings,
+                             std::vector<std::string> workers) {
+    return [workers = std::move(workers), address = std::move(address), key = std::move(key), only = std::move(only),
             warnings](piece_taker const& take, part_ender const& ended) {
-        auto const all = cluster_reader(address, key, only).run(take, ended);
-        for (auto const& text : all) std::cerr << "dunlin: warning: " << shown_text(text) << "\n";
-        if (warnings) *warnings = all;
+        report_warnings(cluster_reader(address, key, only, workers).run(take, ended), warnings);
     };
 }
 
@@ -310,6 +415,11 @@ part_reader part_of_node(std::string address, key_source key) {
         fetch_pieces(node, part, take);
         ended(part.head);
     };
+}
+
+void report_warnings(std::vector<std::string> const& all, std::vector<std::string>* kept) {
+    for (auto const& text : all) std::cerr << "dunlin: warning: " << shown_text(text) << "\n";
+    if (kept) *kept = all;
 }
 
 std::optional<std::string> provided_as(std::string const& space, backup_head const& part, bool is_first) {
