@@ -34,6 +34,7 @@ from typing import (
 )
 
 from . import _native
+from ._arguments import shown
 from ._fields import position
 from ._keys import Keys
 from ._origins import note_removal, one_step, read_from
@@ -145,6 +146,7 @@ class _SetReads(AbstractSet[T]):
         return parts
 
     def isdisjoint(self, other: Iterable[object]) -> bool:
+        """True if it has none of these values."""
         return not self._split(other)[0]
 
     if not TYPE_CHECKING:  # these have the types of those that they replace
@@ -169,7 +171,7 @@ class _SetReads(AbstractSet[T]):
 
 
 class Set(_Collection, _SetReads[T], MutableSet[T]):
-    """If one node adds an element while another removes it, it stays."""
+    """A field that works like a set. If one node adds an element while another removes it, it stays."""
 
     __slots__ = ("_field", "_keys")
     _built_in = set
@@ -182,16 +184,20 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
         return [form for value in values for form in self._keys.sought(self._field, value)]
 
     def add(self, value: T) -> None:
+        """Adds an element."""
         self._field.insert(self._keys.stored(self._field, value)[0])
 
     def discard(self, value: T) -> None:
+        """Removes an element, if it is there."""
         self._field.remove_all(self._keys.sought(self._field, value))
 
     def remove(self, value: T) -> None:
+        """Removes an element. Raises KeyError if it is missing."""
         if not self._field.remove_all(self._keys.sought(self._field, value)):
             raise KeyError(value)
 
     def pop(self) -> T:
+        """Removes any element, and returns it. Raises KeyError if there is none."""
         while natives := self._field.values():
             for native in natives:  # another thread or node may remove some first
                 value: T = self._keys.codec.from_native(native)
@@ -200,26 +206,31 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
         raise KeyError("pop from an empty set")
 
     def clear(self) -> None:
+        """Removes all elements that this node has seen."""
         self._field.erase()
 
     def _others(self, others: Iterable[Iterable[K]]) -> list[Iterable[K]]:
         return [other for other in others if not (isinstance(other, Set) and is_of(self._field, other))]
 
     def update(self, *others: Iterable[T]) -> None:
+        """Adds the elements of the others."""
         values = itertools.chain(*self._others(others))
         self._field.insert_all([self._keys.stored(self._field, value)[0] for value in values])
 
     def difference_update(self, *others: Iterable[object]) -> None:
+        """Removes the elements of the others."""
         if len(self._others(others)) < len(others):
             self.clear()
         else:
             self._field.remove_all(self._sought(itertools.chain(*others)))
 
     def intersection_update(self, *others: Iterable[object]) -> None:
+        """Keeps only the elements that all the others have too."""
         if kept := [set(self._sought(other)) for other in self._others(others)]:
             self._field.keep_only(list(set.intersection(*kept)))
 
     def symmetric_difference_update(self, other: Iterable[T]) -> None:
+        """Removes those elements of the other that it has, and adds the rest."""
         if self._others([other]):
             self._field.toggle(list({form for value in other for form in self._keys.stored(self._field, value)}))
         else:
@@ -244,24 +255,31 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
             return self
 
     def copy(self) -> set[T]:
+        """A plain set with its present elements."""
         return set(self)
 
     def union(self, *others: Iterable[T]) -> set[T]:
+        """A plain set with its elements and those of the others."""
         return set(self).union(*others)
 
     def intersection(self, *others: Iterable[object]) -> set[T]:
+        """A plain set with those of its elements that all the others have."""
         return set(self).intersection(*others)
 
     def difference(self, *others: Iterable[object]) -> set[T]:
+        """A plain set with those of its elements that none of the others has."""
         return set(self).difference(*others)
 
     def symmetric_difference(self, other: Iterable[T]) -> set[T]:
+        """A plain set with the elements that exactly one of the two has."""
         return set(self).symmetric_difference(other)
 
     def issubset(self, other: Iterable[object]) -> bool:
+        """True if the other has all its elements."""
         return set(self).issubset(other)
 
     def issuperset(self, other: Iterable[object]) -> bool:
+        """True if it has all elements of the other."""
         return not self._split(other)[1]
 
 
@@ -282,7 +300,10 @@ def _as_dict(mapping: Mapping[K, T]) -> dict[K, T]:
 
 
 class Map(_Collection, MutableMapping[K, T]):
-    """A missing key of a map of values raises KeyError. In any other map it reads as empty, and a change creates it."""
+    """A field that works like a dict.
+
+    A missing key of a map of values raises KeyError. In any other map it reads as empty, and a change creates it.
+    """
 
     __slots__ = ("_element", "_field", "_keys")
     _built_in = dict
@@ -368,6 +389,7 @@ class Map(_Collection, MutableMapping[K, T]):
         return self
 
     def get(self, key: K, default: Any = None) -> Any:
+        """The element with this key, or `default` if it is missing."""
         natives = self._keys.sought(self._field, key)
         if self._element.is_view:
             return self._read(natives[0], None) if any(self._field.holds(natives)) else default
@@ -375,6 +397,7 @@ class Map(_Collection, MutableMapping[K, T]):
         return self._read(natives[0], found[0]) if found else default
 
     def setdefault(self, key: K, default: Any = None) -> Any:
+        """The element with this key. If it is missing, `default` is stored first."""
         value = self.get(key, _MISSING)
         if value is not _MISSING:
             return value
@@ -384,6 +407,7 @@ class Map(_Collection, MutableMapping[K, T]):
         return self._read(native, self._field.put_if_missing(native, self._element.state_of(default)))
 
     def update(self, other: Any = (), /, **named: T) -> None:
+        """Sets the keys of a mapping, of pairs, or of named arguments."""
         if isinstance(other, Map):
             other = () if is_of(self._field, other) else other.items()
         elif hasattr(other, "keys"):
@@ -400,13 +424,17 @@ class Map(_Collection, MutableMapping[K, T]):
             self._put(states)
 
     def pop(self, key: K, default: Any = _MISSING) -> Any:
-        """Returns a plain copy, because the element itself becomes empty. It can be assigned to any key."""
+        """Removes a key, and returns its element or else `default`. Without a default, a missing key raises KeyError.
+
+        The result is a plain copy, because the element itself becomes empty. It can be assigned to any key.
+        """
         value = self._take(self._keys.sought(self._field, key))
         if value is _MISSING and default is _MISSING:
             raise KeyError(key)
         return default if value is _MISSING else value
 
     def popitem(self) -> tuple[K, Any]:
+        """Removes any key, and returns it with a plain copy of its element. Raises KeyError if there is none."""
         while natives := self._field.values():
             for native in natives:  # another thread or node may remove some first
                 key = self._keys.codec.from_native(native)
@@ -415,6 +443,7 @@ class Map(_Collection, MutableMapping[K, T]):
         raise KeyError("the map is empty")
 
     def clear(self) -> None:
+        """Removes all keys. Changes that this node has not seen yet stay."""
         self._field.erase()
         note_removal(self._field, only_parts=True)
 
@@ -431,12 +460,15 @@ class Map(_Collection, MutableMapping[K, T]):
         return {key: self._read(native, None) for native, key in keys.items()}
 
     def keys(self) -> KeysView[K]:
+        """Its keys. The view follows the field."""
         return _MapKeys(self)
 
     def items(self) -> ItemsView[K, T]:
+        """The keys that it has now, with their elements."""
         return self._elements().items()
 
     def values(self) -> ValuesView[T]:
+        """The elements that it has now."""
         return self._elements().values()
 
 
@@ -444,7 +476,9 @@ _as_list = operator.methodcaller("copy")
 
 
 class List(_Collection, MutableSequence[T]):
-    """Keeps the insertions of all nodes. It holds either values, or fields such as objects."""
+    """A field that works like a list, and keeps the insertions of all nodes. It holds values, or fields such as
+    objects.
+    """
 
     __slots__ = ("_element", "_field")
     _built_in = list
@@ -561,6 +595,7 @@ class List(_Collection, MutableSequence[T]):
             self._field.change_slice(slice(start, stop, step), natives)
 
     def index(self, value: Any, start: int = 0, stop: int | None = None) -> int:
+        """The position of the first equal element from `start` to before `stop`. Raises ValueError if there is none."""
         if not isinstance(self._element, Watched):
             return list(self._compared()).index(self._sought(value), start, sys.maxsize if stop is None else stop)
         with contextlib.suppress(IndexError):  # only a hit at the head needs no other element of the same moment
@@ -571,29 +606,35 @@ class List(_Collection, MutableSequence[T]):
             element = self._element.from_native(natives[at])
             if element is value or element == value:
                 return at
-        raise ValueError(f"{value!r} is not in list")
+        raise ValueError(f"{shown(value)} is not in list")
 
     def count(self, value: Any) -> int:
+        """How many elements equal this value."""
         return list(self._compared()).count(self._sought(value))
 
     def insert(self, index: int, value: T) -> None:
+        """Inserts a value before `index`. A list of fields has `new` instead."""
         at = position(index)
         self._field.splice(at, at, (self._codec().to_native(value),))
 
     def append(self, value: T) -> None:
+        """Adds a value at the end. A list of fields has `new` instead."""
         self.insert(sys.maxsize, value)
 
     def extend(self, values: Iterable[T]) -> None:
+        """Adds values at the end."""
         if isinstance(values, List) and is_of(self._field, values):
             self.__imul__(2)
         else:
             self[sys.maxsize :] = values
 
     def pop(self, index: int = -1) -> T:
+        """Removes the value at `index`, and returns it. Raises IndexError if there is none."""
         value: T = self._codec().from_native(self._field.pop(position(index)))
         return value
 
     def remove(self, value: T) -> None:
+        """Removes the first equal element. Raises ValueError if there is none."""
         while not self._field.remove_named(*self._find(value)):
             pass  # another thread or node has removed or changed that element first
 
@@ -610,6 +651,7 @@ class List(_Collection, MutableSequence[T]):
         return field.identity(), part
 
     def clear(self) -> None:
+        """Removes all elements that this node has seen."""
         del self[:]
 
     def copy(self) -> list[T]:
@@ -625,13 +667,17 @@ class List(_Collection, MutableSequence[T]):
 
     def move(self, old: int, new: int) -> None:
         """Moves an element. Unlike a removal and an insertion, two moves at once leave one element."""
-        self._field.move(position(old), position(new))
+        self._field.move(position(old, "old"), position(new, "new"))
 
     def reverse(self) -> None:
+        """Reverses the order, by moving the elements."""
         self._field.reverse()
 
     def sort(self, *, key: Callable[[T], Any] | None = None, reverse: bool = False) -> None:
-        """It begins again if the list changes meanwhile. In the last attempt, new elements keep their positions."""
+        """Sorts as a list does, by moving the elements.
+
+        It begins again if the list changes meanwhile. In the last attempt, new elements keep their positions.
+        """
         for attempts_left in reversed(range(_SORT_ATTEMPTS)):
             state = self._field.state() or []
             names = self._names(state)

@@ -3,8 +3,8 @@
 from typing import Self
 
 from . import _native
+from ._arguments import Duration, amount_of, seconds, typed
 from ._life import Life
-from ._values import Duration, seconds
 from ._waiting import Steps, twins
 
 TIMEOUT = 10
@@ -18,6 +18,7 @@ class Ownership:
 
     @property
     def valid(self) -> bool:
+        """True on at most one node at a time. Once it is false, it stays false."""
         return self._native.valid()
 
     @property
@@ -31,10 +32,12 @@ class Ownership:
         return self._native.value()
 
     def _store(self, value: bytes, timeout: Duration = TIMEOUT) -> Steps[None]:
-        """Leaves a value for the next owner."""
+        """Leaves up to 64 KiB for the next owner. Raises NotOwner if the ownership has ended. `timeout` is in seconds.
+        """
         yield self._native.store(value, seconds(timeout))
 
     def _release(self, timeout: Duration = TIMEOUT) -> Steps[None]:
+        """Frees the name. `timeout` is in seconds."""
         yield self._native.release(seconds(timeout))
 
     def _ended(self) -> Steps[None]:
@@ -59,23 +62,31 @@ class Ownership:
 
 
 class Stock:
-    """An exact amount. Each change has an order of your choice, and repeating it changes nothing."""
+    """An exact amount. Each change has an order of your choice, and repeating it changes nothing.
+
+    Each call raises NoMajority or TimedOut after `timeout` seconds. It may then still take effect, and is safe to
+    repeat.
+    """
 
     def __init__(self, life: Life, name: str) -> None:
         self._life = life
         self._name = name
 
     def _add(self, amount: int, order: str, timeout: Duration = TIMEOUT) -> Steps[None]:
-        yield (yield from self._life.started()).add_stock(self._name, amount, order, seconds(timeout))
+        """Adds a delivery of 1 to 2**62. `order` is its id. Raises BadCall if that id has had another amount."""
+        yield (yield from self._life.started()).add_stock(self._name, amount_of(amount), order, seconds(timeout))
 
     def _take(self, amount: int, order: str, timeout: Duration = TIMEOUT) -> Steps[bool]:
-        """False if too little is left."""
-        return bool((yield (yield from self._life.started()).take_stock(self._name, amount, order, seconds(timeout))))
+        """Takes 1 to 2**62 for the order with this id. False if too little is left."""
+        node = yield from self._life.started()
+        return bool((yield node.take_stock(self._name, amount_of(amount), order, seconds(timeout))))
 
     def _give_back(self, order: str, timeout: Duration = TIMEOUT) -> Steps[None]:
+        """Gives back what this order has taken. The order can take nothing afterwards."""
         yield (yield from self._life.started()).give_back_stock(self._name, order, seconds(timeout))
 
     def _left(self, timeout: Duration = TIMEOUT) -> Steps[int]:
+        """How much is left."""
         return int((yield (yield from self._life.started()).stock_left(self._name, seconds(timeout))))
 
     add, aadd = twins(_add)
@@ -89,31 +100,39 @@ class Decisions:
 
     _life: Life
 
+    @typed
     def stock(self, name: str) -> Stock:
+        """The stock with this name: 1 to 250 bytes of UTF-8. A new one is empty."""
         return Stock(self._life, name)
 
     def _claim(self, kind: str, name: str, holder: str, timeout: Duration = TIMEOUT) -> Steps[bool]:
-        """True if this holder has the name now. At most one holder has a name of a kind."""
+        """True if this holder has the name now. At most one holder has a name of a kind.
+
+        Like all decisions, it raises NoMajority or TimedOut after `timeout` seconds. It may then still take effect, and
+        is safe to repeat.
+        """
         return bool((yield (yield from self._life.started()).claim(kind, name, holder, seconds(timeout))))
 
     def _release_claim(self, kind: str, name: str, holder: str, timeout: Duration = TIMEOUT) -> Steps[None]:
+        """Frees the name, if this holder has it. `timeout` is in seconds."""
         yield (yield from self._life.started()).release_claim(kind, name, holder, seconds(timeout))
 
     def _holder_of(self, kind: str, name: str, timeout: Duration = TIMEOUT) -> Steps[str | None]:
+        """The holder that has claimed this name, or None. `timeout` is in seconds."""
         holder: str | None = yield (yield from self._life.started()).holder_of(kind, name, seconds(timeout))
         return holder
 
     def _next_number(self, sequence: str, timeout: Duration = TIMEOUT) -> Steps[int]:
-        """A number that nobody else gets from this sequence."""
+        """A number from 1 that nobody else gets from this sequence. There may be gaps. `timeout` is in seconds."""
         return int((yield (yield from self._life.started()).next_number(sequence, seconds(timeout))))
 
     def _own(self, name: str, timeout: Duration | None = None) -> Steps[Ownership]:
-        """Waits until this node owns the name."""
+        """Waits until this node owns the name. Raises TimedOut if another owner keeps it for `timeout` seconds."""
         node = yield from self._life.started()
         return Ownership((yield node.own(name, None if timeout is None else seconds(timeout))))
 
     def _owner_of(self, name: str, timeout: Duration = TIMEOUT) -> Steps[str | None]:
-        """The id of the node that owns the name."""
+        """The id of the node that owns the name, or None. `timeout` is in seconds."""
         owner: str | None = yield (yield from self._life.started()).owner_of(name, seconds(timeout))
         return owner
 

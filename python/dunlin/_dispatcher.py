@@ -19,6 +19,7 @@ from typing import Any, NamedTuple
 from . import _native
 from ._errors import BadCall
 from ._waiting import steady_time, take_letters
+from ._wording import in_python
 
 log = logging.getLogger("dunlin")
 _LEVELS = (logging.INFO, logging.WARNING, logging.ERROR)
@@ -319,4 +320,4 @@ def _survive(call: Callable[..., object], *arguments: object) -> None:
 
 def _write_log(level: int, text: bytes, fields: dict[str, bytes]) -> None:
     more = {name: value.decode(errors="replace") for name, value in fields.items()}
-    log.log(_LEVELS[level], "%s", text.decode(errors="replace"), extra={"dunlin": more})
+    log.log(_LEVELS[level], "%s", in_python(text.decode(errors="replace")), extra={"dunlin": more})

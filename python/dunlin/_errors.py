@@ -2,6 +2,8 @@
 
 import re
 
+from ._wording import in_python
+
 FIELD_NAMES: dict[tuple[str, str], str] = {}
 """The names that fields have in their classes, by the stored names of their types and of themselves."""
 
@@ -109,4 +111,4 @@ def error_for(message: bytes, subject: bytes) -> Error:
     text = message.decode(errors="replace")
     name, _, rest = text.partition(": ")
     code, text = (name.rpartition(".")[2], rest) if name.startswith("dunlin.") else ("", text)
-    return error(code, f"{subject.decode(errors='replace')}: {text}" if subject else text)
+    return error(code, in_python(f"{subject.decode(errors='replace')}: {text}" if subject else text))

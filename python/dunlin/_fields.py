@@ -1,22 +1,21 @@
 """Fields: texts, bounded counters and expiries."""
 
-import operator
 import sys
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Self, SupportsIndex
 
 from . import _native
+from ._arguments import Duration, amount_of, count_of, seconds, text, whole
 from ._caller import is_adding
 from ._origins import origin, was_removed
 from ._plain import Marked, View
 from ._receipt import Receipt
 from ._snapshot import are_equal, snapshot
-from ._values import Duration, seconds
 from ._waiting import Steps, twins
 
 
-def position(index: SupportsIndex) -> int:
-    return max(-sys.maxsize, min(operator.index(index), sys.maxsize))
+def position(index: SupportsIndex, name: str = "index") -> int:
+    return max(-sys.maxsize, min(index if type(index) is int else whole(index, name), sys.maxsize))
 
 
 class Text(Marked, str):
@@ -28,8 +27,8 @@ class Text(Marked, str):
     _assigned: list[str] | None = None  # the text that the field has got already; a chain of += shares it
 
     @classmethod
-    def _of(cls, field: _native.Field, text: str) -> Self:
-        made = cls(text)
+    def _of(cls, field: _native.Field, value: str) -> Self:
+        made = cls(value)
         made._field = field
         return made
 
@@ -54,12 +53,14 @@ class Text(Marked, str):
 
     def splice(self, index: int, count: int, inserted: str) -> None:
         """Replaces `count` characters at `index`."""
-        self._field.edit_text(position(index), position(count), inserted)
+        self._field.edit_text(position(index), count_of(count, "count"), text(inserted, "inserted"))
 
     def insert(self, index: int, inserted: str) -> None:
+        """Inserts a string before the character at `index`."""
         self.splice(index, 0, inserted)
 
     def delete(self, index: int, count: int = 1) -> None:
+        """Removes `count` characters at `index`."""
         self.splice(index, count, "")
 
     if TYPE_CHECKING:  # any str may be assigned to the field
@@ -85,15 +86,21 @@ class BoundedCounter(Marked, int):
         return self._field.available()
 
     def deposit(self, amount: int) -> None:
-        self._field.deposit(operator.index(amount))
+        """Adds an amount. Raises BadValue if it is negative."""
+        self._field.deposit(amount_of(amount))
 
     def try_spend(self, amount: int) -> bool:
-        """Never waits, and may be part of an atomic."""
-        return self._field.try_spend(operator.index(amount))
+        """Subtracts the amount, or returns False if it is not `available`. It never waits, and may be part of an
+        atomic.
+        """
+        return self._field.try_spend(amount_of(amount))
 
     def _spend(self, amount: int, timeout: Duration = 5) -> Steps[Receipt]:
-        """Asks other nodes for rights if needed. The receipt is false if the counter is too low."""
-        return Receipt((yield self._field.spend(operator.index(amount), seconds(timeout))))
+        """Subtracts an amount of 1 or more, and asks other nodes for rights if needed.
+
+        The receipt is false if the counter is too low. After `timeout` seconds it raises TimedOut, and spends nothing.
+        """
+        return Receipt((yield self._field.spend(amount_of(amount), seconds(timeout))))
 
     spend, aspend = twins(_spend)
 
@@ -117,17 +124,20 @@ class Expiry(View):
 
     @property
     def deadline(self) -> datetime | None:
+        """When it expires, in UTC. None if it never does."""
         at = self._field.deadline()
         return None if at is None else datetime.fromtimestamp(at, UTC)
 
     def after(self, time: Duration) -> None:
-        self._field.expire(seconds(time), False)
+        """Sets the deadline to `time` seconds from now."""
+        self._field.expire(seconds(time, "time"), False)
 
     def keep(self, time: Duration) -> None:
         """Like `after`, but it never makes the deadline earlier."""
-        self._field.expire(seconds(time), True)
+        self._field.expire(seconds(time, "time"), True)
 
     def never(self) -> None:
+        """Removes the deadline."""
         self._field.never()
 
     def _plain_copy(self) -> datetime | None:

@@ -2,28 +2,43 @@
 
 from collections.abc import Callable
 from datetime import UTC, datetime
-from typing import NamedTuple, Never, SupportsIndex, TypeVar
+from typing import Annotated, NamedTuple, Never, TypeAlias, TypeVar
 
 from . import _native
+from ._arguments import (
+    BadArgument,
+    Duration,
+    count_of,
+    require_argument,
+    require_function,
+    seconds,
+    shown,
+    text,
+)
 from ._dispatcher import Dispatcher, Handler
 from ._errors import error
 from ._life import Life, Part
 from ._limits import cut, to_ask
 from ._receipt import Receipt
-from ._values import Duration, require_argument, seconds
 from ._waiting import Steps, twins
 
 
 class Job(NamedTuple):
+    """One attempt at a job, as the function of `Queue.work` gets it."""
+
     id: str
     """The same in each attempt. Pass it on, so that the receiver can recognise a repeat."""
     payload: str
+    """What `push` or `remind` was given."""
     due: datetime
+    """The time for which it runs, in UTC."""
     attempt: int
+    """The number of this attempt, from 1."""
     error: str
     """Of the last failure."""
 
 
+_Payload: TypeAlias = Annotated[str, "surrogates stand for bytes, so `typed` must not check it"]
 F = TypeVar("F", bound=Callable[[Job], object])
 
 
@@ -35,31 +50,33 @@ def _job_of(sent: tuple[str, bytes, float, int, bytes]) -> Job:
 
 def _bytes_of(payload: str) -> bytes:
     require_argument("payload", payload, str, "a string, such as that of json.dumps()")
-    return payload.encode(errors="surrogateescape")
-
-
-def _checked_id(id: str) -> str:
-    require_argument("id", id, str, "a string")
-    return id
+    try:
+        return payload.encode(errors="surrogateescape")
+    except UnicodeEncodeError:
+        raise BadArgument(f"payload={shown(payload)} has a lone surrogate; pass valid Unicode") from None
 
 
 class Queue:
+    """Jobs that run at least once, on one node of the cluster. `Node.queue` gives one."""
+
     def __init__(self, life: Life, name: str) -> None:
         self._part = Part(life, lambda node: node.queue(name))
 
     def push(
         self, payload: str, *, delay: Duration = 0, id: str | None = None, unique_for: Duration | None = None
     ) -> str:
-        """Adds a job, and returns its id. It never waits, and may be part of an atomic.
+        """Adds a job that is due after `delay` seconds, and returns its id. It never waits, and may be part of an
+        atomic.
 
-        With an `id`, further pushes of that id are ignored for `unique_for` (a day), also after the job is done.
+        The payload has at most 512 KiB. With an `id`, further pushes of that id are ignored for `unique_for` seconds (a
+        day), also after the job is done.
         """
         content, after = _bytes_of(payload), seconds(delay, "delay")
         if id is not None:
             unique = 86400 if unique_for is None else seconds(unique_for, "unique_for")
-            return self._part.now().push_with_id(content, after, _checked_id(id), unique)
+            return self._part.now().push_with_id(content, after, text(id, "id"), unique)
         if unique_for is not None:
-            raise error("bad_call", f"unique_for={unique_for!r} needs an `id`, by which repeats are recognised")
+            raise error("bad_call", f"unique_for={shown(unique_for)} needs an `id`, by which repeats are recognised")
         return self._part.now().push(content, after)
 
     def work(
@@ -70,18 +87,26 @@ class Queue:
         pauses: tuple[Duration, Duration] = (1, 600),
         time_limit: Duration = 600,
     ) -> Callable[[F], F]:
-        """Decorates the function that runs a job. If it raises, the job runs again after a growing pause."""
+        """Decorates the function that runs a job. If it raises, the job runs again after a growing pause.
+
+        Args:
+            concurrency: How many jobs run at once, from 1 to 10,000.
+            attempts: After so many failures the job stops, and `failed` lists it. With 0, it never stops.
+            pauses: The first and the longest pause, in seconds. The pause doubles after each failure.
+            time_limit: A job that takes more seconds than this has failed.
+        """
         if misplaced:
             raise TypeError("work takes only named options; write @queue.work() or @queue.work(attempts=5)")
-        require_argument("concurrency", concurrency, SupportsIndex, "a whole number")
-        require_argument("attempts", attempts, SupportsIndex, "a whole number")
+        concurrency, attempts = count_of(concurrency, "concurrency"), count_of(attempts, "attempts")
         limit = seconds(time_limit, "time_limit")
         try:
-            between = (seconds(pauses[0]), seconds(pauses[1]))
+            between = (seconds(pauses[0], "pauses"), seconds(pauses[1], "pauses"))
         except (TypeError, LookupError):
-            raise TypeError(f"pauses={pauses!r}: pass the first and the longest pause, such as (1, 600)") from None
+            raise TypeError(f"pauses={shown(pauses)}: pass the first and the longest pause, such as (1, 600)") from None
 
         def offer(function: F) -> F:
+            require_function(function)
+
             def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
                 handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit)
                 number = dispatcher.add(handler)
@@ -94,16 +119,17 @@ class Queue:
 
         return offer
 
-    def _remind(self, id: str, due: datetime, payload: str = "", *, period: Duration = 0) -> Steps[Receipt]:
-        """Sets the job with this id. With a period, it is due again and again until it is cancelled."""
+    def _remind(self, id: str, due: datetime, payload: _Payload = "", *, period: Duration = 0) -> Steps[Receipt]:
+        """Sets the job with this id. With a `period` in seconds, it is due again and again until it is cancelled."""
         if not hasattr(due, "timestamp"):  # the times of other libraries work too
-            raise TypeError(f"due={due!r}: pass a datetime")
+            raise TypeError(f"due={shown(due)}: pass a datetime")
         each = seconds(period, "period")
         queue = yield from self._part.get()
-        return Receipt((yield queue.remind(_checked_id(id), due.timestamp(), _bytes_of(payload), each)))
+        return Receipt((yield queue.remind(id, due.timestamp(), _bytes_of(payload), each)))
 
     def _cancel(self, id: str) -> Steps[Receipt]:
-        return Receipt((yield (yield from self._part.get()).cancel(_checked_id(id))))
+        """Removes the job with this id. The receipt is false if there is none."""
+        return Receipt((yield (yield from self._part.get()).cancel(id)))
 
     def _failed(self, limit: int | None = None) -> Steps[list[Job]]:
         """The jobs that have used up their attempts. Without a limit the first 1,000, with a warning if more exist."""
@@ -111,7 +137,8 @@ class Queue:
         return cut(list(map(_job_of, found)), limit, "pass a limit to failed()")
 
     def _retry(self, id: str) -> Steps[Receipt]:
-        return Receipt((yield (yield from self._part.get()).retry(_checked_id(id))))
+        """Makes a failed job due at once, with new attempts. The receipt is false if no such job has failed."""
+        return Receipt((yield (yield from self._part.get()).retry(id)))
 
     remind, aremind = twins(_remind)
     cancel, acancel = twins(_cancel)

@@ -19,6 +19,7 @@ from ._gathering import gather
 from ._hosts import Hosts
 from ._stand_ins import StandIns, leave_stage
 from ._waiting import Lasting, Pause, Steps, only, steady_time, wait
+from ._wording import STOPPED
 from ._workers import Folder
 
 N = TypeVar("N")
@@ -116,7 +117,7 @@ class Life:
         """None if the folder has no slot yet. It blocks while the file is opened."""
         with self._lock:
             if self._was_stopped or self._is_busy:
-                raise error("stopped", "the node was stopped; call start() to use it again")
+                raise error("stopped", STOPPED)
             if not self.node:
                 self._is_busy = True
                 try:
@@ -201,8 +202,12 @@ class Life:
         except Stopped:
             pass  # another caller was first
         except Error as failure:
-            advice = "check that the server runs" if self._is_script else "check the disk"
-            why = f"no disk had them after {_CONFIRM_WITHIN} s" if isinstance(failure, TimeoutError) else failure
+            advice = "check that the server runs" if self._is_script else "check the disk and its free space"
+            why = {  # the usual texts promise further attempts
+                "timed_out": f"no disk had them after {_CONFIRM_WITHIN} s",
+                "disk_full": "the disk is full",
+                "unsaved": "the data file has failed",
+            }.get(failure.code, failure)
             return error(failure.code, f"the node has stopped, and its last changes may be lost: {why}; {advice}")
         return None
 

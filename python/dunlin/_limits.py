@@ -2,19 +2,12 @@
 
 from typing import TypeVar
 
+from ._arguments import count_of
 from ._caller import warn
 
 T = TypeVar("T")
 
 LIST_LIMIT = 1000
-
-
-def checked(count: int, name: str) -> int:
-    if not hasattr(count, "__index__"):
-        raise TypeError(f"{name} is {count!r}, and must be an int")
-    if count < 0:
-        raise ValueError(f"{name} is {count}, and must be 0 or more")
-    return min(count, 1 << 60)
 
 
 def warn_of_cut(shown: int, advice: str) -> None:
@@ -23,7 +16,7 @@ def warn_of_cut(shown: int, advice: str) -> None:
 
 def to_ask(limit: int | None) -> int:
     """One more than the default shows whether there are more."""
-    return LIST_LIMIT + 1 if limit is None else checked(limit, "limit")
+    return LIST_LIMIT + 1 if limit is None else count_of(limit, "limit")
 
 
 def cut(found: list[T], limit: int | None, advice: str) -> list[T]:

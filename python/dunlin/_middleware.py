@@ -8,11 +8,11 @@ from collections.abc import Awaitable, Callable, Iterable, MutableMapping
 from typing import Any, NamedTuple, TypeAlias
 
 from . import _native
+from ._arguments import Duration, require_argument, seconds, text
 from ._board import TOKEN_LIFE, Board
 from ._dispatcher import log
 from ._errors import Error, TimedOut
 from ._node import Node
-from ._values import Duration, require_argument, seconds
 from ._waiting import Lasting, Steps, await_, wait
 
 _SAVE_WITHIN = 30
@@ -35,13 +35,16 @@ class _Middleware:
     def __init__(
         self, app: Any, node: Node, *, saved: bool = False, timeout: Duration = 2, space: str = "main"
     ) -> None:
-        """With `saved`, an answer waits until the changes are on the disk. `timeout` limits the wait for other nodes."""
+        """With `saved`, an answer waits until the changes are on the disk.
+
+        A request waits up to `timeout` seconds for the earlier changes of its client in `space`, and then goes on.
+        """
         require_argument("node", node, Node, "your dunlin.Node")
         self._app = app
         self._life = node._life
-        self._space = node.space(space)
+        self._space = node.space(text(space, "space"))
         self._is_saved = saved
-        self._timeout = seconds(timeout, "timeout")
+        self._timeout = seconds(timeout)
         self._suffix = "" if space == "main" else "-" + hashlib.sha256(space.encode()).hexdigest()[:8]
         self._header = f"dunlin-token{self._suffix}"
         self._cookie = re.compile(rf"(?:^|[;,] *){self._header}=({_TOKEN})(?:$|[;,])")

@@ -3,11 +3,13 @@
 import asyncio
 import contextlib
 import json
+import math
 import os
 from collections.abc import AsyncIterator, Callable
 from typing import Any, Self, SupportsFloat, TypeVar
 
 from . import _native
+from ._arguments import Duration, require_function, seconds, shown, text, typed, whole
 from ._caller import warn
 from ._changes import look_at_stored
 from ._decisions import Decisions
@@ -17,18 +19,46 @@ from ._jobs import Queue
 from ._life import Life, Part
 from ._sharded import Sharded
 from ._space import Space
-from ._values import Duration, require_argument, seconds
 from ._waiting import Steps, await_, twins, wait
 
 F = TypeVar("F", bound=Callable[[], object])
 H = TypeVar("H")
+_RANGES = {  # the C++ node would name the times in milliseconds
+    "voters": (0, 9, "a number from 1 to 9"),
+    "save_delay": (0, 10, "seconds between 0 and 10"),
+    "push_delay": (0, 0.1, "seconds between 0 and 0.1"),
+    "stop_grace": (0, 86400, "seconds between 0 and 86400"),
+    "sync_deadline": (-math.inf, math.inf, "seconds or a timedelta"),
+}
 
 
 class Node(Space, Decisions):
-    """Creating a node starts nothing. Its lifespan, a with statement or its first use does.
+    """One member of a cluster, and its space `main`. It starts with its lifespan, a with statement or its first use.
 
-    The options are those of docs/using.md. What you leave out comes from the variables DUNLIN_DATA and so on.
-    `data` is a folder, which several workers can share. `workers` limits how many do; with 0, this one has no file.
+    An option that you leave out comes from its variable, such as DUNLIN_DATA. Times are seconds or a timedelta. A value
+    that is not valid raises BadValue, here or at the start.
+
+    Args:
+        data: The folder for the files. Several workers can share it. Without it, nothing is saved.
+        workers: How many processes may use the folder; by default any number. With 0, this process has no file.
+        listen: The "host:port" for peers. Port 0 selects a free one. Any address but loopback needs `key_file`.
+        announce: The "host:port" that peers connect to, if that is not `listen`.
+        join: The "host:port" of other nodes, separated by commas. One that answers is enough.
+        founders: The "host:port" of the first members. Only these can found the cluster. They are added to `join`.
+        key_file: The file with the cluster's key, from `dunlin key new FILE`.
+        name: A name for `dunlin status`.
+        zone: Where the node runs. Voters and the copies of a shard go to different zones.
+        disk: Nodes with the same name here share a disk. Together they count as one copy, and have one vote.
+        memory: Bytes for the objects of each space; by default 256 MiB.
+        node_memory: Bytes for the objects of all spaces together; by default no limit.
+        log_budget: Bytes of past changes that are kept for absent nodes; by default 256 MiB.
+        voters: How many members vote on decisions, from 1 to 9; by default 3.
+        trust_clean_stop: After a clean stop, spend from bounded counters with a plain majority; off by default.
+        release_after_crash: Free the stranded rights of a crashed run as soon as the node is back; off by default.
+        save_delay: How long changes are gathered before they are saved, if nobody waits; 0.1 s, and at most 10 s.
+        push_delay: How long a busy node gathers changes before it sends them; 0.005 s, and at most 0.1 s.
+        sync_deadline: How long after the start `open` waits for the cluster; by default 3 s.
+        stop_grace: The time that `stop` gives to running jobs; 1 s, and at most a day.
     """
 
     def __init__(
@@ -57,23 +87,20 @@ class Node(Space, Decisions):
     ) -> None:
         addresses = {"listen": listen, "announce": announce, "join": join, "founders": founders}
         given = {"data": data, "key_file": key_file, "name": name, "zone": zone, "disk": disk, **addresses}
-        texts = {option: text for option, value in given.items() if (text := _text_of(option, value))}
+        texts = {option: found for option, value in given.items() if (found := _text_of(option, value))}
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
         delays = {"save_delay": save_delay, "push_delay": push_delay}
         amounts = {**delays, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
-        for option, most in {"save_delay": 10, "push_delay": 0.1}.items():  # the node would name it in milliseconds
-            if not 0 <= numbers.get(option, 0) <= most:
-                raise error("bad_option", f"{option}={delays[option]!r}: pass seconds between 0 and {most}")
         for option, flag in {"trust_clean_stop": trust_clean_stop, "release_after_crash": release_after_crash}.items():
             if flag not in (None, False, True):
-                raise error("bad_option", f"{option}={flag!r}: pass True or False")
+                raise error("bad_option", f"{option}={shown(flag)}: pass True or False")
             if flag is not None:
                 numbers[option] = float(flag)
         if "founders" in texts:
             texts["join"] = f"{texts.get('join', '')} {texts['founders']}"
-        if workers is not None and (not isinstance(workers, SupportsFloat) or workers < 0):
-            raise error("bad_option", f"workers={workers!r}: pass a number that is 0 or more")
+        if workers is not None and (not isinstance(workers, SupportsFloat) or not workers >= 0):
+            raise error("bad_option", f"workers={shown(workers)}: pass a number that is 0 or more")
         if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():
             warn("workers=0 without `data` or `join` makes an empty cluster; name the folder or address of your server")
         self._life = Life(texts, numbers, workers)
@@ -98,7 +125,8 @@ class Node(Space, Decisions):
     def _leave(self, timeout: Duration = 3600) -> Steps[None]:
         """Hands everything to other members, leaves the cluster for good, stops, and deletes the file of its slot.
 
-        It is for a machine that goes away. A change in the number of workers needs no call.
+        It is for a machine that goes away. A change in the number of workers needs no call. Raises TimedOut after
+        `timeout` seconds.
         """
         return self._life.leave(seconds(timeout))
 
@@ -140,24 +168,36 @@ class Node(Space, Decisions):
 
     # ---- what it has
 
+    @typed
     def space(self, name: str) -> Space:
+        """The space with this name: 1 to 512 bytes of UTF-8, and not beginning with "dunlin". It is made if it is new.
+        """
         space = self._one(lambda: Space(Part(self._life, lambda node: node.space(name))), "space", name)
         self._life.spaces.add(name)
         return space
 
+    @typed
     def sharded(self, name: str, *, shards: int = 256, copies: int = 3) -> Sharded:
-        """All nodes pass the same options. The number of shards can never change."""
+        """The sharded space with this name, which has 1 to 4,096 `shards` and 1 to 9 `copies` of each.
+
+        All nodes pass the same options. The number of shards can never change.
+        """
+        shards, copies = whole(shards, "shards", 1, 4096), whole(copies, "copies", 1, 9)
         return self._one(lambda: Sharded(self._life, name, shards, copies), "sharded", name, shards, copies)
 
+    @typed
     def queue(self, name: str) -> Queue:
+        """The queue of jobs with this name: 1 to 250 bytes of UTF-8, without a slash."""
         return self._one(lambda: Queue(self._life, name), "queue", name)
 
+    @typed
     def every(self, name: str, period: Duration) -> Callable[[F], F]:
-        """Decorates a function that runs once in each period, on one node of the cluster."""
-        require_argument("name", name, str, "a string")
+        """Decorates a function that runs once in each `period` of seconds, on one node of the cluster."""
         each = seconds(period, "period")
 
         def offer(function: F) -> F:
+            require_function(function)
+
             def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
                 node.every(name, each, dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: ())))
 
@@ -167,7 +207,6 @@ class Node(Space, Decisions):
         return offer
 
     def _one(self, make: Callable[[], H], kind: str, name: str, *options: object) -> H:
-        require_argument("name", name, str, "a string")
         named = (kind, name, *options)
         handle: H = self._handles.get(named) or self._handles.setdefault(named, make())
         return handle
@@ -176,6 +215,7 @@ class Node(Space, Decisions):
 
     @property
     def id(self) -> str:
+        """The id of this node, in hexadecimal digits. It starts the node."""
         return wait(self._life.started()).id()
 
     @property
@@ -200,12 +240,13 @@ class Node(Space, Decisions):
 
 def _text_of(option: str, value: str | os.PathLike[str] | None) -> str:
     if not isinstance(value, str | os.PathLike | None):
-        raise error("bad_option", f"{option}={value!r}: pass a string")
-    return os.environ.get(f"DUNLIN_{option.upper()}", "") if value is None else os.fspath(value)
+        raise error("bad_option", f"{option}={shown(value)}: pass a string")
+    return text(os.environ.get(f"DUNLIN_{option.upper()}", "") if value is None else os.fspath(value), option)
 
 
 def _number_of(option: str, value: Duration) -> float:
-    try:
-        return float(seconds(value))
-    except TypeError:
-        raise error("bad_option", f"{option}={value!r}: pass a number") from None
+    least, most, advice = _RANGES.get(option, (0, math.nextafter(1e18, 0), "a number of bytes, such as 256 * 2**20"))
+    with contextlib.suppress(TypeError):
+        if least <= (number := float(seconds(value, option))) <= most:
+            return number
+    raise error("bad_option", f"{option}={shown(value)}: pass {advice}")

@@ -2,13 +2,13 @@
 
 import functools
 import inspect
-import reprlib
 import typing
 import weakref
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
 
 from . import _native
+from ._arguments import shown, text
 from ._caller import warn
 from ._collections import List, Map, Set
 from ._declarations import NO_DEFAULT, Declared, rules_of, target_of
@@ -72,7 +72,7 @@ class _Member:
         try:
             self.form.assign(instance._field.member(self.name), value)
         except (TypeError, OverflowError) as problem:
-            raise type(problem)(f"{type(instance).__name__}.{self.name} = {reprlib.repr(value)}: {problem}") from None
+            raise type(problem)(f"{type(instance).__name__}.{self.name} = {shown(value)}: {problem}") from None
 
     def __delete__(self, instance: "Object") -> None:
         field = instance._field.member(self.name)
@@ -153,7 +153,7 @@ class Object(View, metaclass=_WithoutDict):
         cls, name: str | None = None, erase_wins: bool = False, sharded: "Sharded | None" = None, **options: Any
     ) -> None:
         super().__init_subclass__(**options)
-        cls._name = name or cls.__name__
+        cls._name = text(name or cls.__name__, "name")
         structs: dict[str, type[Object]] = {}
         hints = _hints_of(cls)
         cls._declared = {field: _declared_of(cls, field) for field in hints}
@@ -221,7 +221,7 @@ class Object(View, metaclass=_WithoutDict):
 
 def type_of(cls: type[Object]) -> _native.Type:
     if not (isinstance(cls, _WithoutDict) and cls._type):
-        raise TypeError(f"{cls!r} is no subclass of dunlin.Object with fields")
+        raise TypeError(f"{shown(cls)} is no subclass of dunlin.Object with fields")
     return cls._type
 
 
@@ -229,7 +229,8 @@ def _register(cls: type[Object], sharded: "Sharded | None") -> None:
     cls._followers = []
     cls._sharded = sharded
     if sharded is not None and not hasattr(sharded, "_adopt"):
-        raise error("bad_struct", f"'{cls.__name__}' has sharded={sharded!r}; pass the result of node.sharded(name)")
+        given = shown(sharded)
+        raise error("bad_struct", f"'{cls.__name__}' has sharded={given}; pass the result of node.sharded(name)")
     if not cls._type:
         return
     classes.add(cls)
@@ -422,16 +423,24 @@ def require_object(given: object, call: str) -> None:
         advice = "; get it with node.get(ref)"
     else:
         advice = f"; get one with node.get({given.__name__}, key)" if isinstance(given, _WithoutDict) else ""
-    raise TypeError(f"{call}() takes an object, and got {given!r:.80}{advice}")
+    raise TypeError(f"{call}() takes an object, and got {shown(given)}{advice}")
+
+
+def _field_of(given: Object, call: str) -> _native.Field:
+    """It also takes a collection of an object."""
+    if not isinstance(given, View | Text | BoundedCounter):
+        require_object(given, call)
+    return given._field
 
 
 def key(of: Object) -> str:
     """The key with which the object was opened."""
-    return of._field.key()
+    return _field_of(of, "key").key()
 
 
 def ref(to: Stored) -> Ref[Stored]:
     """Its key, as a field of the type Ref has it."""
+    require_object(to, "ref")
     return refs_to(type(to))(key(to))
 
 
@@ -448,11 +457,12 @@ def is_snapshot(of: Object) -> bool:
 
 def exists(of: Object) -> bool:
     """True if some field has a value, and the object has not expired."""
-    return of._field.exists()
+    return _field_of(of, "exists").exists()
 
 
 def erase(of: Object) -> None:
     """Empties all fields. Changes that this node has not seen yet stay, unless the class has `erase_wins`."""
+    require_object(of, "erase")
     if is_snapshot(of):
         raise error("bad_call", "this is a snapshot of an object; erase the object with node.erase() or node.aerase()")
     if of._followers and isinstance(space := origin(of)[0], _native.Space):

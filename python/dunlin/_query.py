@@ -15,15 +15,16 @@ from typing import (
 )
 
 from . import _native, _rules
+from ._arguments import count_of, shown, text, typed
 from ._caller import warn
 from ._collections import Set
 from ._errors import error
 from ._fields import BoundedCounter
-from ._limits import checked, cut, to_ask, warn_of_cut
+from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, type_of
 from ._origins import read_from
-from ._values import Codec, require
+from ._values import Codec
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Watch
 
@@ -40,12 +41,17 @@ _Page: TypeAlias = tuple[list[tuple[str, object]], int, int, list[str]]
 
 
 class Row(NamedTuple):
+    """One result of a query."""
+
     key: str
+    """The key of the object."""
     value: Any
     """Of the field that the query has named last. None after `__in`, whose rows are ordered by their keys."""
 
 
 class Rows(list[Row]):
+    """One page of the rows of a query."""
+
     first: int
     """The rank of the first row, from 0."""
     total: int
@@ -64,19 +70,26 @@ class Page(list[T]):
     """Snapshots of the objects of some rows. An object that was erased since its row was read is left out."""
 
     rows: Rows
+    """The rows that the objects come from."""
 
     @property
     def total(self) -> int:
+        """How many rows there would be without `after`, `skip` and `limit`."""
         return self.rows.total
 
     @property
     def has_more(self) -> bool:
+        """True if the limit has left out rows behind the last one."""
         return self.rows.has_more
 
 
 class Counted(NamedTuple):
+    """A value, and how many objects have it."""
+
     value: Any
+    """A value of the field, or an element of a Set."""
     objects: int
+    """How many objects have it."""
 
 
 class Source(NamedTuple, Generic[T]):
@@ -126,8 +139,11 @@ class _Selection(Generic[T]):
             query = narrowed = query._with_condition(of, how, value)
         return narrowed
 
+    @typed
     def order_by(self, field: object, *, descending: bool = False) -> "Query[T]":
-        """Name the field as "created" or as `Article.created`."""
+        """Orders the rows by an indexed field, the least value first. Name the field as "created" or as
+        `Article.created`.
+        """
         name = self._name_of(field)
         return self._then(lambda query: query.order_by(name, descending), codec=self._codec_of(name), has_order=True)
 
@@ -138,7 +154,7 @@ class _Selection(Generic[T]):
         """
         field = self._name_of(field)
         codec = self._codec_of(field)
-        limit = self._source.limit if limit is None else checked(limit, "limit")
+        limit = self._source.limit if limit is None else count_of(limit, "limit")
         found, _, total, _ = yield (yield from self._make()).count_by(field, _COUNTS if limit is None else limit)
         if limit is None and total > len(found):
             warn_of_cut(len(found), "pass a limit to count_by()")
@@ -196,6 +212,8 @@ class _Selection(Generic[T]):
         def native(one: object) -> object:
             try:
                 return codec.to_native(one)
+            except OverflowError:
+                raise OverflowError(f"where({name}=...): {shown(one)} is out of the range of this field") from None
             except TypeError as e:
                 advice = f"; for one of several values, use {field}__in" if isinstance(one, list | set) else ""
                 raise TypeError(f"where({name}=...): {e}{advice}") from None
@@ -211,7 +229,7 @@ class _Selection(Generic[T]):
             advice = f"use {field}=None" if how == "isnull" else "it has __in, __gte, __gt, __lte and __lt"
             raise TypeError(f"where() does not know '__{how}'; {advice}")
         if isinstance(value, str | bytes) or not isinstance(value, Iterable):
-            raise TypeError(f"{name} takes a list of values, and got {value!r}")
+            raise TypeError(f"{name} takes a list of values, and got {shown(value)}")
         values = [native(one) for one in value]
         return self._then(lambda q: q.where_any(field, codec.kind, values), codec=None, has_order=False)
 
@@ -238,7 +256,7 @@ class _Selection(Generic[T]):
             usable = [n for n, f in cls._forms.items() if f.codec and (self._source.scans or f.name.startswith("indexed<"))]
             advice = f"; it has {', '.join(usable)}" if usable else ""
         wanted = "with an order" if self._source.scans else "that is dunlin.Indexed"
-        raise error("not_indexed", f"'{cls.__name__}' has no field {field!r} {wanted}{advice}")
+        raise error("not_indexed", f"'{cls.__name__}' has no field {shown(field)} {wanted}{advice}")
 
     if not TYPE_CHECKING:  # which would take any name for an attribute
 
@@ -277,22 +295,27 @@ class Condition(Generic[T, V]):
         self._field = field
 
     def equals(self, value: V) -> "Query[T]":
-        """For a Set: it has this element."""
+        """The field has this value. A Set has it as an element."""
         return self._of._with_condition(self._field, "", value)
 
     def one_of(self, values: Iterable[V]) -> "Query[T]":
+        """The field has one of these values, which are at most 10,000."""
         return self._of._with_condition(self._field, "in", values)
 
     def at_least(self, value: V) -> "Query[T]":
+        """The field is this value or greater."""
         return self._of._with_condition(self._field, "gte", value)
 
     def above(self, value: V) -> "Query[T]":
+        """The field is greater than this value."""
         return self._of._with_condition(self._field, "gt", value)
 
     def at_most(self, value: V) -> "Query[T]":
+        """The field is this value or less."""
         return self._of._with_condition(self._field, "lte", value)
 
     def below(self, value: V) -> "Query[T]":
+        """The field is less than this value."""
         return self._of._with_condition(self._field, "lt", value)
 
 
@@ -346,6 +369,7 @@ class Objects(_Selection[T]):
         return cut(keys, limit, "pass a limit to keys(), or loop over all(...)")
 
     def _count(self, *, prefix: str = "") -> Steps[int]:
+        """How many objects there are whose keys begin with `prefix`."""
         count: int = yield (yield from self._make()).count(prefix)
         return count
 
@@ -369,7 +393,7 @@ class _Cursor:
 
     def objects(self) -> Steps[list[tuple[str, dict[str, Any]]] | None]:
         found = yield from self._read()
-        return None if found is None else [(key, json.loads(text)) for key, _, text in found if text != "null"]
+        return None if found is None else [(key, json.loads(one)) for key, _, one in found if one != "null"]
 
     def _read(self) -> Steps[list[tuple[str, object, str]] | None]:
         if not self._left:
@@ -409,9 +433,11 @@ class Query(_Selection[T]):
         return Loop(lambda: _Cursor(self._source, self._then(_native.Query.with_json)._make).objects)
 
     def at_least(self, value: object) -> "Query[T]":
+        """Keeps the rows whose value is this or greater."""
         return self._then(lambda query: query.at_least(self._native_value(value)), has_order=True)
 
     def at_most(self, value: object) -> "Query[T]":
+        """Keeps the rows whose value is this or less."""
         return self._then(lambda query: query.at_most(self._native_value(value)), has_order=True)
 
     def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
@@ -420,19 +446,20 @@ class Query(_Selection[T]):
         if hasattr(given, "key"):
             given = given.key, given.value
         if not isinstance(given, tuple | list) or len(given) != 2:
-            raise TypeError(f"after() takes a row, which is a key and a value, and got {row!r}")
-        key, value = given
+            raise TypeError(f"after() takes a row, which is a key and a value, and got {shown(row)}")
+        key, value = text(given[0], "key"), given[1]
         if not self._source.codec:
             return self._then(lambda query: query.after_key(key))
         return self._then(lambda query: query.after(key, self._native_value(value)))
 
     def skip(self, count: int) -> "Query[T]":
-        count = checked(count, "skip")
+        """Leaves out the first `count` rows."""
+        count = count_of(count, "skip")
         return self._then(lambda query: query.skip(count))
 
     def limit(self, count: int) -> "Query[T]":
-        """Without it, `rows` and `watch` give 100 rows at most, and warn if more follow."""
-        count = checked(count, "limit")
+        """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
+        count = count_of(count, "limit")
         return self._then(lambda query: query.limit(count), limit=count)
 
     def without_total(self) -> "Query[T]":
@@ -460,6 +487,7 @@ class Query(_Selection[T]):
         return rows
 
     def _rows(self) -> Steps[Rows]:
+        """Reads one page. Without a limit it has 100 rows at most, and warns if more follow."""
         return self._converted((yield (yield from self._make()).read()))
 
     def _pages_of_keys(self) -> Pages[str]:
@@ -482,6 +510,7 @@ class Query(_Selection[T]):
         return wait(self._page())
 
     async def apage(self) -> Page[T]:
+        """`page` for asyncio."""
         return await await_(self._page())
 
     def _count(self) -> Steps[int]:
@@ -491,7 +520,6 @@ class Query(_Selection[T]):
 
     def _rank(self, key: str) -> Steps[int | None]:
         """The place of an object, from 0. None if it is not among the rows, and in a sharded space."""
-        require(key, str)
         query = yield from self._make()
         rank: int | None = (yield query.rank(key)) if not self._source.is_sharded else None
         return rank

@@ -6,9 +6,9 @@ from types import FrameType, TracebackType
 from typing import Any, Self
 
 from . import _native
+from ._arguments import Duration, count_of, seconds
 from ._errors import error
 from ._life import running_loop
-from ._values import Duration, seconds
 from ._waiting import Lasting, Steps, await_, may_block_thread, twins, wait, wait_for
 
 
@@ -32,7 +32,9 @@ class Receipt:
         return self._native
 
     def saved(self, timeout: Duration | None = None) -> None:
-        """Waits until the changes are on the disk of this node. After a timeout, they stay."""
+        """Waits until the changes are on the disk of this node. After `timeout` seconds it raises TimedOut, and they
+        stay.
+        """
         if timeout is None:
             wait_for(self._made().saved(may_block_thread()))
         else:
@@ -43,7 +45,7 @@ class Receipt:
         await await_(self._saved(timeout))
 
     def _saved(self, timeout: Duration | None) -> Steps[None]:
-        limit = None if timeout is None else seconds(timeout, "timeout")
+        limit = None if timeout is None else seconds(timeout)
         saving = self._made().saved()
         try:
             yield Lasting(saving, limit)
@@ -53,8 +55,8 @@ class Receipt:
         saving.result()
 
     def _copies(self, count: int, timeout: Duration | None = 5) -> Steps[None]:
-        """Waits until the changes are on so many disks. After a timeout, they stay."""
-        yield self._made().copies(count, None if timeout is None else seconds(timeout))
+        """Waits until the changes are on `count` disks. After `timeout` seconds it raises TimedOut, and they stay."""
+        yield self._made().copies(count_of(count, "count"), None if timeout is None else seconds(timeout))
 
     copies, acopies = twins(_copies)
 

@@ -23,6 +23,7 @@ class Ref(Marked, str, Generic[T_co]):
 
     @classmethod
     def target(cls) -> type:
+        """The class of the object."""
         if issubclass(cls._of, Later):
             found = getattr(sys.modules[cls._of.__module__], cls._of.name, None)
             if not isinstance(found, type):

@@ -1,10 +1,10 @@
 """Rules: create, get, update and erase, in a space or at a holder. lib/rules/ does the work."""
 
-import reprlib
 from collections.abc import Iterable
 from typing import Any, TypeAlias, TypeVar
 
 from . import _native
+from ._arguments import shown, text
 from ._declarations import NO_DEFAULT
 from ._errors import error
 from ._forms import BoundedCounterForm
@@ -24,7 +24,7 @@ def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
 
 
 def _no_field(cls: type[Object], name: str) -> TypeError:
-    return TypeError(f"'{cls.__name__}' has no field '{name}'; it has {', '.join(cls._forms)}")
+    return TypeError(f"'{cls.__name__}' has no field {shown(name)}; it has {', '.join(cls._forms)}")
 
 
 def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
@@ -37,7 +37,7 @@ def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
         except (TypeError, OverflowError, ValueError) as problem:
             if type(problem) not in (TypeError, OverflowError, ValueError):
                 raise
-            raise type(problem)(f"{cls.__name__}.{name} = {reprlib.repr(value)}: {problem}") from None
+            raise type(problem)(f"{cls.__name__}.{name} = {shown(value)}: {problem}") from None
     return states
 
 
@@ -99,7 +99,14 @@ def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object])
 
 
 def load(cls: type[T], scope: Scope, keys: Iterable[str]) -> Steps[dict[str, T]]:
-    fields: list[_native.Field] = yield _native.load(scope, type_of(cls), list(dict.fromkeys(keys)))
+    names = list(dict.fromkeys(keys))
+    try:
+        loading = _native.load(scope, type_of(cls), names)
+    except TypeError:
+        for name in names:  # only now, because that takes time
+            text(name, "key")
+        raise
+    fields: list[_native.Field] = yield loading
     return {field.key(): object_of(cls, scope, field) for field in fields}
 
 

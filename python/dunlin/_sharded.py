@@ -8,6 +8,7 @@ from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from . import _native
+from ._arguments import Duration, require_function, seconds, text
 from ._dispatcher import Dispatcher, Handler
 from ._errors import Error, error
 from ._life import Life, Part, running_loop
@@ -15,7 +16,7 @@ from ._object import Object, hints_of, is_snapshot, key, type_of
 from ._origins import origin
 from ._query import Objects, Source
 from ._space import Space
-from ._values import Codec, Duration, Reader, codec_of, seconds
+from ._values import Codec, Reader, codec_of
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Change, Watch
 
@@ -58,7 +59,11 @@ def _unless_late(function: Callable[..., Any]) -> Callable[..., Any]:
 
 
 class ShardFunction(Generic[P, R]):
-    """Runs its function on a node that holds the key, at most once."""
+    """Runs its function on a node that holds the key, at most once. Call it without the shard.
+
+    A call raises NoHolder if it has not run, UnknownOutcome if it may have run, and CallFailed if the function has
+    raised.
+    """
 
     def __init__(self, part: Part[_native.Sharded], function: Callable[..., Any]) -> None:
         self._part = part
@@ -92,10 +97,11 @@ class ShardFunction(Generic[P, R]):
         return wait(self._call(*arguments, **named))
 
     async def acall(self, *arguments: P.args, **named: P.kwargs) -> R:
+        """The call for asyncio."""
         return await await_(self._call(*arguments, **named))
 
     def within(self, timeout: Duration) -> Self:
-        """The same function with another timeout than 10 s."""
+        """The same function with another timeout than 10 s, in seconds."""
         other = copy.copy(self)
         other._timeout = seconds(timeout)
         return other
@@ -103,8 +109,8 @@ class ShardFunction(Generic[P, R]):
     def _call(self, *arguments: P.args, **named: P.kwargs) -> Steps[R]:
         bound = self._signature.bind(*arguments, **named)
         bound.apply_defaults()
-        data = _encoded(self._arguments, bound.args)
-        answer = yield (yield from self._part.get()).call(self._name, bound.args[0], data, self._timeout)
+        data, key = _encoded(self._arguments, bound.args), text(bound.args[0], "key")
+        answer = yield (yield from self._part.get()).call(self._name, key, data, self._timeout)
         return typing.cast(R, next(iter(_decoded(self._result, answer)), None))
 
 
@@ -172,6 +178,7 @@ def method(code: F) -> F:
 
     If the class names a sharded space, it runs at a holder. Its parameters and its result must then be values.
     """
+    require_function(code)
     remotes: dict[type, _RemoteMethod] = {}
 
     def stored(of: Object) -> Steps[Object]:
@@ -197,6 +204,8 @@ def method(code: F) -> F:
 
 
 class Sharded:
+    """A space of which each node holds only some shards. `Node.sharded` gives one."""
+
     def __init__(self, life: Life, name: str, shards: int, copies: int) -> None:
         self._name = name
         self._part = Part(life, lambda node: node.sharded(name, shards, copies))
@@ -208,6 +217,7 @@ class Sharded:
     def function(self, code: Callable[Concatenate[Space, P], R]) -> ShardFunction[P, R]: ...
     def function(self, code: Callable[..., Any]) -> ShardFunction[..., Any]:
         """Decorates a function that takes the shard, the key, and further values. Every node must have it."""
+        require_function(code)
         return ShardFunction(self._part, code)
 
     def declare(self, cls: type[T]) -> type[T]:
@@ -232,21 +242,25 @@ class Sharded:
         return self._part.get()
 
     def all(self, cls: type[T]) -> Objects[T]:
+        """All objects of a class in all shards, to list, count or query them. It reads nothing yet."""
         type_of(cls)  # refuses what is no class of objects
         return Objects(Source(cls, self._part.get, is_sharded=True))
 
     def _shard_of(self, key: str) -> Steps[Space]:
-        """A node that does not hold the shard fetches it first."""
+        """The shard that has this key. A node that does not hold the shard fetches it first."""
         return Space((yield (yield from self._part.get()).shard_of(key)))
 
     def _watch(self, cls: type[Object]) -> Steps[Watch[Change]]:
+        """Reports the changes of all objects of a class, in all shards."""
         return Watch((yield (yield from self._part.get()).watch(type_of(cls))), Change._make)
 
     shard_of, ashard_of = twins(_shard_of)
     watch, awatch = twins(_watch)
 
     def open(self, cls: type[T], key: str) -> T:
+        """The object with this key. A node that does not hold its shard fetches the whole shard first."""
         return self.shard_of(key).open(cls, key)
 
     async def aopen(self, cls: type[T], key: str) -> T:
+        """`open` for asyncio."""
         return await (await self.ashard_of(key)).aopen(cls, key)

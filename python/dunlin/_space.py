@@ -6,6 +6,7 @@ from contextvars import ContextVar
 from typing import Any, TypeVar, overload
 
 from . import _native, _rules
+from ._arguments import Duration, seconds, typed
 from ._errors import error
 from ._life import Part
 from ._object import Object, require_object, type_of
@@ -13,7 +14,7 @@ from ._origins import origin, read_from
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt
 from ._references import Ref
-from ._values import Duration, require, seconds
+from ._values import require
 from ._waiting import Steps, await_, only, twins, wait
 from ._watch import Change, Watch
 
@@ -31,10 +32,15 @@ class Space:
 
     @property
     def name(self) -> str:
+        """Its name. That of a node is "main"."""
         return self._now().name()
 
     def open(self, cls: type[T], key: str) -> T:
-        """The object with this key. One that was never written is empty. It waits only if it must read the file."""
+        """The object with this key. One that was never written is empty. It waits only if it must read the file, and
+        for the cluster once after a start.
+
+        Raises BadValue unless the key has 1 to 512 bytes of UTF-8.
+        """
         return self._local(cls, key) or wait(self._open(cls, key))
 
     async def aopen(self, cls: type[T], key: str) -> T:
@@ -47,6 +53,7 @@ class Space:
         return found if all(found) else wait(self._open_missing(cls, keys, found))
 
     async def aopen_many(self, cls: type[T], keys: Iterable[str]) -> list[T]:
+        """`open_many` for asyncio."""
         keys, found = self._local_many(cls, keys)
         return found if all(found) else await await_(self._open_missing(cls, keys, found))
 
@@ -58,6 +65,7 @@ class Space:
         return wait(self._create(cls, key, fields))
 
     async def acreate(self, cls: type[T], key: str | None = None, /, **fields: object) -> T:
+        """`create` for asyncio."""
         return await await_(self._create(cls, key, fields))
 
     def get(self, what: type[T] | Ref[T], key: str | None = None, /, **unique: object) -> T:
@@ -65,13 +73,18 @@ class Space:
         return wait(self._find(what, key, unique))
 
     async def aget(self, what: type[T] | Ref[T], key: str | None = None, /, **unique: object) -> T:
+        """`get` for asyncio."""
         return await await_(self._find(what, key, unique))
 
     def update(self, of: T, /, **fields: object) -> T:
-        """Sets these fields in one atomic, also Unique ones, and returns the object. `of` may be a snapshot."""
+        """Sets these fields in one atomic, also Unique ones, and returns the object. `of` may be a snapshot.
+
+        Raises Taken if a Unique value is in use, and NotFound if the object does not exist.
+        """
         return wait(self._update(of, fields))
 
     async def aupdate(self, of: T, /, **fields: object) -> T:
+        """`update` for asyncio."""
         return await await_(self._update(of, fields))
 
     def erase(self, of: Object, /) -> None:
@@ -79,6 +92,7 @@ class Space:
         wait(self._erase(of))
 
     async def aerase(self, of: Object, /) -> None:
+        """`erase` for asyncio."""
         await await_(self._erase(of))
 
     @overload
@@ -94,6 +108,7 @@ class Space:
     @overload
     async def aload(self, cls: type[T], keys: Iterable[str], /) -> dict[str, T]: ...
     async def aload(self, what: Any, keys: Iterable[str] | None = None, /) -> dict[str, Any]:
+        """`load` for asyncio."""
         return await await_(self._load(what, keys))
 
     def declare(self, cls: type[T]) -> type[T]:
@@ -108,6 +123,7 @@ class Space:
         return cls
 
     def all(self, cls: type[T]) -> Objects[T]:
+        """All objects of a class, to list, count or query them. It reads nothing yet."""
         type_of(cls)  # refuses what is no class of objects
         found: Objects[T] = cls._sharded.all(cls) if self._is_elsewhere(cls) else Objects(Source(cls, self._get))
         return found
@@ -126,6 +142,7 @@ class Space:
         """Stands for all changes that this process has made in the space so far."""
         return Receipt(self._now().seal())
 
+    @typed
     def watch(self, what: type[Object] | Object, *, saved: bool = False) -> Watch[Change]:
         """Reports the changes of all objects of a class. For one object, the first report comes at once.
 
@@ -142,7 +159,7 @@ class Space:
         return Watch(self._now().watch(type_of(what), saved), Change._make)
 
     def _reach(self, token: str | None, timeout: Duration = 5) -> Steps[None]:
-        """Waits until the changes of a receipt's token have arrived here."""
+        """Waits until the changes of a receipt's token have arrived here. Raises TimedOut after `timeout` seconds."""
         yield (yield from self._get()).reach(token or "", seconds(timeout))
 
     def _ready(self) -> Steps[None]:

@@ -15,12 +15,14 @@ from typing import Annotated, Any, Literal, TypeAlias
 from uuid import UUID
 
 from . import _native
+from ._arguments import require_argument as require_argument  # noqa: PLC0414
+from ._arguments import shown
 from ._caller import is_adding, warn
 from ._plain import Marked, frozen
 from ._references import Later, Ref, key_of, refs_to
 
 UInt: TypeAlias = Annotated[int, "unsigned"]
-"""An unsigned number of C++."""
+"""A whole number from 0 to 2**64 - 1. Use it for a field that a program in C++ declares as unsigned."""
 
 Json: TypeAlias = Annotated[Any, "json"]
 """What the module json can write and read. Assign it as a whole."""
@@ -31,28 +33,12 @@ class Places:
     """`Annotated[Decimal, Places(2)]` reads with two digits behind the point, and refuses a value that needs more."""
 
     count: int
-
-
-Duration: TypeAlias = float | timedelta
-
-
-def seconds(duration: Duration, argument: str = "") -> float:
-    if isinstance(duration, timedelta):
-        return duration.total_seconds()
-    if not isinstance(duration, int | float):
-        named = f"{argument}=" if argument else ""
-        raise TypeError(f"{named}{duration!r} is no time span; pass seconds or a timedelta")
-    return duration
+    """The digits behind the point, from 0 to 255."""
 
 
 def require(value: object, kind: type) -> None:
     if not isinstance(value, kind):
         raise TypeError(f"a {kind.__name__} is needed here, not {type(value).__name__}")
-
-
-def require_argument(name: str, value: object, kind: type, advice: str) -> None:
-    if not isinstance(value, kind):
-        raise TypeError(f"{name}={value!r:.80}: pass {advice}")
 
 
 SURELY_FITS = 2**17  # characters; a value has at most 1 MiB
@@ -224,7 +210,7 @@ class _Decimal(Codec):
     def __init__(self, places: int | None = None) -> None:
         super().__init__("decimal", "n")
         if places is not None and not (isinstance(places, int) and 0 <= places <= _PLACES_MAX):
-            raise TypeError(f"Places({places!r}): pass a number from 0 to {_PLACES_MAX}")
+            raise TypeError(f"Places({shown(places)}): pass a number from 0 to {_PLACES_MAX}")
         self._places = places
 
     def to_native(self, value: object) -> str:
@@ -337,7 +323,7 @@ class _Literal(Codec):
     def to_native(self, value: object) -> object:
         native = super().to_native(value)
         if native not in self._choices:
-            raise ValueError(f"{value!r} is not one of {', '.join(map(repr, self._choices))}")
+            raise ValueError(f"{shown(value)} is not one of {', '.join(map(repr, self._choices))}")
         return native
 
     def from_native(self, native: object) -> object:

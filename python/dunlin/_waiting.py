@@ -16,6 +16,7 @@ from types import BuiltinFunctionType
 from typing import Any, NamedTuple, ParamSpec, TypeAlias, TypeVar
 
 from . import _native
+from ._arguments import typed
 from ._errors import error
 
 P = ParamSpec("P")
@@ -82,7 +83,7 @@ def may_block_thread() -> bool:
 
 
 def _timed_out(timeout: float | None) -> Exception:
-    return error("timed_out", f"nothing has happened for {timeout} s")
+    return error("timed_out", f"the wait has not ended within {timeout} s; wait again, or pass a longer timeout")
 
 
 def _block(operation: _native.Operation, timeout: float | None = None) -> None:
@@ -170,16 +171,19 @@ async def await_(steps: Steps[R]) -> R:
 
 
 def twins(call: Callable[P, Steps[R]]) -> tuple[Callable[P, R], Callable[P, Coroutine[Any, Any, R]]]:
-    """Returns the method that blocks, and the one to await."""
+    """Returns the method that blocks, and the one to await. Both check their arguments, as `typed` does."""
+    name, owner = call.__name__.lstrip("_"), call.__qualname__.removesuffix(call.__name__)
+    call.__qualname__ = owner + name  # Python shows it if an argument is missing
+    steps = typed(call)
 
     @functools.wraps(call)
     def blocking(*arguments: P.args, **named: P.kwargs) -> R:
-        return wait(call(*arguments, **named))
+        return wait(steps(*arguments, **named))
 
     @functools.wraps(call)
     async def awaited(*arguments: P.args, **named: P.kwargs) -> R:
-        return await await_(call(*arguments, **named))
+        return await await_(steps(*arguments, **named))
 
-    blocking.__name__ = call.__name__.lstrip("_")
-    awaited.__name__ = "a" + blocking.__name__
+    blocking.__name__ = name
+    awaited.__name__, awaited.__qualname__ = f"a{name}", f"{owner}a{name}"
     return blocking, awaited

@@ -5,24 +5,31 @@ from collections.abc import Callable
 from typing import Any, Generic, NamedTuple, Self, TypeVar
 
 from . import _native
+from ._arguments import Duration, seconds
 from ._errors import error
-from ._values import Duration, seconds
 from ._waiting import Lasting, Steps, twins
 
 T = TypeVar("T")
 
 
 class Change(NamedTuple):
+    """What a watch reports about one object."""
+
     key: str
     """Empty if any object may have changed."""
     fields: list[str]
     """Those that may have changed. Empty in a sharded space."""
     erased: bool
+    """True if the object does not exist now."""
     remote: bool
+    """True if another node has made some of these changes."""
 
 
 class Watch(Generic[T]):
-    """It has no queue: a slow reader gets one report for many changes. It ends when it is closed or the node stops."""
+    """An iterator over changes, for `for` and `async for`. A with statement closes it.
+
+    It has no queue: a slow reader gets one report for many changes. It ends when it is closed or the node stops.
+    """
 
     def __init__(self, source: _native.Watch | _native.ShardWatch | _native.QueryWatch, convert: Callable[[Any], T]):
         self._source: _native.Watch | _native.ShardWatch | _native.QueryWatch | None = source
@@ -31,12 +38,16 @@ class Watch(Generic[T]):
         self._reader = threading.Lock()
 
     def close(self) -> None:
+        """Ends the watch. A reader that waits gets None."""
         self._source = None
         if pending := self._pending:
             pending.cancel()
 
     def _next(self, timeout: Duration | None = None) -> Steps[T | None]:
-        """Waits for the next change. None if the watch has ended. A timeout or a cancellation loses no change."""
+        """Waits for the next change. None if the watch has ended.
+
+        Raises TimedOut after `timeout` seconds. A timeout or a cancellation loses no change.
+        """
         if not self._reader.acquire(blocking=False):
             raise error("bad_call", "this watch has a reader already; make one watch for each")
         try:

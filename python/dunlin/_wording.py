@@ -1,0 +1,38 @@
+"""Wording: puts the errors and alarms of the C++ library into the words of Python."""
+
+import re
+
+STOPPED = "the node was stopped; call start() to use it again, and open its objects anew"
+
+PHRASES = {
+    # General texts. They add nothing to the sentence before them.
+    ": this call is not allowed here, and has changed nothing": "",
+    ": this struct cannot be used as it is declared": "",
+    # Advice that differs in Python.
+    "the node was stopped; create a new one": STOPPED,
+    "co_await node.ready() and try again": "wait with node.ready() or await node.aready(), and try again",
+    "co_await node.start() first": "call node.start() first",
+    "keep a key<T> instead of a ref": "keep keys instead of objects",
+    "and get new refs from there": "and open its objects anew",
+    "or keep them in a latest<std::string>": "or keep them in a field of the type bytes",
+    "or keep other bytes in a latest<std::string>": "or keep other bytes in a field of the type bytes",
+    "call own() without a deadline": "call own() without a timeout",
+    "two structs of this program": "two classes of this program",
+    "or use DUNLIN_OBJECT_AS": "or give it another name, as in class Page(dunlin.Object, name=...)",
+    "this struct cannot be used": "this class cannot be used",
+    "name FILE by options.key_file or": "pass it as key_file, or set",
+    # Advice that Python cannot follow.
+    ", or raise shard_options::visits": "",
+    ", or pass drop_options().copies_left(0) to drop() if the last copy may go": "",
+    "; on_alarm hears all": "",
+}
+"""Each is replaced in this order. tests/python/test_messages.py compares them with the texts of the library."""
+
+_OPTION = re.compile(r"(?<![^ (])options\.(?=[a-z_]+(?:$|[ )]))")
+_TOO_LONG = re.compile(r"(?<![^ (])'([^']{40})[^']{473,}'")  # no key or name has more than 512 bytes
+
+
+def in_python(text: str) -> str:
+    for phrase, replacement in PHRASES.items():
+        text = text.replace(phrase, replacement)
+    return _TOO_LONG.sub(r"'\1...'", _OPTION.sub("option ", text))
