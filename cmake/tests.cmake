@@ -14,7 +14,7 @@
 #   examples/*_test.cpp, examples/NAME.cpp       examples_tests, NAME
 #   examples/shop/, tests/shop/                  shop: see cmake/shop.cmake
 #   examples/fleet/                              fleet: see cmake/fleet.cmake
-#   README.md, docs/*.md                         snippets/NAME
+#   README.md, docs/*.md                         snippets/NAME; the site and tutorial_service: see cmake/manual.cmake
 #   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
 #   tests/web/, js/test/                         js_service, and tests in Node.js: see cmake/web.cmake
@@ -319,6 +319,7 @@ endforeach()
 dunlin_test(long leaderboard_of_a_million leaderboard)
 
 include(cmake/snippets.cmake)
+include(cmake/manual.cmake)
 include(cmake/released.cmake)
 include(cmake/gateway.cmake)
 include(cmake/web.cmake)
