@@ -1,4 +1,4 @@
-"""Runs the commands of docs/operating.md against three processes of the shop, while customers keep buying.
+"""Runs the commands of docs/operating.md and backups.md against three processes of the shop, while customers buy.
 
     operating_test.py SHOP DUNLIN
 
@@ -21,7 +21,9 @@ from pathlib import Path
 
 from shop_test import PATIENCE, Failure, Node, ask, expect, wait_for
 
-MANUAL = (Path(__file__).resolve().parents[2] / "docs" / "operating.md").read_text()
+DOCS = Path(__file__).resolve().parents[2] / "docs"
+MANUAL = (DOCS / "operating.md").read_text() + (DOCS / "backups.md").read_text()
+FIRST = "127.0.0.1:7710"
 SHOP, DUNLIN = (Path(program).resolve() for program in sys.argv[1:])
 
 
@@ -44,9 +46,8 @@ class Operator:
 
     def shell(self, script, status=0):
         """Returns the output; or the errors, if the script is meant to fail."""
-        script = commands_under("Operating a cluster")[0].replace("dunlin help", ": ") + script
-        for example, node in [("10.0.0.1:7700", self.nodes[0]), ("10.0.1.1:7700", self.staging)]:
-            script = script.replace(example, address(node))
+        connect = commands_under("Connect the tool")[0].replace(FIRST, address(self.nodes[0]))
+        script = connect + script.replace(FIRST, address(self.staging))  # only the restored cluster is named again
         done = subprocess.run(
             ["bash", "-e", "-c", script],
             cwd=self.folder,
@@ -120,7 +121,7 @@ class Operator:
             wait_for("the session", lambda node=node: ask(node, "/me", cookie=self.cookie).status == 200)
 
     def look(self):
-        self.follow("Operating a cluster")
+        self.shell("dunlin help backup")
         expect("ada@example.org" in self.follow("Look at the data"), "ada is missing")
         self.follow("Who is there")
         self.shell("""echo '{"key": "odd"}' | dunlin import - --type customer""")
@@ -132,7 +133,9 @@ class Operator:
         expect("map<string, latest<int>>" in self.on_terminal("schema"), "types have no names")
         expect("digest" in self.shell("dunlin status") and "digest" not in self.on_terminal("status"), "no quick form")
         self.shell("dunlin key new --help; test ! -e ./--help; dunlin key new | grep -q dunlin-key-1; dunlin --version")
-        completed = self.shell("COMP_WORDS=(dunlin imp) COMP_CWORD=1; _dunlin; echo $COMPREPLY")
+        completed = self.shell(
+            "source <(dunlin completion bash); COMP_WORDS=(dunlin imp) COMP_CWORD=1; _dunlin; echo $COMPREPLY"
+        )
         expect(completed == "import\n", f"bash completes imp to {completed}")
 
     def move_data(self):
@@ -153,9 +156,12 @@ class Operator:
 
     def erase_and_change_keys(self):
         expect(len(self.files_with("bob@example.org")) >= 3, "the test does not find what it looks for")
+        self.shell("dunlin backup shop.backup")
         self.follow("Erase for good")
         expect(self.dunlin("purge --cancel") == {"cancelled": False}, "a purge that has ended was cancelled")
         expect(not self.files_with("bob@example.org"), f"bob is in {self.files_with('bob@example.org')}")
+        self.follow("Bring back erased objects")
+        expect(self.dunlin("get customer bob")["email"] == "bob@example.org", "bob is not back")
         steps = [json.loads(line) for line in self.follow("Replace the cluster key").splitlines()]
         expect(len(steps) == 3, f"the steps have printed {steps}")
         expect("wrong_key" in self.shell("dunlin members --key-file old.key", 1), "the old key still works")
@@ -165,7 +171,7 @@ class Operator:
 
     def back_up(self):
         saved = list(self.orders)
-        self.follow("Backups")
+        self.follow("Make a backup")
         self.shell("head -c 20000 shop.backup > cut.backup; dunlin verify cut.backup", 1)
         self.shell("dunlin restore cut.backup cut.db --member", 1)
         expect(not list(self.folder.glob("cut.db*")), "a failed restore has left a file")
@@ -177,7 +183,7 @@ class Operator:
 
     def stage(self, saved):
         self.follow("Restore a new cluster")
-        self.start(self.staging, [], self.folder / "staging" / "data.db")
+        self.start(self.staging, [], self.folder / "new1" / "data.db")
         self.start(self.second, [self.staging])
         orders = ask(self.second, "/me", cookie=self.cookie, timeout=PATIENCE).body["orders"]
         expect(set(orders) >= set(saved[:-1]), f"staging has the orders {orders} of {saved}")
@@ -194,7 +200,7 @@ class Operator:
         wait_for("the refusal of production", lambda: "other_cluster" in logs())
         wait_for("the alarm of the pause", lambda: "are paused" in logs())
         expect("mail order" not in logs(), "staging has sent a mail")
-        self.follow("Restore a new cluster", 1)
+        self.follow("Restore a new cluster", -1)
         wait_for("the mail of staging", lambda: f"mail order-{number}" in logs())
         expect(number not in ask(self.nodes[0], "/me", cookie=self.cookie).body["orders"], "production has the order")
 
