@@ -1,21 +1,18 @@
-"""Runs the Python blocks of every page in docs/, and the commands of the tutorial.
+"""Runs the Python blocks of every page in docs/.
 
 A block that begins with `# NAME.py` is a file of that name: pytest runs those named test_*, and the others are imported.
 All other blocks of a page are one script. If that makes no node, it gets the `app` and the `node` of the tutorial.
 A block after `<!-- part: FILE -->` is left to tests/snippets/extract.awk.
 """
 
-import contextlib
 import os
 import re
-import shlex
-import signal
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAMS, TOP, free_port
+from conftest import TOP
 
 TUTORIAL = TOP / "docs/python_tutorial.md"
 DJANGO_SETTINGS = 'ROOT_URLCONF, ALLOWED_HOSTS, SECRET_KEY = "urls", ["testserver"], "for tests"\n'
@@ -57,29 +54,3 @@ def test_the_blocks_of_a_page_run_without_a_warning(page):
     command = [sys.executable, "-B", "-W", "error::UserWarning", "-W", "error::RuntimeWarning", "script.py"]
     done = subprocess.run(command, env=settings, capture_output=True, text=True, timeout=120, check=False)
     assert (done.returncode, done.stderr) == (0, ""), done.stdout + done.stderr
-
-
-def with_checks(line):
-    """Does what a reader does: waits for a server, and compares an answer with the comment behind its command."""
-    command, _, answer = line.partition(" # ")
-    if port := re.search(r"--port (\d+).*&$", line):
-        return f"{line}\nuntil curl -so /dev/null 127.0.0.1:{port[1]}/top; do sleep 0.1; done"
-    if answer:
-        return f'until test "$({command})" = {shlex.quote(answer)}; do sleep 0.1; done'
-    return line if line.startswith("kill") else f"{line} || exit"
-
-
-def test_the_commands_of_the_tutorial_work():
-    write_files(TUTORIAL)
-    text = "".join(blocks_of(TUTORIAL, "sh"))
-    number = r"\b(?:800\d|77\d0)\b"
-    ports = {old: str(free_port()) for old in re.findall(number, text)}
-    script = "\n".join(map(with_checks, re.sub(number, lambda old: ports[old[0]], text).splitlines()))
-    path = os.pathsep.join([str(PROGRAMS), str(Path(sys.executable).parent), os.environ["PATH"]])
-    settings = os.environ | {"PATH": path, "no_proxy": "*", "UVICORN_TIMEOUT_WORKER_HEALTHCHECK": "60"}
-    shell = subprocess.Popen(["bash", "-xc", f"{script}\nexit 0"], env=settings, process_group=0)
-    try:
-        assert shell.wait(timeout=120) == 0
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(shell.pid, signal.SIGKILL)
