@@ -32,6 +32,13 @@ std::string_view without_port(std::string_view host) {
     if (colon == host.npos || host.find(']', colon) != host.npos) return host;
     return host.substr(0, colon);
 }
+
+/// A browser that uses a forwarded port, as with `kubectl port-forward`, comes past the TLS proxy.
+bool is_past_proxy(request const& q) {
+    auto const name = without_port(q.host);
+    return (name == "localhost" || name == "127.0.0.1" || name == "[::1]") && !q.is_forwarded &&
+           (q.fetch_site.empty() || q.fetch_site == "same-origin");
+}
 } // namespace
 
 /// A web page cannot set headers for a WebSocket, so it sends the token as a subprotocol. That token is
@@ -92,8 +99,11 @@ bool guard::is_known_page(request const& q) const { return any_is(options_.origi
 
 refusal guard::check_page(request const& q) const {
     if (!q.origin.empty()) {
-        std::string_view scheme = options_.has_tls() || options_.is_behind_tls_proxy() ? "https://" : "http://";
-        if (q.origin.starts_with(scheme) && boost::beast::iequals(q.origin.substr(scheme.size()), q.host)) return {};
+        auto const is_own = [&](std::string_view scheme) {
+            return q.origin.starts_with(scheme) && boost::beast::iequals(q.origin.substr(scheme.size()), q.host);
+        };
+        if (is_own(options_.has_tls() || options_.is_behind_tls_proxy() ? "https://" : "http://")) return {};
+        if (!options_.has_tls() && is_own("http://") && is_past_proxy(q)) return {};
         if (is_known_page(q)) return {};
         return {403, "Pages from '" + printable(q.origin) +
                          "' may not use this gateway. To allow it, set gateway_options::origin()."};

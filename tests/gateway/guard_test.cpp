@@ -80,6 +80,24 @@ TEST(gateway_guard, a_page_from_elsewhere_has_no_access) {
     }
 }
 
+TEST(gateway_guard, its_own_page_works_through_a_forwarded_port_past_the_tls_proxy) {
+    auto const o = gateway_options().token(secret).behind_tls_proxy().host("app.example.org");
+    auto const bearer = "Bearer " + secret;
+    auto const with = [&](char const* host, char const* origin, bool is_forwarded = false) {
+        auto q = patch();
+        q.authorization = bearer;
+        q.host = host;
+        q.origin = origin;
+        q.is_forwarded = is_forwarded;
+        return status(o, q);
+    };
+    EXPECT_EQ(with("127.0.0.1:8080", "http://127.0.0.1:8080"), 0u);
+    EXPECT_EQ(with("localhost:8080", "http://localhost:8080"), 0u);
+    EXPECT_EQ(with("localhost:8080", "http://localhost:9999"), 403u);
+    EXPECT_EQ(with("localhost:8080", "http://localhost:8080", true), 403u);
+    EXPECT_EQ(with("app.example.org", "http://app.example.org"), 403u);
+}
+
 TEST(gateway_guard, a_picture_on_a_page_from_elsewhere_is_not_loaded) {
     auto q = get();
     for (char const* site : {"cross-site", "same-site"}) {
