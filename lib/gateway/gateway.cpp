@@ -67,6 +67,10 @@ void gateway::add_index(struct_ops const& type, indexed_fields fields) const {
     server_->router().add(web::served_index{&type, std::move(fields)});
 }
 
+void gateway::add_reference(char const* type, char const* field, char const* target) const {
+    server_->router().add(web::served_reference{type, field, target});
+}
+
 void gateway::order_by(struct_ops const& type, std::vector<std::string> const& fields) const {
     if (fields.empty()) throw_bad_call("order_by() needs at least one field");
     indexed_fields found;

@@ -33,6 +33,15 @@ class gateway {
     call_start<nothing> stopping() const;
     void add_type(struct_ops const& type) const;
     void add_index(struct_ops const& type, indexed_fields fields) const;
+    void add_reference(char const* type, char const* field, char const* target) const;
+
+    /// Only the C++ type of a field says that it is a reference, unless it has a cascade.
+    template <class T> void add_references() const {
+        for_each_field<T>([this]<class F, class Of>(char const* name, F Of::*) {
+            if constexpr (requires { requires described<typename F::target>; })
+                add_reference(public_name<T>(), name, public_name<typename F::target>());
+        });
+    }
 
 public:
     using request = boost::beast::http::request<boost::beast::http::string_body>;
@@ -72,7 +81,11 @@ public:
     void authorize(authorize_function decides) const;
 
     /// Lets clients use these types in the space `main`, also before the program has opened an object of them.
-    template <class... T> void declare() const { (add_type(struct_of<T>()), ...); }
+    /// The inspector shows their references as links, and also those of the types in order_by().
+    template <class... T> void declare() const {
+        (add_type(struct_of<T>()), ...);
+        (add_references<T>(), ...);
+    }
     /// The same for a type that is declared at run time.
     void declare(struct_ops const& type) const { add_type(type); }
     /// Lets clients order the objects of a type by this field: GET /v1/SPACE/player?order=score. The node keeps an
@@ -80,6 +93,7 @@ public:
     /// a condition for each but the last: order_by(&order::user, &order::placed) allows ?where.user=ada&order=placed.
     template <class T, class F, class... More> void order_by(indexed<F> T::*member, indexed<More> T::*... more) const {
         add_index(struct_of<T>(), {indexed_field_of(member), indexed_field_of(more)...});
+        add_references<T>();
     }
 
     /// The same by the names of the fields. Throws not_indexed.

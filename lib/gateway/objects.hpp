@@ -41,6 +41,7 @@ public:
     /// Answers the requests that other gateways pass on to this node, as long as `owner` and the result exist.
     std::shared_ptr<sharding::offers const> offer_to_gateways(std::weak_ptr<void> owner);
     void add(served_index index) { indexes_.push_back(std::move(index)); }
+    std::deque<served_index> const& indexes() const { return indexes_; }
     /// The bytes of the answers that are kept in the space `main`. Null if the node has ended.
     std::shared_ptr<daily_total> kept_in_main() {
         auto const main = find("main");

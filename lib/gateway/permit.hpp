@@ -48,6 +48,7 @@ public:
     permit(std::shared_ptr<applicant const> who, access a);
 
     awaitable<void> require();
+    awaitable<bool> allows() const { return ask(what); }
     /// Asks for the same object with another action, or for the same action with another key.
     awaitable<bool> allows(access::action_type action) const;
     awaitable<bool> allows_key(std::string key) const;

@@ -41,6 +41,16 @@ bool is_this_machine(boost::asio::ip::address const& client) {
 router::router(std::shared_ptr<node_body> node, gateway_options const& o)
     : node_(node), options_(o), guard_(o), objects_(node, o) {
     for (auto& p : pages_of(node)) pages_.push_back(std::move(p));
+    auto const setup = [this](response& a) {
+        a.body = setup_json(*node_, objects_.indexes(), references_, options_.serves_jobs()) + "\n";
+    };
+    auto const rights = [this](request const& q, response& a) { return answer_rights(*this, q, a); };
+    add(page{"/inspector/setup", false, setup, {}, true});
+    add(page{"/inspector/rights", false, {}, rights, true});
+}
+
+bool router::token_allows(request const& q) const {
+    return !guard_.has_tokens() || (authority_ && options_.is_anonymous()) || guard_.has_token(q);
 }
 
 void router::declare(struct_ops const& type) {

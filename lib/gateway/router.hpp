@@ -8,6 +8,7 @@
 // Threads  It runs on the node's executor.
 #pragma once
 #include "guard.hpp"
+#include "inspector_setup.hpp"
 #include "objects.hpp"
 #include "pages.hpp"
 #include "response.hpp"
@@ -22,6 +23,7 @@ bool is_this_machine(boost::asio::ip::address const& client);
 class router {
 public:
     router(std::shared_ptr<node_body> node, gateway_options const& o);
+    router(router const&) = delete;
 
     /// Answers the request at once if it does not have to wait. `is_local` is true if the client is on this machine.
     outcome begin(request const& q, bool is_local, response& a);
@@ -39,11 +41,14 @@ public:
     web::guard& guard() { return guard_; }
     void authorize(decltype(authority::decides) decides);
     bool authorizes() const { return bool(authority_); }
+    /// For a client that was admitted: whether its token, if it needs one, allows this request for an object too.
+    bool token_allows(request const& q) const;
 
     /// Declares this type in the space `main`.
     void declare(struct_ops const& type);
     void add(page p) { pages_.push_back(std::move(p)); }
     void add(served_index index) { objects_.add(index); }
+    void add(served_reference one) { references_.push_back(std::move(one)); }
     /// From now on this node answers the requests for its shards that other gateways pass on. `owner` owns the router.
     void serve_shards(std::weak_ptr<void> owner) { offers_ = objects_.offer_to_gateways(std::move(owner)); }
 
@@ -52,6 +57,7 @@ private:
     gateway_options const& options_;
     web::guard guard_;
     objects objects_;
+    std::vector<served_reference> references_;
     std::shared_ptr<sharding::offers const> offers_;
     std::deque<page> pages_;                     // a deque, so that pages do not move when the program adds one
     std::shared_ptr<authority const> authority_; // null if the program does not authorize requests

@@ -14,6 +14,8 @@ export const el = (name, attributes = {}, ...children) => make(document.createEl
 export const svg = (name, attributes = {}, ...children) =>
     make(document.createElementNS("http://www.w3.org/2000/svg", name), attributes, children)
 
+export const button = (text, onclick) => el("button", {type: "button", onclick}, text)
+
 /// Sets the text only if it differs from the current text, so that the user's selection is kept.
 export function setText(element, text) {
     if (element.textContent !== text) element.textContent = text

@@ -1,7 +1,8 @@
 // History: remembers the rates and lags of the last minute, for the graphs. The node itself keeps no history.
 
 /** @import {Peer} from "./links.js" */
-/** @typedef {{time: number, peers: Peer[], spaces: {changes_made: number, changes_received: number}[]}} Report */
+/** @typedef {{changes_made: number, changes_received: number}} Counters */
+/** @typedef {{node: string, time: number, peers: Peer[], spaces: Counters[]}} Report */
 /** @typedef {{at: number, value: number}} Sample `at` is a time of performance.now(). */
 
 const historyMs = 60_000
@@ -47,7 +48,7 @@ export class NodeHistory {
      * @param {"changes_made" | "changes_received"} counter
      */
     #withRate(samples, report, counter) {
-        if (!this.#last) return samples
+        if (this.#last?.node !== report.node) return []
         const total = (/** @type {Report} */ of) => of.spaces.reduce((sum, space) => sum + space[counter], 0)
         const changes = total(report) - total(this.#last), ms = report.time - this.#last.time
         // The counters fall when the node restarts, and its clock can be set back.

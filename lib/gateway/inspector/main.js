@@ -1,16 +1,20 @@
 // Main: builds the frame of the page, and chooses the view by the URL fragment. #/ shows the node, #/objects/SPACE/TYPE
-// shows a table of objects, perhaps with /PREFIX, and #/object/SPACE/TYPE/KEY shows one object.
+// shows a table of objects, perhaps with /PREFIX or ?FILTERS, #/object/SPACE/TYPE/KEY shows one object, and #/jobs
+// shows the failed jobs.
 import {el} from "./dom.js"
-import {Gateway, TokenNeeded, useToken} from "./gateway.js"
+import {TokenNeeded, useToken} from "./gateway.js"
+import {jobsView} from "./jobs.js"
+import {ownGateway} from "./mount.js"
 import {nodeView} from "./node.js"
 import {objectView} from "./object.js"
 import {listView} from "./objects.js"
 
-const views = {"": nodeView, objects: listView, object: objectView}
+const views = new Map(Object.entries({objects: listView, object: objectView, jobs: jobsView}))
 
 /// A program that embeds the inspector can pass an element as `panel`. The element is shown above each view.
-export function start({gateway = new Gateway(new URL("..", import.meta.url)), panel} = {}) {
-    const links = [el("a", {href: "#/"}, "Node"), el("a", {href: "#/objects"}, "Objects")]
+export function start({gateway = ownGateway(), panel} = {}) {
+    const links = [["", "Health"], ["objects", "Objects"], ["jobs", "Jobs"]]
+        .map(([name, text]) => el("a", {href: `#/${name}`}, text))
     const main = el("main", {id: "main"})
     const nav = el("nav", {"aria-label": "Views"}, links)
     const header = el("header", {}, el("div", {}, el("strong", {}, "dunlin"), nav))
@@ -19,11 +23,11 @@ export function start({gateway = new Gateway(new URL("..", import.meta.url)), pa
 
     function show() {
         end()
-        const [name, ...rest] = location.hash.replace(/^#\/?/, "").split("/").map(decodeURIComponent)
-        const view = views[name] ?? nodeView
-        const [current, other] = view === nodeView ? links : [...links].reverse()
-        current.setAttribute("aria-current", "page")
-        other.removeAttribute("aria-current")
+        const [path, ...parameters] = location.hash.replace(/^#\/?/, "").split("?")
+        const [name, ...rest] = path.split("/").map(decodeURIComponent)
+        const view = views.get(name) ?? nodeView, query = new URLSearchParams(parameters.join("?"))
+        for (const link of links) link.removeAttribute("aria-current")
+        links[view === nodeView ? 0 : view === jobsView ? 2 : 1].setAttribute("aria-current", "page")
         const stop = new AbortController()
         const content = el("div")
         main.replaceChildren(content)
@@ -34,7 +38,7 @@ export function start({gateway = new Gateway(new URL("..", import.meta.url)), pa
         }
         end = () => stop.abort()
         document.title = "dunlin"
-        Promise.resolve(view({gateway, content, ended: stop.signal, fail}, ...rest)).catch(fail)
+        Promise.resolve(view({gateway, content, ended: stop.signal, fail, query}, ...rest)).catch(fail)
     }
 
     addEventListener("hashchange", () => {

@@ -1,29 +1,13 @@
-// Node: shows the status of this node, its alarms, its peers, its decisions and its spaces. The view polls the gateway
-// every second while the page is visible.
+// Node: shows the health of the cluster, and this node's alarms, peers, decisions and spaces. The view polls the
+// gateway every second while the page is visible.
 import {bytesText, el, numberText, setText, showAll, spanText, table, timeText} from "./dom.js"
 import {drawing} from "./drawing.js"
 import {TokenNeeded} from "./gateway.js"
 import {graph, graphFigure} from "./graph.js"
-import {NodeHistory} from "./history.js"
+import {healthBox} from "./health.js"
+import {gapMs, NodeHistory} from "./history.js"
 import {byName, healthOf, nameOf} from "./links.js"
 import {shardSection} from "./shards.js"
-
-const states = {
-    ready: "ready",
-    starting: "starting",
-    awaiting_cluster: "waiting for the cluster",
-    file_failed: "has lost its data file, and tries to open it again",
-    removed: "removed from the cluster",
-    needs_restart: "must be restarted",
-    repairing: "is being repaired",
-    wrong_key: "is refused by the other nodes, because it has another cluster key",
-    refused: "is refused by the other nodes, because they belong to another cluster",
-    cannot_save: "cannot save, because its disk is full or hangs",
-    catching_up: "is catching up with its peers",
-    no_decisions: "gets no decisions, although a peer does",
-    stopping: "stops when its running jobs have ended",
-    stopped: "stopped",
-}
 
 const linkText = (peer) => (!peer.linked ? "not linked" : peer.suspected ? "linked, but silent" : "linked")
 
@@ -113,19 +97,6 @@ function alarmItem() {
     return item
 }
 
-/// Returns a short summary for the operator: how many peers are linked, and which peers are not linked or are behind.
-function summaryOf(peers) {
-    if (!peers.length) return "It knows no other node."
-    const named = (health) => peers.filter((p) => healthOf(p) === health && !p.suspected).map(nameOf)
-    const listed = (names) => names.slice(0, 5).join(", ") + (names.length > 5 ? ` and ${names.length - 5} more` : "")
-    const away = named("away"), behind = named("behind"), silent = peers.filter((p) => p.suspected).map(nameOf)
-    const parts = [`Linked to ${peers.length - away.length} of ${peers.length} other nodes.`]
-    if (away.length) parts.push(`Not linked: ${listed(away)}.`)
-    if (silent.length) parts.push(`Silent, and suspected to have failed: ${listed(silent)}.`)
-    if (behind.length) parts.push(`Behind for 2 seconds or more: ${listed(behind)}.`)
-    return parts.join(" ")
-}
-
 /// The node writes what it owns as KIND/NAME.
 const ownedKinds = {owner: "name", queue: "queue", every: "periodic work"}
 
@@ -143,7 +114,7 @@ const queueTable = () => table("Queues", [
     {title: "Runs here", text: (q) => (q.runs_here ? "yes" : "no")},
     {title: "Waiting", text: (q) => jobsText(q, q.waiting), number: true},
     {title: "Running", text: (q) => jobsText(q, q.running), number: true},
-    {title: "Set aside", text: (q) => jobsText(q, q.set_aside), mark: (q) => (q.set_aside ? "away" : ""), number: true},
+    {title: "Failed", text: (q) => jobsText(q, q.set_aside), mark: (q) => (q.set_aside ? "away" : ""), number: true},
     {title: "Done here", text: (q) => numberText(q.done), number: true},
     {title: "Failures here", text: (q) => numberText(q.failures), number: true},
 ], (q) => q.name)
@@ -171,8 +142,24 @@ function decisionSection() {
     return all
 }
 
+/// Behind one URL there may be several workers, and each is a node. The view stays with one of them while that answers
+/// now and then. The returned function gives null if only others have answered.
+function nodeReader(gateway) {
+    let id, heard = -Infinity
+    return async () => {
+        for (let tries = 0; tries < 3; ++tries) {
+            const node = await gateway.get("inspector/node")
+            if (node.node !== id && performance.now() - heard < gapMs) continue
+            id = node.node
+            heard = performance.now()
+            return node
+        }
+        return null
+    }
+}
+
 export async function nodeView({gateway, content, ended, fail}) {
-    const title = el("h1", {tabindex: -1}, "Node"), state = el("p"), summary = el("p", {role: "status"})
+    const title = el("h1", {tabindex: -1}, "Node"), address = el("p"), health = healthBox()
     const history = new NodeHistory(), trends = graphs()
     const list = figures(), peers = peerTable(history), spaces = spaceTable(), links = drawing()
     const decisions = decisionSection(), shards = shardSection()
@@ -186,10 +173,10 @@ export async function nodeView({gateway, content, ended, fail}) {
         history.add(node)
         trends.show(history)
         setText(title, nameOf(node))
-        setText(state, `${states[node.state] ?? node.state}${node.address ? `, at ${node.address}` : ""}`)
-        state.className = node.state === "ready" ? "ok" : "away"
+        const at = node.name && node.address && `, at ${node.address}`
+        setText(address, `The cluster as seen from this node${at}`)
         document.title = `${nameOf(node)} – dunlin`
-        setText(summary, summaryOf(others))
+        health.show(node)
         for (const one of list) one.show(node)
         links.show(node, others)
         peers.show([...others.filter((p) => !p.linked), ...others.filter((p) => p.linked)])
@@ -202,20 +189,22 @@ export async function nodeView({gateway, content, ended, fail}) {
         noAlarms.hidden = node.alarms.length > 0
     }
 
-    const all = el("div", {hidden: true}, state, summary, el("dl", {class: "figures"}, list), trends,
+    const all = el("div", {hidden: true}, address, health, el("dl", {class: "figures"}, list), trends,
         nodes, section("Alarms", noAlarms, alarms), decisions, shards, section("Spaces", spaces))
     content.append(title, all)
+    const readNode = nodeReader(gateway)
     for (; !ended.aborted; await new Promise((done) => setTimeout(done, 1000))) {
         if (document.hidden) continue
         try {
-            const node = await gateway.get("inspector/node")
-            if (ended.aborted) return
+            const node = await readNode()
+            if (!node || ended.aborted) continue
             show(node)
             all.hidden = false
             content.querySelector(".problem")?.remove()
         } catch (error) {
             if (error instanceof TokenNeeded) return fail(error)
-            fail(new Error(`This node does not answer. What you see may be old. (${error.message})`))
+            health.show(null)
+            fail(new Error(`What you see may be old. (${error.message})`))
         }
     }
 }

@@ -1,23 +1,25 @@
-// Object pages: reads the objects with a prefix in the order of their keys, one page at a time. It reads the keys of
-// the page again and again, so that new objects appear.
-import {el, numberText, setText} from "./dom.js"
+// Object pages: reads the objects with a prefix, or those of a selection, one page at a time. It reads the page again
+// and again, so that new objects appear.
+import {button, el, numberText, setText} from "./dom.js"
 import {pathOf, TokenNeeded} from "./gateway.js"
+import {isMounted} from "./mount.js"
 import {ObjectTable} from "./object_table.js"
 import {repeat} from "./repeat.js"
 import {readUnaskedMost} from "./totals.js"
 import {readStructs} from "./values.js"
 
 /** @import {Source} from "./object_table.js" */
+/** @import {Selection} from "./selection.js" */
+/** @import {Structs} from "./values.js" */
 /** @import {Totals} from "./totals.js" */
 /** @typedef {{target: string, before: number}} Page `before` is the number of objects on the pages before it. */
 
 const rowsMost = 50 // a type may have millions of objects
-
-/** @type {(text: string, onclick: () => void) => HTMLButtonElement} */
-const button = (text, onclick) => el("button", {type: "button", onclick}, text)
+const scanPatienceMs = 120_000
 
 export class ObjectPages {
     #source
+    #selection
     #totals
     #fail
     #table
@@ -27,7 +29,7 @@ export class ObjectPages {
     /** @type {Page | null} */
     #following = null
     #shown = 0
-    /** @type {number | null} The number of keys with the prefix. */
+    /** @type {number | null} The number of objects with the prefix, or in the selection. */
     #matches = null
     #turns = 0 // an answer that was asked for before the last turn is dropped
     #place = el("p", {role: "status"})
@@ -42,22 +44,29 @@ export class ObjectPages {
 
     /**
      * @param {Source} source
+     * @param {Selection} selection
      * @param {Totals} totals
      * @param {(error: Error) => void} fail
      */
-    constructor(source, totals, fail) {
+    constructor(source, selection, totals, fail) {
         this.#source = source
+        this.#selection = selection
         this.#totals = totals
         this.#fail = fail
-        this.#table = new ObjectTable(source)
+        this.#table = new ObjectTable(source, selection)
         const paging = el("div", {class: "paging"}, this.#place, this.#count, this.#turning)
         this.element = el("div", {hidden: true}, this.#problem, paging, this.#table.element)
     }
 
-    /** @param {string} prefix */
-    async start(prefix) {
-        await Promise.all([this.#describe(), this.search(prefix)])
+    /**
+     * @param {Structs} structs
+     * @param {string} prefix
+     */
+    async start(structs, prefix) {
+        this.#table.describe(structs)
+        await this.search(prefix)
         this.element.hidden = false
+        if (this.#selection.scans && this.#totals.count > readUnaskedMost) return
         repeat(() => this.#refresh(), this.#source.ended, (error) => {
             if (error instanceof TokenNeeded) return this.#fail(error)
             setText(this.#problem, `What you see may be old. (${error.message})`)
@@ -69,12 +78,29 @@ export class ObjectPages {
      * @param {string} prefix
      */
     search(prefix) {
-        return this.#turnTo([{target: `${this.#query(prefix)}&limit=${rowsMost}&objects`, before: 0}], prefix)
+        const {isEmpty, isDescending} = this.#selection
+        const ofRows = isEmpty ? "" : `&total=false&descending=${isDescending}`
+        return this.#turnTo([{target: `${this.#query(prefix)}&limit=${rowsMost}${ofRows}`, before: 0}], prefix)
     }
 
     /** @param {string} prefix */
     #query(prefix) {
-        return `v1${pathOf(this.#source.space, this.#source.type)}?prefix=${encodeURIComponent(prefix)}`
+        const which = this.#selection.isEmpty ? `prefix=${encodeURIComponent(prefix)}` : this.#selection.parameters()
+        return `v1${pathOf(this.#source.space, this.#source.type)}?${which}`
+    }
+
+    /**
+     * @param {Page} page
+     * @param {boolean} withObjects
+     * @returns {Promise<{keys: string[], objects?: any[], next: string | null}>}
+     */
+    async #read({target}, withObjects) {
+        const {gateway, ended} = this.#source
+        const deadline = this.#selection.scans ? `&deadline=${scanPatienceMs}` : ""
+        const options = {signal: ended, exact: true}
+        const {rows, ...found} = await gateway.get(target + (withObjects ? "&objects" : "") + deadline, options)
+        const ofRows = rows && {keys: rows.map((row) => row.key), objects: rows.map((row) => row.object)}
+        return {...found, ...ofRows, next: found.next?.replace(/([?&])objects&/, "$1") ?? null}
     }
 
     async #describe() {
@@ -87,9 +113,9 @@ export class ObjectPages {
      * @returns {Promise<string[]>} No keys, if the user has gone on meanwhile.
      */
     async #turnTo(trail, prefix = this.#prefix) {
-        const {gateway, ended} = this.#source
+        const {ended} = this.#source
         const turn = ++this.#turns
-        const found = await gateway.get(trail[trail.length - 1].target, {signal: ended, exact: true})
+        const found = await this.#read(trail[trail.length - 1], true)
         if (turn !== this.#turns || ended.aborted) return []
         if (prefix !== this.#prefix || trail.length === 1) this.#matches = null
         this.#count.disabled = false
@@ -102,13 +128,11 @@ export class ObjectPages {
     }
 
     async #refresh() {
-        const {gateway, ended} = this.#source
         const trail = this.#trail, page = trail.at(-1)
         if (!page) return
-        // The rows watch their objects, so the keys are enough.
-        const found = await gateway.get(page.target.replace("&objects", ""), {signal: ended})
-        if (trail !== this.#trail || ended.aborted) return
-        this.#show({keys: found.keys, next: found.next && `${found.next}&objects`})
+        const found = await this.#read(page, isMounted) // otherwise the rows watch their objects
+        if (trail !== this.#trail || this.#source.ended.aborted) return
+        this.#show(found)
         setText(this.#problem, "")
         if (this.#table.lacksColumns()) await this.#describe()
     }
@@ -141,9 +165,11 @@ export class ObjectPages {
         const {before} = this.#trail[this.#trail.length - 1]
         const range = `Objects ${numberText(before + 1)} to ${numberText(before + this.#shown)}`
         const total = this.#matches === null ? "" : ` of ${numberText(this.#matches)}`
-        const none = this.#prefix && !before ? "No key begins with this." : "There are no objects here."
-        setText(this.#place, !this.#shown ? none : this.#prefix ? `${range}${total} with this prefix` : range)
-        this.#count.hidden = !this.#prefix || this.#matches !== null
+        const isFiltered = this.#selection.conditions.length > 0
+        const [which, none] = this.#prefix ? [`${total} with this prefix`, "No key begins with this."]
+            : isFiltered ? [`${total} that match`, "No object matches."] : ["", ""]
+        setText(this.#place, this.#shown ? range + which : (!before && none) || "There are no objects here.")
+        this.#count.hidden = !(this.#prefix || isFiltered) || this.#matches !== null
         if (this.#count.hidden) this.#count.disabled = false
     }
 }

@@ -1,11 +1,16 @@
 // Object table: shows a page of objects with a column for each field. A row follows the changes of its object.
-import {el, seldom, setAttributes, setText, showAll} from "./dom.js"
+import {button, el, seldom, setAttributes, setText, showAll} from "./dom.js"
 import {pathOf} from "./gateway.js"
-import {briefText, withDates} from "./values.js"
+import {isMounted} from "./mount.js"
+import {hasOrder} from "./selection.js"
+import {objectLink} from "./setup.js"
+import {briefText, showValue, withDates} from "./values.js"
 
 /** @import {Gateway} from "./gateway.js" */
+/** @import {Selection} from "./selection.js" */
+/** @import {Setup} from "./setup.js" */
 /** @import {Field, Structs} from "./values.js" */
-/** @typedef {{gateway: Gateway, space: string, type: string, ended: AbortSignal}} Source */
+/** @typedef {{gateway: Gateway, setup: Setup, space: string, type: string, ended: AbortSignal}} Source */
 /** @typedef {{key: string, state?: Record<string, unknown> | null, problem?: string, stop?: () => void}} Row */
 
 /** @param {Field} field */
@@ -15,10 +20,18 @@ const classOf = (field) => (!field.time && /^([CB]|[RXN][iudn])$/.test(field.kin
  * @param {Source} source
  * @param {string} key
  */
-export const keyLink = ({space, type}, key) => el("a", {href: `#/object${pathOf(space, type, key)}`}, key)
+export const keyLink = ({space, type}, key) => el("a", {href: objectLink(space, type, key)}, key)
 
-/** @param {Field} field */
-const headCell = (field) => el("th", {scope: "col", class: classOf(field)}, field.name, el("small", {}, field.type))
+/**
+ * @param {Field} field
+ * @param {Selection} selection
+ */
+function headCell(field, selection) {
+    const direction = selection.order === field.name && (selection.isDescending ? "descending" : "ascending")
+    const name = hasOrder(field) ? button(field.name, () => selection.sortBy(field.name)) : field.name
+    const type = el("small", {}, field.type, field.isIndexed && ", indexed")
+    return el("th", {scope: "col", class: classOf(field), "aria-sort": direction}, name, type)
+}
 
 /**
  * @param {Source} source
@@ -34,7 +47,7 @@ function rowElement(source, structs, fields, key) {
         setText(note, problem ?? (state === null ? "erased" : ""))
         fields.forEach((field, n) => {
             const text = briefText(withDates(structs, field, values.get(field.name)))
-            setText(cells[n], text)
+            showValue(cells[n], field, values.get(field.name), text)
             setAttributes(cells[n], {title: text}) // a narrow column cuts the text
         })
     }
@@ -43,6 +56,7 @@ function rowElement(source, structs, fields, key) {
 
 export class ObjectTable {
     #source
+    #selection
     #head = el("tr")
     #body = el("tbody")
     /** @type {Structs} */
@@ -51,9 +65,13 @@ export class ObjectTable {
     #rows = new Map()
     #drawSoon = seldom(() => this.#draw())
 
-    /** @param {Source} source */
-    constructor(source) {
+    /**
+     * @param {Source} source
+     * @param {Selection} selection
+     */
+    constructor(source, selection) {
         this.#source = source
+        this.#selection = selection
         const attributes = {class: "objects", "aria-label": `Objects of the type ${source.type}`}
         const table = el("table", attributes, el("thead", {}, this.#head), this.#body)
         this.element = el("div", {class: "wide", tabindex: 0}, table)
@@ -67,7 +85,8 @@ export class ObjectTable {
     describe(structs) {
         if (JSON.stringify([...structs]) === JSON.stringify([...this.#structs])) return
         this.#structs = structs
-        this.#head.replaceChildren(el("th", {scope: "col"}, "Key"), ...this.#fields().map(headCell))
+        const cells = this.#fields().map((field) => headCell(field, this.#selection))
+        this.#head.replaceChildren(el("th", {scope: "col"}, "Key"), ...cells)
         this.#body.replaceChildren()
         this.#draw()
     }
@@ -80,17 +99,19 @@ export class ObjectTable {
 
     /**
      * @param {string[]} keys
-     * @param {Row["state"][]} [objects] What new rows show until their watches report.
+     * @param {Row["state"][]} [objects] What new rows show until their watches report. A mounted page has none.
      */
     show(keys, objects = []) {
         const before = this.#rows
         this.#rows = new Map(keys.map((key, n) => [key, before.get(key) ?? this.#watched(key, objects[n])]))
+        if (isMounted) [...this.#rows.values()].forEach((row, n) => (row.state = objects[n]))
         for (const [key, row] of before) if (!this.#rows.has(key)) row.stop?.()
         this.#draw()
     }
 
     #fields() {
-        return this.#structs.get(this.#source.type) ?? []
+        const {setup, space, type} = this.#source
+        return setup.fieldsOf(this.#structs, space, type)
     }
 
     /**
@@ -101,6 +122,7 @@ export class ObjectTable {
         const {gateway, space, type} = this.#source
         /** @type {Row} */
         const row = {key, state: first ?? undefined}
+        if (isMounted) return row
         row.stop = gateway.watch(`/v1${pathOf(space, type, key)}`, (state, error) => {
             Object.assign(row, {state, problem: error?.detail})
             this.#drawSoon()

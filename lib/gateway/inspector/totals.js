@@ -56,17 +56,19 @@ export class Totals {
         source.ended.addEventListener("abort", () => this.#measuring?.abort())
     }
 
+    async readCount() {
+        const {gateway, space, type, ended} = this.#source
+        const {count} = await gateway.get(`v1${pathOf(space, type)}?count`, {signal: ended})
+        if (this.count === Infinity && count <= readUnaskedMost && !this.#measuring) this.#measureOrStop()
+        this.count = count
+        setText(this.#values.count, numberText(count))
+        return count
+    }
+
     /** Keeps the count up to date. */
     start() {
-        const {gateway, space, type, ended} = this.#source
-        const step = async () => {
-            const {count} = await gateway.get(`v1${pathOf(space, type)}?count`, {signal: ended})
-            if (this.count === Infinity && count <= readUnaskedMost && !this.#measuring) this.#measureOrStop()
-            this.count = count
-            setText(this.#values.count, numberText(count))
-        }
         // The table is useful without the count, so a failure is shown only in place of the number.
-        repeat(step, ended, (error) => {
+        repeat(() => this.readCount(), this.#source.ended, (error) => {
             this.#values.count.replaceChildren(el("span", {title: error.message}, "unknown"))
         })
     }

@@ -1,13 +1,24 @@
 // Values: turns the value of a field into text. The description of the type says which numbers are times.
-import {timeText} from "./dom.js"
+import {el, setText, timeText} from "./dom.js"
 import {pathOf} from "./gateway.js"
 
 /** @import {Gateway} from "./gateway.js" */
 /** @typedef {{kind: string, time: boolean}} Shape The kinds are those of lib/space/core/schema/shapes.hpp. */
-/** @typedef {Shape & {name: string, type: string}} Field */
+/**
+ * @typedef {object} Details
+ * @property {string} name
+ * @property {string} type
+ * @property {string} [inner] The kind of the value in an optional.
+ * @property {boolean} [isIndexed] This and what follows comes from setup.js.
+ * @property {[string, unknown][]} [choices]
+ * @property {"JSON" | "UUID"} [format] Of a string.
+ * @property {(key: string) => string} [linkOf] Set for a reference.
+ */
+/** @typedef {Shape & Details} Field */
 /** @typedef {Map<string, Field[]>} Structs The fields of a type and of the structs inside it, by their names. */
 
 const briefMost = 200 // characters
+const linksMost = 100
 
 /**
  * @param {Gateway} gateway
@@ -18,7 +29,8 @@ const briefMost = 200 // characters
  */
 export async function readStructs(gateway, space, type, signal) {
     const {fields} = await gateway.get(`v1${pathOf(space, type)}?fields`, {signal})
-    return new Map(Object.entries(fields))
+    const withTime = (/** @type {any} */ field) => ({...field, time: field.time || Boolean(field.times)})
+    return new Map(Object.entries(fields).map(([name, all]) => [name, all.map(withTime)]))
 }
 
 /**
@@ -76,4 +88,20 @@ function lineOf(value, isInner) {
 export function briefText(value) {
     const text = lineOf(value ?? "", false)
     return text.length > briefMost ? `${text.slice(0, briefMost)}…` : text
+}
+
+/**
+ * Shows the text of a value. The keys in a reference become links, and a member of an enum shows its name.
+ * @param {HTMLElement} element
+ * @param {Field | undefined} field
+ * @param {unknown} value
+ * @param {string} text
+ */
+export function showValue(element, field, value, text) {
+    const keys = [value].flat(), linkOf = field?.linkOf, chosen = field?.choices?.find(([, one]) => one === value)
+    if (chosen) return setText(element, chosen[0])
+    if (!linkOf || !keys.every((key) => key && typeof key === "string")) return setText(element, text)
+    const shown = keys.slice(0, linksMost), rest = keys.length > linksMost ? ` and ${keys.length - linksMost} more` : ""
+    if (element.children.length === shown.length && element.textContent === shown.join(", ") + rest) return
+    element.replaceChildren(...shown.flatMap((key) => [", ", el("a", {href: linkOf(key)}, key)]).slice(1), rest)
 }

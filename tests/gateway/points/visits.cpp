@@ -119,9 +119,10 @@ awaitable<bool> scene::asks(tcp::socket& s) {
         request("GET", "/v1/main/thing?count_by=n") + request("GET", "/v1/main/thing?prefix=s&objects&resume=x") +
         request("GET", "/v1/main/thing?count") + request("GET", "/v1/main/thing?fields") +
         request("GET", "/v1/main/thing?usage") + request("GET", "/v1/side/thing/small") +
+        request("GET", "/inspector/rights?space=main&type=thing&key=small&erase") +
         request("GET", "/v1", {}, "Connection: close\r\n");
     co_await send(s, all);
-    bool answered = co_await read(s, "HTTP/1.1 ", 24);
+    bool answered = co_await read(s, "HTTP/1.1 ", 25);
     char byte[1];
     for (boost::system::error_code ec; !ec;) {
         auto [failed, n] = co_await s.async_read_some(asio::buffer(byte), asio::as_tuple(asio::use_awaitable));

@@ -1,0 +1,28 @@
+// Confirm: asks before a step that cannot be undone.
+import {button, el, setText} from "./dom.js"
+
+/**
+ * Shows a dialog, and runs `step` if the user agrees. If that fails, the dialog stays and says why.
+ * @param {{question: string, details: (string | Node)[], verb: string}} texts
+ * @param {() => Promise<void>} step
+ */
+export function confirmThen({question, details, verb}, step) {
+    const problem = el("p", {class: "error", role: "alert"})
+    const agree = button(verb, async () => {
+        agree.disabled = true
+        try {
+            await step()
+            dialog.close()
+        } catch (error) {
+            setText(problem, /** @type {Error} */ (error).message)
+        }
+        agree.disabled = false
+    })
+    agree.className = "danger"
+    const cancel = button("Cancel", () => dialog.close())
+    const dialog = el("dialog", {"aria-label": question, onclose: () => dialog.remove()},
+        el("h2", {}, question), details.map((one) => el("p", {}, one)), problem, el("div", {}, agree, " ", cancel))
+    document.querySelector("main")?.append(dialog)
+    dialog.showModal()
+    cancel.focus()
+}

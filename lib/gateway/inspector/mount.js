@@ -1,0 +1,24 @@
+// Mount: connects the page to its node. A Python application serves the page at one URL, and has no WebSockets
+// (python/dunlin/_inspector.py).
+import {Gateway} from "./gateway.js"
+
+const ownUrl = new URL(import.meta.url)
+export const isMounted = ownUrl.searchParams.has("file")
+
+/**
+ * @param {URL} url
+ * @param {RequestInit} init
+ */
+async function fetchFromApplication(url, init) {
+    const query = `?target=${encodeURIComponent(url.pathname + url.search)}`
+    const answer = await fetch(new URL(query, ownUrl), {...init, redirect: "manual"})
+    // A redirect leads to a log-in page, whose status 200 would look like success.
+    const isRefused = [401, 403].includes(answer.status) && !answer.headers.get("Content-Type")?.includes("problem")
+    if (answer.type !== "opaqueredirect" && !isRefused) return answer
+    return Response.json({detail: "You are not logged in. Log in again in another tab."}, {status: 403})
+}
+
+/** A mounted page repeats no change, because another worker might make it a second time. */
+export const ownGateway = () => (isMounted
+    ? new Gateway(ownUrl.origin, {fetch: fetchFromApplication, patience: 0, token: ""})
+    : new Gateway(new URL("..", ownUrl)))

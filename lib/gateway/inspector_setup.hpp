@@ -1,0 +1,28 @@
+// Inspector setup: tells the inspector's page which controls to offer. It grants nothing: the page changes objects with
+// the requests below /v1, which check the rights themselves.
+//
+//   GET /inspector/setup     {"indexes":{"post":[["author"],["author","likes"]]},"sharded":{"devices":["device"]},
+//                             "references":{"post":{"author":{"type":"user","cascade":true}}},"jobs":true}
+//   GET /inspector/rights    takes wishes, and answers with those that this client may have: {"allowed":["erase"]}
+//                            ?space=main&type=post&key=17&erase&change.likes=add    or    ?queue=mail&retry&cancel
+//
+// Threads  It runs on the node's executor.
+#pragma once
+#include "ordered.hpp"
+
+namespace dunlin::web {
+
+class router;
+
+/// A field that holds the key of an object of the type `target`.
+struct served_reference {
+    std::string type, field, target;
+};
+
+/// The references with a cascade need not be among `references`, because their types know them.
+std::string setup_json(node_body& node, std::deque<served_index> const& indexes,
+                       std::vector<served_reference> const& references, bool serves_jobs);
+
+awaitable<void> answer_rights(router const& of, request const& q, response& a);
+
+} // namespace dunlin::web
