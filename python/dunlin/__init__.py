@@ -25,6 +25,7 @@ from ._errors import (
     UnknownOutcome,
 )
 from ._fields import BoundedCounter, Expiry, Text
+from ._inspector import AsgiInspector, DjangoInspector, WsgiInspector
 from ._jobs import Job, Queue
 from ._life import fresh_nodes
 from ._middleware import AsgiMiddleware, WsgiMiddleware
@@ -53,6 +54,7 @@ from ._values import Json, Places, UInt
 from ._watch import Change, Watch
 
 __all__ = [
+    "AsgiInspector",
     "AsgiMiddleware",
     "Atomic",
     "BadCall",
@@ -64,6 +66,7 @@ __all__ = [
     "Condition",
     "Counted",
     "Counter",
+    "DjangoInspector",
     "Error",
     "Expiry",
     "Flag",
@@ -105,6 +108,7 @@ __all__ = [
     "Unique",
     "UnknownOutcome",
     "Watch",
+    "WsgiInspector",
     "WsgiMiddleware",
     "check_classes",
     "erase",

@@ -1,5 +1,6 @@
 // Module: puts dunlin._native together, and turns errors into exceptions.
 #include "bindings.hpp"
+#include "inspector.hpp"
 #include "last_stop.hpp"
 #include "values.hpp"
 #include <dunlin/net/explain.hpp>
@@ -76,4 +77,5 @@ NB_MODULE(_native, m) {
     bind_spaces(m);
     bind_rules(m);
     bind_nodes(m);
+    bind_inspector(m);
 }

@@ -1,0 +1,297 @@
+"""Inspector: the admin page of docs/inspector.md, at one URL of a web application.
+
+One URL is enough, so it needs no prefix, and no server can decode the slashes in a key:
+
+    URL                 the page
+    URL?file=main.js    one of its files
+    URL?target=/v1/...  a request for the gateway, which runs here without a port
+"""
+
+import importlib
+import inspect
+import json
+import re
+import threading
+from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping
+from http import HTTPStatus
+from typing import Any, Literal, NamedTuple, TypeAlias
+from urllib.parse import parse_qsl, quote, unquote, urlsplit
+
+from . import _native
+from ._changes import _known_classes
+from ._errors import Error, error
+from ._forms import Form, ListForm
+from ._node import Node
+from ._object import Object, type_of
+from ._values import (
+    Codec,
+    Reference,
+    Watched,
+    _Enum,
+    _Json,
+    _Literal,
+    _Uuid,
+    inside_optional,
+    require_argument,
+)
+from ._waiting import Lasting, Steps, await_, wait
+
+Right: TypeAlias = Literal["read", "write"] | None
+_Message: TypeAlias = MutableMapping[str, Any]
+
+_BODY_MAX = 1 << 20
+_ANSWER_WITHIN = 25  # gunicorn kills a worker that is silent for 30 s
+_PASSED_HEADERS = ("dunlin-token", "idempotency-key", "if-match", "prefer")
+_NAME = r"[\w.~%!*'()-]+"
+_OBJECT = rf"/v1/{_NAME}/{_NAME}/{_NAME}"
+_TARGETS = {
+    "GET": rf"/(v1|inspector)(/{_NAME})*(\?[!-~]*)?",
+    "PATCH": _OBJECT,
+    "DELETE": _OBJECT,
+    "POST": rf"/v1/dunlin\.queues/{_NAME}/(retry|cancel)",
+}
+
+
+class _Request(NamedTuple):
+    method: str
+    path: bytes
+    query: str
+    headers: Mapping[str, str]  # by their names in lower case
+    body: bytes
+
+
+class _Answer(NamedTuple):
+    status: int
+    type: str
+    more: list[tuple[str, str]]
+    body: bytes
+
+    def headers(self) -> list[tuple[str, str]]:
+        safe = [("Cache-Control", "no-store"), ("X-Content-Type-Options", "nosniff")]
+        content = [("Content-Type", self.type), ("Content-Length", str(len(self.body)))]
+        return [*(content if self.status != HTTPStatus.NO_CONTENT else []), *safe, *self.more]
+
+
+def _problem(status: int, detail: str) -> _Answer:
+    return _Answer(status, "application/problem+json", [], json.dumps({"status": status, "detail": detail}).encode())
+
+
+def _json(value: object) -> _Answer:
+    return _Answer(200, "application/json", [], json.dumps(value).encode())
+
+
+_NO_ACCESS = _Answer(403, "text/plain; charset=utf-8", [], b"You may not use this page. Log in first.\n")
+
+
+def _grants_access(right: object) -> bool:
+    if right and right not in ("read", "write"):
+        if inspect.iscoroutine(right):
+            right.close()
+            raise TypeError("`access` is async, which only dunlin.AsgiInspector can await; pass a plain function")
+        raise TypeError(f"`access` has returned {right!r}; return 'write', 'read' or None")
+    return bool(right)
+
+
+def _is_from_own_page(request: _Request) -> bool:
+    """No page can forge these headers. So this also holds if the application allows other sites with CORS."""
+    headers = request.headers
+    if site := headers.get("sec-fetch-site"):
+        return site == "same-origin"
+    if origin := headers.get("origin"):  # without TLS, browsers send only this
+        return origin.partition("://")[2].lower() == headers.get("host", "").lower() != ""
+    return request.method == "GET"  # a browser sends the Origin with each other request
+
+
+def _codec_of(form: Form) -> Codec | None:
+    """Of the value of a field, or of the elements of a set or a list."""
+    codec = form._element if isinstance(form, ListForm) else form.codec
+    codec = codec._of if isinstance(codec, Watched) else codec
+    return (inside_optional(codec) or codec) if isinstance(codec, Codec) else None
+
+
+def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
+    """Adds what only Python knows of the fields. lib/gateway/inspector/setup.js reads it."""
+    for name, form in cls._forms.items():
+        declared, codec = cls._declared[name], _codec_of(form)
+        field = declared.stored_as or name
+        choices: list[tuple[str, object]] = []
+        if isinstance(codec, Reference):
+            try:
+                target = getattr(codec.refs.target(), "_name", "")
+            except TypeError:  # its class is not defined yet
+                continue
+            setup["references"].setdefault(cls._name, {})[field] = {"type": target, "cascade": declared.cascade}
+        elif isinstance(codec, _Enum) and codec.needs_default:
+            choices = [(one.name, codec.to_native(one)) for one in codec.of]
+        elif isinstance(codec, _Literal):
+            choices = [(str(one), one) for one in codec._choices]
+        elif isinstance(codec, _Json | _Uuid):
+            formats = setup.setdefault("formats", {}).setdefault(cls._name, {})
+            formats[field] = "JSON" if isinstance(codec, _Json) else "UUID"
+        if choices:
+            setup.setdefault("choices", {}).setdefault(cls._name, {})[field] = choices
+
+
+def _followers_of(cls: type[Object]) -> list[_native.Type]:
+    found = [cls]
+    for one in found:
+        found += [other for other in one._followers if other not in found and not other._sharded]
+    return list(map(type_of, found[1:]))
+
+
+class _Inspector:
+    """What does not depend on the server's interface."""
+
+    def __init__(self, node: Node, access: Callable[[Any], object]) -> None:
+        require_argument("node", node, Node, "your dunlin.Node")
+        if not callable(access):
+            raise TypeError(f"access={access!r}: pass a function that takes the request, and returns the user's right")
+        if not hasattr(_native, "Inspector"):
+            raise error(
+                "bad_call",
+                "this build of dunlin has no inspector, because OpenSSL was missing; "
+                "install libssl-dev, and then install dunlin again",
+            )
+        self._life = node._life
+        self._access = access
+        self._lock = threading.Lock()
+        self._of_run: tuple[_native.Node, _native.Inspector, set[type[Object]]] | None = None
+
+    def _answer(self, request: _Request, right: object) -> Steps[_Answer]:
+        asked = dict(parse_qsl(request.query))
+        try:
+            if "target" in asked:
+                return (yield from self._answer_target(request, asked["target"], may_write=right == "write"))
+            return (yield from self._answer_file(request, asked.get("file", "")))
+        except TimeoutError:
+            return _problem(504, "The node has not answered in time. A change may have been made.")
+        except Error as failure:
+            return _problem(503, str(failure))
+
+    def _answer_file(self, request: _Request, name: str) -> Steps[_Answer]:
+        if request.method not in ("GET", "HEAD") or not re.fullmatch(r"([a-z_]+\.(js|css))?", name):
+            return _problem(404, "The inspector has no such file.")
+        found = yield from self._ask("GET", f"/inspector/{name}".rstrip("/"))
+        own_url = f"./{quote(request.path.rpartition(b'/')[2], safe='')}?file=".encode()
+        before, after = (b' from "./', b' from "' + own_url) if name else (b'="inspector/', b'="' + own_url)
+        return found._replace(body=found.body.replace(before, after))
+
+    def _answer_target(self, request: _Request, target: str, *, may_write: bool) -> Steps[_Answer]:
+        if not _is_from_own_page(request):
+            return _problem(403, "Only the inspector's own page may send this. A proxy must pass on the header Host.")
+        if request.method != "GET" and not may_write:
+            return _problem(403, "You may only read.")
+        if request.method not in _TARGETS or not re.fullmatch(_TARGETS[request.method], target, re.ASCII):
+            return _problem(404, "The inspector has no such request.")
+        if len(request.body) > _BODY_MAX:
+            return _problem(413, "A change has at most 1 MiB.")
+        parts = urlsplit(target)
+        if parts.path == "/inspector/rights":
+            return _json({"allowed": [name for name, _ in parse_qsl(parts.query, keep_blank_values=True) if may_write]})
+        found = yield from self._ask(request.method, target, request.headers, request.body)
+        if parts.path != "/inspector/setup" or found.status != HTTPStatus.OK:
+            return found
+        setup = json.loads(found.body)
+        for cls in _known_classes().values():
+            _describe(cls, setup)
+        return _json(setup)
+
+    def _ask(self, method: str, target: str, sent: Mapping[str, str] | None = None, body: bytes = b"") -> Steps[_Answer]:
+        native = self._native_for((yield from self._life.started()), target)
+        passed = {name: value for name, value in (sent or {}).items() if name in _PASSED_HEADERS}
+        if not all(re.fullmatch("[ -~]*", value) for value in passed.values()):
+            return _problem(400, "A header has characters that are not ASCII.")
+        lines = "".join(f"{name}: {value}\r\n" for name, value in passed.items())
+        asking = native.ask(f"{method} {target} HTTP/1.0\r\n{lines}Content-Length: {len(body)}\r\n\r\n", body)
+        yield Lasting(asking, _ANSWER_WITHIN)
+        return _Answer(*asking.result())
+
+    def _native_for(self, node: _native.Node, target: str) -> "_native.Inspector":
+        """Each run of the node gets its own. A class may be defined at any time, so each request looks for new ones."""
+        known = _known_classes()
+        with self._lock:
+            if not self._of_run or self._of_run[0] is not node:
+                self._of_run = node, _native.Inspector(node), set()
+            _, native, added = self._of_run
+            for new in set(known.values()) - added:
+                native.add_indexes(type_of(new))
+                added.add(new)
+        names = [unquote(name) for name in urlsplit(target).path.split("/")[2:4]]
+        if names[1:] and (cls := known.get(names[1])) and not cls._sharded:
+            native.declare(names[0], type_of(cls), _followers_of(cls))
+        return native
+
+
+class AsgiInspector(_Inspector):
+    """The admin page for FastAPI and Starlette: `app.mount("/admin", dunlin.AsgiInspector(node, access))`.
+
+    For each request, `access` gets the ASGI scope, and returns "write", "read" or None. It may be async.
+    """
+
+    def __init__(self, node: Node, access: Callable[[Any], Right | Awaitable[Right]]) -> None:
+        super().__init__(node, access)
+
+    async def __call__(
+        self, scope: _Message, receive: Callable[[], Awaitable[_Message]], send: Callable[[_Message], Awaitable[None]]
+    ) -> None:
+        if scope["type"] != "http":
+            return
+        right = self._access(scope)
+        if inspect.isawaitable(right):
+            right = await right
+        answer = _NO_ACCESS
+        if _grants_access(right):
+            body, goes_on = b"", True
+            while goes_on and len(body) <= _BODY_MAX:
+                part = await receive()
+                if part["type"] == "http.disconnect":
+                    return
+                body, goes_on = body + part.get("body", b""), part.get("more_body", False)
+            sent = {name.decode("latin-1").lower(): value.decode("latin-1") for name, value in scope["headers"]}
+            request = _Request(scope["method"], scope["path"].encode(), scope["query_string"].decode("latin-1"), sent, body)
+            answer = await await_(self._answer(request, right))
+        headers = [(name.lower().encode(), value.encode()) for name, value in answer.headers()]
+        await send({"type": "http.response.start", "status": answer.status, "headers": headers})
+        await send({"type": "http.response.body", "body": answer.body})
+
+
+class WsgiInspector(_Inspector):
+    """The admin page as a WSGI application. A view of Flask can return it.
+
+    For each request, `access` gets the WSGI environ, and returns "write", "read" or None.
+    """
+
+    def __init__(self, node: Node, access: Callable[[Any], Right]) -> None:
+        super().__init__(node, access)
+
+    def __call__(self, environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
+        right, answer = self._access(environ), _NO_ACCESS
+        if _grants_access(right):
+            sent = {name[5:].replace("_", "-").lower(): value for name, value in environ.items() if name[:5] == "HTTP_"}
+            length = environ.get("CONTENT_LENGTH") or ""
+            body = environ["wsgi.input"].read(min(int(length), _BODY_MAX + 1)) if length.isdecimal() else b""
+            path = (environ.get("SCRIPT_NAME", "") + environ.get("PATH_INFO", "")).encode("latin-1")
+            request = _Request(environ["REQUEST_METHOD"], path, environ.get("QUERY_STRING", ""), sent, body)
+            answer = wait(self._answer(request, right))
+        start_response(f"{answer.status} {HTTPStatus(answer.status).phrase}", answer.headers())
+        return [answer.body]
+
+
+class DjangoInspector(_Inspector):
+    """The admin page as a view of Django: `path("admin/data/", dunlin.DjangoInspector(node, access))`.
+
+    For each request, `access` gets the HttpRequest, and returns "write", "read" or None.
+    """
+
+    def __init__(self, node: Node, access: Callable[[Any], Right]) -> None:
+        super().__init__(node, access)
+        self.csrf_exempt = True  # it refuses other sites itself. Django's decorators copy this from the instance
+
+    def __call__(self, request: Any, *_: object, **__: object) -> Any:
+        right, answer = self._access(request), _NO_ACCESS
+        if _grants_access(right):
+            sent = {name.lower(): value for name, value in request.headers.items()}
+            query, body = request.META.get("QUERY_STRING", ""), request.read(_BODY_MAX + 1)
+            answer = wait(self._answer(_Request(request.method, request.path.encode(), query, sent, body), right))
+        response = importlib.import_module("django.http").HttpResponse
+        return response(answer.body, status=answer.status, headers=dict(answer.headers()))

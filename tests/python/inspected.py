@@ -1,0 +1,102 @@
+"""A store with an inspector, for the tests. The cookie `right` stands for the application's log-in."""
+
+import enum
+import os
+from datetime import UTC, datetime
+from http.cookies import SimpleCookie
+
+import dunlin
+
+MARKUP = '<img src=x onerror="throw 1">/ü?#%'
+node = dunlin.Node()
+side = node.space("side")
+mail = node.queue("mail")
+
+
+class Stage(enum.Enum):
+    DRAFT = 1
+    PUBLIC = 2
+
+
+class Editor(dunlin.Object):
+    email: dunlin.Unique[str]
+
+
+class Essay(dunlin.Object, erase_wins=True):
+    title: str
+    by: dunlin.Ref[Editor]
+    likes: dunlin.Indexed[dunlin.Counter]
+    serial: int
+    tags: dunlin.Indexed[dunlin.Set[str]]
+    stage: Stage = Stage.DRAFT
+    due: datetime | None
+    votes: dunlin.Map[str, dunlin.Counter]
+
+
+class Remark(dunlin.Object):
+    on: dunlin.Ref[Essay] = dunlin.field(cascade=True)
+
+
+class Score(dunlin.Object):
+    points: dunlin.Indexed[int]
+
+
+class Meter(dunlin.Object, sharded=node.sharded("meters", shards=4, copies=1)):
+    number: dunlin.Unique[int]
+    owner: dunlin.Ref[Editor]
+
+
+@mail.work(attempts=1)
+def send(job):
+    if not dunlin.exists(node.open(Score, "mail works")):
+        raise ValueError(job.payload)
+    node.open(Score, "sent").points = 1
+
+
+def fill():
+    ada = node.create(Editor, MARKUP, email="ada@example.org")
+    bob = node.create(Editor, "bob", email="bob@example.org")
+    due = datetime(2030, 1, 2, 3, 4, 5, 678901, UTC)
+    for key, by, likes in [("a", ada, 2), ("b", bob, 3), ("c", ada, 1)]:
+        essay = node.create(Essay, key, title=MARKUP, by=by, serial=2**63 - 2, tags={key, MARKUP}, due=due)
+        essay.likes += likes
+        node.create(Remark, f"on {key}", on=essay)
+        node.create(Meter, key, number=likes, owner=by)
+    node.open(Score, "none").points = 0
+    for number in range(120):
+        side.open(Score, f"{number:03}").points = -number
+    mail.push(MARKUP)
+
+
+def right_in(cookies):
+    found = SimpleCookie(cookies).get("right")
+    return found and found.value
+
+
+def asgi():
+    from fastapi import FastAPI, Request
+
+    async def access(scope):
+        return Request(scope).cookies.get("right")
+
+    app = FastAPI(lifespan=node.lifespan)
+    app.mount("/staff/data", dunlin.AsgiInspector(node, access))
+    app.get("/fill")(fill)
+    return app
+
+
+def django():
+    from django.conf import settings
+    from django.core.wsgi import get_wsgi_application
+    from django.http import HttpResponse
+    from django.urls import path
+
+    csrf = ["django.middleware.csrf.CsrfViewMiddleware"]
+    settings.configure(ROOT_URLCONF=__name__, SECRET_KEY=os.urandom(16).hex(), ALLOWED_HOSTS=["*"], MIDDLEWARE=csrf)
+    urlpatterns.append(path("staff/data", dunlin.DjangoInspector(node, lambda request: request.COOKIES.get("right"))))
+    urlpatterns.append(path("fill", lambda _: HttpResponse(fill() or "null")))
+    node.start()
+    return get_wsgi_application()
+
+
+urlpatterns = []
