@@ -134,7 +134,7 @@ awaitable<void> node_body::give_up_start(boost::system::error_code why) {
 /// The usual texts of these errors promise further attempts, which a node that stops does not make.
 static std::string lost_at_stop(boost::system::error_code why, std::string const& file) {
     bool const is_full = why == store_errc::disk_full;
-    return "the node stops, and its last changes could not be saved in " + file + ": " +
+    return "the node stops, and its last changes could not be saved: " + file + ": " +
            (is_full ? "the disk or its budget is full; make room" : "the file has failed; check the disk") +
            " before the next start";
 }
