@@ -1,13 +1,25 @@
-# Every way to link dunlin, tried in projects outside of this one: see tests/consumers/link.sh.
+# Every way to install and link dunlin, tried outside of this project: see tests/consumers/.
+function(consumer_test name)
+  add_test(NAME link_${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/consumers)
+  set_tests_properties(link_${name} PROPERTIES TIMEOUT 3600 SKIP_RETURN_CODE 77)
+endfunction()
+
 function(link_test way)
-  add_test(NAME link_${way} COMMAND bash ${PROJECT_SOURCE_DIR}/tests/consumers/link.sh ${way})
-  set_tests_properties(link_${way} PROPERTIES TIMEOUT 1800 ENVIRONMENT
+  consumer_test(${way} bash link.sh ${way})
+  set_tests_properties(link_${way} PROPERTIES ENVIRONMENT
     "CXX=${CMAKE_CXX_COMPILER};CMAKE_GENERATOR=${CMAKE_GENERATOR};CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}")
 endfunction()
 
+link_test(requirements)
 link_test(subproject) # only runs the configure step
 link_test(headers) # runs the configure step, and compiles the installed headers
 link_test(installed) # this test and the next one compile the layers
 link_test(readme)
+foreach(way wheel git without_options missing npm)
+  consumer_test(${way} bash packages.sh ${way})
+endforeach()
+consumer_test(image python3 -B containers.py image)
+consumer_test(compose python3 -B containers.py compose $<TARGET_FILE:dunlin>)
 # These tests run alone, because each uses all cores, and because ./run reports the time of link_readme.
-set_tests_properties(link_installed link_readme PROPERTIES RUN_SERIAL ON)
+set_tests_properties(link_installed link_readme link_wheel link_git link_without_options link_image
+  PROPERTIES RUN_SERIAL ON)

@@ -58,7 +58,7 @@ long_tests() {
     if command -v apt-get >/dev/null; then (install_missing absent chromium) || true; fi
     timed 'many seeds, real processes, clang-tidy' tested long quick quick long
     part ./run tests hosts
-    timed 'every way to link' tested links quick dunlin
+    timed 'every way to install and link' tested links quick dunlin
     timed 'the quick tests, under ASan and UBSan' asan_layers_tests
     timed 'fuzz inputs and suspension points, under ASan and UBSan' tested sanitized asan_layers sanitized
 }

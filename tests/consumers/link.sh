@@ -2,26 +2,21 @@
 # Links dunlin as its users do, in projects outside of the source tree.
 #
 #   link.sh installed         static libraries in a prefix, a .tar.gz and a .deb; shared ones in a prefix and a .tar.gz
+#   link.sh requirements      the packages that docs/install.md names exist, and the Dockerfile names no others
 #   link.sh headers           only the installed headers: the promised ones are there and compile, internal ones are not
 #   link.sh subproject        add_subdirectory: what it brings into a project and what it leaves as it was (`readme` builds one)
-#   link.sh readme            the README, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
+#   link.sh readme            docs/tutorial.md, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
 #   link.sh readme PREFIX     the same with find_package, and the dunlin that is installed in PREFIX
 #   link.sh gateway PREFIX    the example of the gateway with that dunlin, and the requests of docs/gateway.md
+#   link.sh tool PREFIX       the tool of that dunlin: the help of each command, and some commands against a server
 #   link.sh boost PREFIX      that dunlin refuses a program with another version of Boost
 #
 # CXX, CMAKE_GENERATOR and CMAKE_CXX_COMPILER_LAUNCHER are CMake's own variables.
 set -euo pipefail
-top=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-jobs=${DUNLIN_JOBS:-2}
-work=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-link-XXXXXX")
-trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
-cd "$work"
+. "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
 # The public headers of 0.1, 0.2 and 0.3. This list may only grow.
 promised=(dunlin lib/{sim/cluster,sim/check_type,any_objects,drop_options,dynamic,metrics,gateway/gateway} net/{error,key,system} crdt/counter)
-
-say() { printf '\n== %s\n' "$*"; }
-die() { printf '%s\n' "$*" >&2; exit 1; }
 
 # consumer NAME CMAKE-ARGUMENTS...: tests/consumers/NAME, copied, built and run.
 consumer() {
@@ -34,12 +29,6 @@ consumer() {
     cmake --build consumer/build -j "$jobs"
     expect 'hello 1' consumer/build/hello
     expect listens consumer/build/gateway
-}
-
-expect() { # TEXT COMMAND...
-    local printed
-    printed=$("${@:2}")
-    [ "$printed" = "$1" ] || die "$2 printed '$printed', not '$1'"
 }
 
 # with_cmake PREFIX: find_package, with a user's own settings: hidden symbols, and warnings that dunlin's headers are spared.
@@ -108,10 +97,11 @@ installed() { # BUILD_SHARED_LIBS
     if [ -d hidden ]; then mv hidden build; fi
     # Not optimised: nothing is inlined, so every function that a header calls must be found in a library.
     # Both kinds of libraries get the same flags, so the sources are compiled only once.
-    cmake -S "$top" -B build -DDUNLIN_TESTS=OFF -DBUILD_SHARED_LIBS="$1" -DCMAKE_BUILD_TYPE=Debug \
-        -DCMAKE_CXX_FLAGS_DEBUG=-O0 -DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_CXX_VISIBILITY_PRESET=default
-    cmake --build build -j "$jobs"
-    cmake --install build --prefix "$work/prefix"
+    local flags="-DBUILD_SHARED_LIBS=$1 -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0"
+    flags+=" -DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_CXX_VISIBILITY_PRESET=default"
+    block 'shell: package' docs/install.md |
+        sed "s|-DCMAKE_BUILD_TYPE=Release|-S '$top' $flags|; s|build/package|build|; s|~/dunlin|'$work/prefix'|" >install.sh
+    . ./install.sh
     cpack --config build/CPackConfig.cmake -B "$work/packages"
     mv build hidden # nothing may be taken from there
     with_cmake prefix
@@ -139,28 +129,13 @@ dependencies() {
     [ -n "$depends" ] || die 'the package depends on nothing'
 }
 
-# The block of the C++ tutorial that follows the line <!-- MARK -->.
-block() {
-    awk -v mark="<!-- $1 -->" '$0 == mark { on = 1; next } on && /^```/ { if (++fence == 2) exit; next } fence == 1' "$top/docs/tutorial.md" |
-        grep . || die "docs/tutorial.md has no block '$1'"
-}
-
-wait_for() { # TEXT FILE
-    local tries
-    for ((tries = 0; tries < 600; tries++)); do
-        if grep -qF "$1" "$2"; then return 0; fi
-        sleep 0.1
+requirements() {
+    local named package
+    named=" $(block 'shell: packages' docs/install.md | sed 's/^apt-get install //' | xargs) "
+    apt-get install --simulate $named >/dev/null
+    for package in $(grep -ohE 'lib[a-z0-9.-]+-dev' "$top/deploy/Dockerfile"); do
+        [[ $named == *" $package "* ]] || die "docs/install.md does not name $package"
     done
-    cat "$2"
-    die "nobody said '$1'"
-}
-
-repository() {
-    say 'a git repository of what is in the source tree'
-    git init -q -b main dunlin
-    (cd "$top" && git ls-files -z --cached --others --exclude-standard | xargs -0 ls -d 2>/dev/null | tar -c -T -) | tar -x -C dunlin
-    git -C dunlin add -A
-    git -C dunlin -c user.name=test -c user.email=test -c commit.gpgsign=false commit -q -m 'The source tree'
 }
 
 readme() { # [PREFIX]
@@ -222,11 +197,13 @@ installed)
     debian_package
     installed ON
     ;;
+requirements) requirements ;;
 headers) headers ;;
 subproject) cmake -S "$top/tests/consumers/add_subdirectory" -B build -DDUNLIN_SOURCE_DIR="$top" ;;
 readme) readme "${2:-}" ;;
 gateway) gateway "$2" ;;
+tool) PATH=$2/bin:$PATH tool_works ;;
 boost) refuses_another_boost "$2" ;;
-*) die "link.sh installed, headers, subproject, readme [PREFIX], gateway PREFIX or boost PREFIX" ;;
+*) die "link.sh installed, requirements, headers, subproject, readme [PREFIX], gateway PREFIX, tool PREFIX or boost PREFIX" ;;
 esac
 say ok
