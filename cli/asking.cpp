@@ -37,7 +37,7 @@ boost::system::error_code about_link(boost::system::error_code ec, std::string c
     auto const node = "'" + dunlin::printable(address) + "'";
     auto const says = [&](std::string const& text) { return dunlin::reworded(ec, node + text); };
     if (ec == boost::system::errc::connection_refused)
-        return says(" has refused the connection. Check the address, and whether the node runs");
+        return dunlin::reworded(ec, "nothing listens at " + node + ". Check the address, and whether the node runs");
     if (ec == net_error::timed_out) return says(" does not answer. Check the node, the address and the firewall");
     if (ec == net_error::truncated) return says(": the connection has ended; check the node, and try again");
     if (ec == net_error::wrong_key)

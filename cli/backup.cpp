@@ -37,7 +37,7 @@ struct inventory {
         bool const is_first = !bytes;
         if (is_first) made = part.made;
         bytes += part.bytes;
-        last_change = std::max(last_change, checked.last_change);
+        last_change = std::max(last_change, std::min(checked.last_change, part.made)); // a merge saves them again
         lone_node node(database, part.made);
         for (auto const& s : node.open_spaces()) {
             auto const name = provided_as(s.name(), part, is_first);

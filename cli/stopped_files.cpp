@@ -144,8 +144,8 @@ struct saved_roster {
     }
 };
 
-/// The record of a node may be older than its file, so the mark in the shard must agree (shard_records.hpp). A node
-/// that never had links has no stay, and a restored one has no record yet.
+/// The record of a node may be older than its file, so the mark in the shard must agree (shard_records.hpp). A restored
+/// node has no record yet.
 bool is_whole_shard(lone_node& node, node_id const& id, saved_roster const& roster, std::string const& space,
                     bool is_in_record) {
     auto const own_mark = [&](dunlin::sharding::whole_copies const& e) {
@@ -155,7 +155,7 @@ bool is_whole_shard(lone_node& node, node_id const& id, saved_roster const& rost
     auto const mark = rows_in<dunlin::sharding::whole_copies>(node, space, own_mark)["copies"];
     auto const stays = roster.stays.find(space);
     bool const has_stay = stays != roster.stays.end() && stays->second.contains(id);
-    return mark == dunlin::sharding::restored_stay || (is_in_record && (!has_stay || mark == stays->second.at(id)));
+    return mark == dunlin::sharding::restored_stay || (is_in_record && has_stay && mark == stays->second.at(id));
 }
 
 class file_reader {
@@ -182,6 +182,11 @@ class file_reader {
         written_ = std::max(written_, file.written);
         filled_.insert(file.filled.begin(), file.filled.end());
         unfilled_.insert(file.unfilled.begin(), file.unfilled.end());
+        // A node that never had links keeps no records. It has all shards, and makes each when it is first used.
+        for (auto const& [name, records] : roster.sharded)
+            if (roster.members.size() <= 1 && records.of_nodes.empty() && records.common.shards.empty())
+                for (std::uint32_t k = 0; k < records.common.count; ++k)
+                    whole_.emplace(dunlin::sharding::space_of_shard(name, k), records.common.count);
         auto const id = file.id ? file.id : roster.only_node();
         if (!id) return void(lacks_identity_ = true);
         ids_.insert(*id);
@@ -265,6 +270,7 @@ class file_reader {
                 if (stays.contains(n) && !space.starts_with("dunlin")) others[space].insert(n);
         }
         dunlin::backup_gaps gaps;
+        std::set<node_id> unread;
         for (auto const& [space, holders] : others) {
             auto const name = provided_as(space, head, true);
             if (!name || (!only_.empty() && name != only_)) continue;
@@ -278,8 +284,11 @@ class file_reader {
             if (!node->body()->spaces.holds(space))
                 gaps.add_unheld(space);
             else
-                for (auto const& n : holders) gaps.add_unreached(*name, dunlin::hex_of(n));
+                unread.insert(holders.begin(), holders.end());
         }
+        std::string names;
+        for (auto const& n : unread) names += (names.empty() ? "" : ", ") + dunlin::hex_of(n).substr(0, 8);
+        if (!names.empty()) warnings_.push_back("other members may have changes that '" + path_ + "' lacks: " + names);
         std::ranges::copy(gaps.warnings(), std::back_inserter(warnings_));
     }
 

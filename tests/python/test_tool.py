@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAMS, TOP, eventually, free_port
+from conftest import PROGRAMS, TOP, ask, eventually, free_port
 
 RELEASED = TOP / "tests/released/0.3"
 WORKER = """
@@ -263,6 +263,20 @@ def test_a_backup_of_files_has_all_shards_or_fails(worker):
     Path("state/1.db.identity").unlink()
     assert ".identity" in refusal("backup", "state", "backup")
     assert visits("backup") == expected
+
+
+def test_a_node_without_links_has_all_its_shards(start):
+    Path("types.json").write_text('{"Page": {"visits": "counter"}}')
+    words = ["serve", "--types=types.json", "--sharded=wide:8", "--http=127.0.0.1:0"]
+    server = start(PROGRAMS / "dunlin", *words, DUNLIN_DATA="a.db")
+    url = server.stdout.readline().strip().removesuffix("/inspector")
+    ask("PATCH", f"{url}/v1/wide/Page/home", {"op": "add", "path": "visits", "value": 1})
+    server.terminate()
+    server.wait()
+    Path("a.db.identity").unlink()
+    assert answer("backup", "a.db", "backup")["warnings"] == []
+    run("restore", "backup", "new.db", "--new-cluster")
+    assert visits("new.db") == {("wide", "home"): 1}
 
 
 def test_files_of_release_0_3_are_read():
