@@ -150,7 +150,7 @@ void send_to_output(std::string const& path) {
     if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != ENOTSUP && errno != EROFS) fail_to_send();
 }
 
-/// The backup is finished in TMPDIR first. So the reader gets nothing of one that fails, and may be as slow as it likes.
+/// The backup is finished in TMPDIR first. So the reader gets nothing of one that fails, and may be slow.
 inventory stream_backup(part_reader const& source) {
     if (::isatty(STDOUT_FILENO))
         throw wrong_arguments{"a backup is binary, and standard output is a terminal. Redirect it, or name a file"};
