@@ -157,7 +157,9 @@ class Object(View, metaclass=_WithoutDict):
         structs: dict[str, type[Object]] = {}
         hints = _hints_of(cls)
         cls._declared = {field: _declared_of(cls, field) for field in hints}
-        cls._erase_wins = cls._erase_wins or erase_wins or any(one.cascade for one in cls._declared.values())
+        bases = [base for base in cls.__bases__ if issubclass(base, Object)]
+        erase_wins = erase_wins or any(base._erase_wins for base in bases)
+        cls._erase_wins = erase_wins or any(one.cascade for one in cls._declared.values())
         cls._forms = _forms_of(cls, hints, structs)
         cls._erase_wins = cls._erase_wins or any(form.rules.startswith(" unique") for form in cls._forms.values())
         _warn_of_ignored_members(cls)
@@ -175,7 +177,7 @@ class Object(View, metaclass=_WithoutDict):
                 setattr(cls, field, _ValueMember(type_of(cls), field, form))
             else:
                 setattr(cls, field, _Member(field, form))
-        _register(cls, sharded or cls._sharded)
+        _register(cls, sharded or next((base._sharded for base in bases if base._sharded), None))
 
     @classmethod
     def __get_pydantic_core_schema__(cls, _: object, handler: Any) -> Any:

@@ -466,3 +466,32 @@ def test_a_rule_for_old_data_reports_the_duplicates_and_guards_the_rest(caplog):
         dunlin.erase(node.get(After, email="alone"))
         node.create(After, "3", email="alone")
         assert [row.value for row in node.all(After).order_by("email")] == ["alone", "other", "same"]
+
+
+def test_a_class_inherits_its_options_from_any_base():
+    node = dunlin.Node()
+    talks = node.sharded("talks", shards=2)
+
+    class Titled(dunlin.Object):
+        title: str
+
+    class Erasable(dunlin.Object, erase_wins=True):
+        likes: dunlin.Counter
+
+    class Spread(dunlin.Object, sharded=talks):
+        size: int
+
+    class Talk(Titled, Erasable):
+        room: str
+
+    class Poster(Titled, Spread):
+        wall: str
+
+    with node:
+        node.create(Poster, "p", title="Flocks")
+        assert node.get(Poster, "p").title == "Flocks"
+        assert Poster._sharded is talks
+        talk = node.create(Talk, "t", title="Waders")
+        node.erase(talk)
+        with pytest.raises(dunlin.NotFound):
+            talk.likes += 1
