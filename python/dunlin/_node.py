@@ -172,9 +172,13 @@ class Node(Space, Decisions):
     def space(self, name: str) -> Space:
         """The space with this name: 1 to 512 bytes of UTF-8, and not beginning with "dunlin". It is made if it is new.
         """
-        space = self._one(lambda: Space(Part(self._life, lambda node: node.space(name))), "space", name)
-        self._life.spaces.add(name)
-        return space
+
+        def of(node: _native.Node) -> _native.Space:
+            space = node.space(name)
+            self._life.spaces.add(name)  # only a valid name, because the stop asks each of these spaces
+            return space
+
+        return self._one(lambda: Space(Part(self._life, of)), "space", name)
 
     @typed
     def sharded(self, name: str, *, shards: int = 256, copies: int = 3) -> Sharded:

@@ -295,3 +295,8 @@ def test_an_alarm_is_in_the_words_of_python(caplog):
     with caplog.at_level(logging.ERROR, "dunlin"), pytest.raises(dunlin.BadValue):
         dunlin.Node(listen="nowhere").start()
     assert "option listen 'nowhere'" in eventually(lambda: caplog.text)
+
+
+def test_a_wrong_name_of_a_space_does_not_fail_the_stop(tmp_path):
+    with dunlin.Node(data=tmp_path / "state") as node, pytest.raises(dunlin.BadValue, match="space ''"):
+        node.space("").receipt()
