@@ -18,6 +18,7 @@ from typing import Any, Literal, NamedTuple, TypeAlias
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
 
 from . import _native
+from ._arguments import require_argument
 from ._changes import _known_classes
 from ._errors import Error, error
 from ._forms import Form, ListForm
@@ -32,7 +33,6 @@ from ._values import (
     _Literal,
     _Uuid,
     inside_optional,
-    require_argument,
 )
 from ._waiting import Lasting, Steps, await_, wait
 
@@ -187,7 +187,9 @@ class _Inspector:
             return _problem(413, "A change has at most 1 MiB.")
         parts = urlsplit(target)
         if parts.path == "/inspector/rights":
-            return _json({"allowed": [name for name, _ in parse_qsl(parts.query, keep_blank_values=True) if may_write]})
+            wishes = dict(parse_qsl(parts.query, keep_blank_values=True))
+            is_ours = any(wishes.get(name, "").startswith("dunlin") for name in ("space", "type"))
+            return _json({"allowed": list(wishes) if may_write and not is_ours else []})
         found = yield from self._ask(request.method, target, request.headers, request.body)
         if parts.path != "/inspector/setup" or found.status != HTTPStatus.OK:
             return found

@@ -15,7 +15,6 @@ from typing import Annotated, Any, Literal, TypeAlias
 from uuid import UUID
 
 from . import _native
-from ._arguments import require_argument as require_argument  # noqa: PLC0414
 from ._arguments import shown
 from ._caller import is_adding, warn
 from ._plain import Marked, frozen
