@@ -19,6 +19,9 @@ import weakref
 from pathlib import Path
 from typing import IO, Literal, NamedTuple
 
+from . import _native
+from ._errors import Error
+
 _LOOPBACK = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}
 _STAND_IN = -1
 
@@ -128,6 +131,13 @@ class Slot:
 
     def identity(self) -> str:
         return _text_of(Path(f"{self.file()}.identity")).strip()
+
+    def node(self) -> str | None:
+        """The id of its node, unless the identity is missing or damaged."""
+        try:
+            return _native.node_of(self.identity())
+        except Error:
+            return None
 
     def erase(self) -> None:
         """For a member that has left. The mark goes last, so that a stand-in completes this after a crash."""

@@ -166,7 +166,7 @@ class Folder:
             return
         status = json.loads(node.status())
         known = {peer["node"] for peer in status["roster"] if peer["member"]} | {one["node"] for one in status["links"]}
-        if known <= {slot.identity() for slot in itertools.chain(*self.survey())}:
+        if known <= {slot.node() for slot in itertools.chain(*self.survey())}:
             open_private(self._path / "alone").close()
         else:
             (self._path / "alone").unlink(missing_ok=True)

@@ -294,6 +294,7 @@ void bind_jobs(nb::module_& m) {
 void bind_nodes(nb::module_& m) {
     auto c = bind_class<any_node>(m, "Node");
     m.def("make_node", make_node);
+    m.def("node_of", [](std::string const& identity_text) { return hex_of(identity::parse(identity_text).node()); });
     m.def("new_key", [] {
         machine_chance chance;
         return cluster_key::make(chance).text();

@@ -156,6 +156,14 @@ def test_a_reload_waits_longer_only_for_ports_that_other_machines_need(worker, m
     assert listen_after(11) == "0.0.0.0:7701"
 
 
+def test_workers_that_know_only_each_other_do_not_wait_for_their_ports(worker):
+    node, _ = worker(), worker()
+    eventually(lambda: len(members(node)) == 2)
+    folder = Folder(Path("state"), {"listen": "0.0.0.0:7700"}, None)
+    folder.note_company(node._life.node)
+    assert not folder._needs_named_ports()
+
+
 def test_a_reload_needs_no_further_port_and_a_restart_returns_to_the_named_ones(worker, monkeypatch):
     port = eventually(first_of_three_free_ports)
     listen = f"127.0.0.1:{port}"
