@@ -37,10 +37,12 @@ class gateway {
 
     /// Only the C++ type of a field says that it is a reference, unless it has a cascade.
     template <class T> void add_references() const {
-        for_each_field<T>([this]<class F, class Of>(char const* name, F Of::*) {
-            if constexpr (requires { requires described<typename F::target>; })
+        for_each_field<T>([this](char const* name, auto member) { this->add_if_reference<T>(name, member); });
+    }
+    template <class T, class F, class Of> void add_if_reference(char const* name, F Of::*) const {
+        if constexpr (requires { typename F::target; })
+            if constexpr (described<typename F::target>)
                 add_reference(public_name<T>(), name, public_name<typename F::target>());
-        });
     }
 
 public:

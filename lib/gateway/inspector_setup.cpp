@@ -115,7 +115,9 @@ awaitable<void> answer_rights(router const& of, request const& q, response& a) {
     if (t.why()) co_return a.problem(t.why());
     json::array allowed;
     for (auto const& one : wishes) {
+        auto const header = std::string(to_string(one.method)).append(q.header.substr(q.header.find(' ')));
         request later = q;
+        later.header = header; // the program gets the method from here
         later.method = one.method;
         later.target = one.path;
         bool is_allowed = of.token_allows(later);

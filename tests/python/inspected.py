@@ -33,11 +33,11 @@ class Essay(dunlin.Object, erase_wins=True):
     votes: dunlin.Map[str, dunlin.Counter]
 
 
-class Remark(dunlin.Object):
+class Critique(dunlin.Object):
     on: dunlin.Ref[Essay] = dunlin.field(cascade=True)
 
 
-class Score(dunlin.Object):
+class Ranked(dunlin.Object):
     points: dunlin.Indexed[int]
 
 
@@ -48,9 +48,9 @@ class Meter(dunlin.Object, sharded=node.sharded("meters", shards=4, copies=1)):
 
 @mail.work(attempts=1)
 def send(job):
-    if not dunlin.exists(node.open(Score, "mail works")):
+    if not dunlin.exists(node.open(Ranked, "mail works")):
         raise ValueError(job.payload)
-    node.open(Score, "sent").points = 1
+    node.open(Ranked, "sent").points = 1
 
 
 def fill():
@@ -60,11 +60,11 @@ def fill():
     for key, by, likes in [("a", ada, 2), ("b", bob, 3), ("c", ada, 1)]:
         essay = node.create(Essay, key, title=MARKUP, by=by, serial=2**63 - 2, tags={key, MARKUP}, due=due)
         essay.likes += likes
-        node.create(Remark, f"on {key}", on=essay)
+        node.create(Critique, f"on {key}", on=essay)
         node.create(Meter, key, number=likes, owner=by)
-    node.open(Score, "none").points = 0
+    node.open(Ranked, "none").points = 0
     for number in range(120):
-        side.open(Score, f"{number:03}").points = -number
+        side.open(Ranked, f"{number:03}").points = -number
     mail.push(MARKUP)
 
 

@@ -9,7 +9,7 @@ from urllib.parse import quote, urlencode, urljoin, urlsplit
 import dunlin
 import pytest
 from conftest import eventually
-from inspected import MARKUP, Editor, Essay, Meter, Remark, Score, fill, mail, right_in
+from inspected import MARKUP, Editor, Essay, Meter, Critique, Ranked, fill, mail, right_in
 from inspected import node as store
 
 inspector = dunlin.WsgiInspector(store, lambda environ: right_in(environ.get("HTTP_COOKIE", "")))
@@ -98,10 +98,10 @@ def test_only_the_requests_of_the_page_pass(filled):
 
 def test_it_sorts_and_filters_in_each_kind_of_space(filled):
     assert keys_at("/v1/main/Essay?order=likes") == keys_at("/v1/meters/Meter?order=number") == ["c", "a", "b"]
-    assert keys_at("/v1/side/Score?order=points&limit=2") == ["119", "118"]
+    assert keys_at("/v1/side/Ranked?order=points&limit=2") == ["119", "118"]
     assert keys_at("/v1/main/Essay?" + urlencode({"where.by": MARKUP})) == ["a", "c"]
     setup = ask("GET", "/inspector/setup")[1]
-    assert setup["references"]["Remark"] == {"on": {"type": "Essay", "cascade": True}}
+    assert setup["references"]["Critique"] == {"on": {"type": "Essay", "cascade": True}}
     assert setup["choices"]["Essay"] == {"stage": [["DRAFT", 1], ["PUBLIC", 2]]}
 
 
@@ -111,15 +111,15 @@ def test_changes_obey_the_rules(filled):
     assert ask("PATCH", "/v1/meters/Meter/a", {"op": "set", "path": "/number", "value": 2**62 + 1})[0] == 200
     assert (store.get(Editor, "bob").email, store.get(Meter, "a").number) == ("bob@example.org", 2**62 + 1)
     assert ask("DELETE", "/v1/main/Essay/a")[0] == ask("DELETE", "/v1/main/Editor/" + quote(MARKUP, safe=""))[0] == 204
-    eventually(lambda: store.all(Remark).count() == 2)
+    eventually(lambda: store.all(Critique).count() == 2)
     store.create(Editor, email="ada@example.org")
 
 
 def test_a_failed_job_runs_again(filled):
     [job] = eventually(mail.failed)
-    store.open(Score, "mail works").points = 1
+    store.open(Ranked, "mail works").points = 1
     assert ask("POST", "/v1/dunlin.queues/mail/retry", {"id": job.id})[0] == 204
-    eventually(lambda: store.open(Score, "sent").points)
+    eventually(lambda: store.open(Ranked, "sent").points)
 
 
 def test_a_worker_knows_classes_that_it_has_not_used():

@@ -71,7 +71,7 @@ as("read", "a table is sorted and filtered, and references are links", "objects/
     await user.seesKeys("b")
 })
 
-as("read", "named and sharded spaces are sorted too", "objects/side/Score?order=points", async (user) => {
+as("read", "named and sharded spaces are sorted too", "objects/side/Ranked?order=points", async (user) => {
     await user.sees(".objects tbody tr:first-child a", "119")
     await user.press("Next page")
     await user.sees(".objects tbody tr:first-child a", "069")
@@ -143,24 +143,24 @@ as("write", "a unique value stays unique", "object/main/Editor/bob", async (user
 
 as("write", "an erase asks first, and takes the children along", "object/main/Essay/c", async (user) => {
     await user.press("Erase")
-    await user.reads('Each Remark that refers to it in the field "on" is erased too.')
+    await user.reads('Each Critique that refers to it in the field "on" is erased too.')
     await user.picture("erase")
     await user.press("Cancel")
     await user.sees("dialog")
     await user.press("Erase")
     await user.press("Yes, erase it")
     await user.seesKeys("a", "b")
-    await user.press("Remark")
+    await user.press("Critique")
     await user.seesKeys("on a", "on b")
 })
 
 as("write", "a failed job runs again", "jobs", async (user) => {
     await user.sees("td[data-title=Payload]", markup)
     await user.picture("jobs")
-    await changeElsewhere("/v1/main/Score/mail%20works", {op: "set", path: "/points", value: 1})
+    await changeElsewhere("/v1/main/Ranked/mail%20works", {op: "set", path: "/points", value: 1})
     await user.press("Retry")
     await user.reads("will run again")
-    await user.go("object/main/Score/sent")
+    await user.go("object/main/Ranked/sent")
     await user.seesValue("points", "1")
 })
 
