@@ -37,7 +37,7 @@ class Critique(dunlin.Object):
     on: dunlin.Ref[Essay] = dunlin.field(cascade=True)
 
 
-class Ranked(dunlin.Object):
+class Tallied(dunlin.Object):
     points: dunlin.Indexed[int]
 
 
@@ -48,9 +48,9 @@ class Meter(dunlin.Object, sharded=node.sharded("meters", shards=4, copies=1)):
 
 @mail.work(attempts=1)
 def send(job):
-    if not dunlin.exists(node.open(Ranked, "mail works")):
+    if not dunlin.exists(node.open(Tallied, "mail works")):
         raise ValueError(job.payload)
-    node.open(Ranked, "sent").points = 1
+    node.open(Tallied, "sent").points = 1
 
 
 def fill():
@@ -62,9 +62,9 @@ def fill():
         essay.likes += likes
         node.create(Critique, f"on {key}", on=essay)
         node.create(Meter, key, number=likes, owner=by)
-    node.open(Ranked, "none").points = 0
+    node.open(Tallied, "none").points = 0
     for number in range(120):
-        side.open(Ranked, f"{number:03}").points = -number
+        side.open(Tallied, f"{number:03}").points = -number
     mail.push(MARKUP)
 
 

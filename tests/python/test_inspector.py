@@ -9,7 +9,17 @@ from urllib.parse import quote, urlencode, urljoin, urlsplit
 import dunlin
 import pytest
 from conftest import eventually
-from inspected import MARKUP, Editor, Essay, Meter, Critique, Ranked, fill, mail, right_in
+from inspected import (
+    MARKUP,
+    Critique,
+    Editor,
+    Essay,
+    Meter,
+    Tallied,
+    fill,
+    mail,
+    right_in,
+)
 from inspected import node as store
 
 inspector = dunlin.WsgiInspector(store, lambda environ: right_in(environ.get("HTTP_COOKIE", "")))
@@ -98,7 +108,7 @@ def test_only_the_requests_of_the_page_pass(filled):
 
 def test_it_sorts_and_filters_in_each_kind_of_space(filled):
     assert keys_at("/v1/main/Essay?order=likes") == keys_at("/v1/meters/Meter?order=number") == ["c", "a", "b"]
-    assert keys_at("/v1/side/Ranked?order=points&limit=2") == ["119", "118"]
+    assert keys_at("/v1/side/Tallied?order=points&limit=2") == ["119", "118"]
     assert keys_at("/v1/main/Essay?" + urlencode({"where.by": MARKUP})) == ["a", "c"]
     setup = ask("GET", "/inspector/setup")[1]
     assert setup["references"]["Critique"] == {"on": {"type": "Essay", "cascade": True}}
@@ -117,9 +127,9 @@ def test_changes_obey_the_rules(filled):
 
 def test_a_failed_job_runs_again(filled):
     [job] = eventually(mail.failed)
-    store.open(Ranked, "mail works").points = 1
+    store.open(Tallied, "mail works").points = 1
     assert ask("POST", "/v1/dunlin.queues/mail/retry", {"id": job.id})[0] == 204
-    eventually(lambda: store.open(Ranked, "sent").points)
+    eventually(lambda: store.open(Tallied, "sent").points)
 
 
 def test_a_worker_knows_classes_that_it_has_not_used():

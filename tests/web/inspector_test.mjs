@@ -71,7 +71,7 @@ as("read", "a table is sorted and filtered, and references are links", "objects/
     await user.seesKeys("b")
 })
 
-as("read", "named and sharded spaces are sorted too", "objects/side/Ranked?order=points", async (user) => {
+as("read", "named and sharded spaces are sorted too", "objects/side/Tallied?order=points", async (user) => {
     await user.sees(".objects tbody tr:first-child a", "119")
     await user.press("Next page")
     await user.sees(".objects tbody tr:first-child a", "069")
@@ -157,10 +157,10 @@ as("write", "an erase asks first, and takes the children along", "object/main/Es
 as("write", "a failed job runs again", "jobs", async (user) => {
     await user.sees("td[data-title=Payload]", markup)
     await user.picture("jobs")
-    await changeElsewhere("/v1/main/Ranked/mail%20works", {op: "set", path: "/points", value: 1})
+    await changeElsewhere("/v1/main/Tallied/mail%20works", {op: "set", path: "/points", value: 1})
     await user.press("Retry")
     await user.reads("will run again")
-    await user.go("object/main/Ranked/sent")
+    await user.go("object/main/Tallied/sent")
     await user.seesValue("points", "1")
 })
 
