@@ -1,4 +1,4 @@
-# The site that `./run docs` builds. Paths are those of the repository: see docs/site/pages.py.
+# The site that `./run docs` builds. Paths are those of the repository: see docs/site/source_pages.py.
 site_name: dunlin
 site_dir: build/docs
 strict: true
@@ -25,7 +25,7 @@ extra:
 
 extra_css: [assets/wide.css]
 
-hooks: [docs/site/pages.py, docs/site/cpp.py]
+hooks: [docs/site/source_pages.py, docs/site/cpp.py]
 
 plugins:
   - search:
