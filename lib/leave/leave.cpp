@@ -103,6 +103,8 @@ void node_leave::require_sound() const {
     if (state.is(node_health::removed)) throw boost::system::system_error(node_.spaces.removed_error());
     if (state.is(node_health::needs_restart)) refuse_leave(node_errc::bad_call, "it must be restarted first");
     if (!state.is(repair_stage::none)) refuse_leave(node_errc::bad_call, "its repair must end first");
+    if (node_.readiness() == readiness::wrong_key)
+        refuse_leave(node_errc::bad_call, "the other members refuse it; give it the key of the cluster");
 }
 
 // ---- handing over

@@ -130,6 +130,8 @@ class Life:
 
     def leave(self, timeout: float) -> Steps[None]:
         until = steady_time() + timeout
+        if not self.node and self._folder and not _is_testing:
+            self._folder.require_member()
         node = yield from self.started()
         if self._stand_ins:
             yield from self._stand_ins.leave(until)

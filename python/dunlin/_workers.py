@@ -117,6 +117,11 @@ class Folder:
         found = {slot: slot.holder() for slot in used}
         return [s for s, holder in found.items() if not holder], {s: holder for s, holder in found.items() if holder}
 
+    def require_member(self) -> None:
+        """Otherwise a leave would make a new member, and report that it has left."""
+        if not self._path.is_dir() or not any(slot.has_data() for slot in itertools.chain(*self.survey())):
+            raise error("bad_call", f"'{self._path}' has no data of a member; name the folder of the node that leaves")
+
     def other_workers(self) -> int:
         """How many run beside this one."""
         return len(_workers_in(self.survey()[1])) - bool(self.slot)

@@ -317,6 +317,27 @@ def test_a_machine_that_has_left_founds_no_second_cluster(worker, name):
     eventually(lambda: not list(Path("state").glob("*.peers")))
 
 
+def test_a_leave_with_a_wrong_folder_fails_and_adds_no_member(worker):
+    stays = worker("a", listen="127.0.0.1:0")
+    with pytest.raises(dunlin.BadCall, match="mistyped' has no data"):
+        dunlin.Node(data="mistyped", join=stays.address).leave(60)
+    assert not Path("mistyped").exists()
+    assert members(stays) <= {stays.id}
+
+
+@pytest.mark.parametrize("workers", [1, 2])
+def test_a_leave_without_the_key_fails_at_once(worker, workers):
+    subprocess.run([PROGRAMS / "dunlin", "key", "new", "key"], check=True, capture_output=True)
+    stays = worker("a", listen="127.0.0.1:0", key_file="key")
+    worker("b", join=stays.address, key_file="key")
+    goes = [worker(join=stays.address, key_file="key") for _ in range(workers)]
+    eventually(lambda: all(len(members(node)) == 2 + workers for node in goes))
+    for node in goes:
+        node.stop()
+    with pytest.raises(dunlin.BadCall, match="give it the key"):
+        worker(join=stays.address, sync_deadline=0.2).leave(20)
+
+
 def test_a_machine_stays_if_an_idle_slot_cannot_leave(worker):
     stays = worker("a", listen="127.0.0.1:0")
     goes = worker(join=stays.address)
