@@ -134,10 +134,13 @@ void connection::explain_unknown_type(std::vector<std::string> const& question, 
         return;
     auto const asked = type_in_question(question);
     if (!asked || asked->second.starts_with("dunlin")) return;
-    auto const listed = link_->await(dunlin::whole_answer(*link_->tool, {"types", asked->first}));
-    boost::system::error_code no_json;
-    auto const types = dunlin::parse_json(listed.text, no_json);
-    if (listed.failed || !types.is_array()) return;
+    auto const json_of = [this](std::vector<std::string> const& words) {
+        auto const reply = link_->await(dunlin::whole_answer(*link_->tool, words));
+        boost::system::error_code no_json;
+        return reply.failed ? boost::json::value() : dunlin::parse_json(reply.text, no_json);
+    };
+    auto const types = json_of({"types", asked->first});
+    if (!types.is_array()) return;
     std::string names;
     for (std::size_t shown = 0; auto const& one : types.get_array()) {
         auto const name = plain_text(one);
@@ -147,6 +150,17 @@ void connection::explain_unknown_type(std::vector<std::string> const& question, 
     }
     answer.text = error + (": the space '" + asked->first + "' has no such type as '" + asked->second + "'. ") +
                   (names.empty() ? "It has no types yet; --space names another space" : "Its types are " + names);
+    auto const sharded = json_of({"sharded"});
+    if (!sharded.is_object()) return;
+    for (auto const& one : sharded.get_object()) {
+        std::string const space(one.key());
+        auto const there = json_of({"types", space});
+        auto const is_asked = [&](auto const& type) { return plain_text(type) == asked->second; };
+        if (!there.is_array() || std::ranges::none_of(there.get_array(), is_asked)) continue;
+        answer.text =
+            error + (": '" + asked->second + "' is in the sharded space '" + space + "'; add --space " + space);
+        return;
+    }
 }
 
 dunlin::tool_reply connection::ask(std::vector<std::string> const& words) {

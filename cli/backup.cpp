@@ -106,6 +106,15 @@ part_reader source_of_backup(call const& c, std::vector<std::string>& warnings) 
                              ". Name the node or its data file first, and then the file for the backup");
 }
 
+/// Workers would take such a file for the data of a member.
+void refuse_name_of_slot(std::filesystem::path const& path) {
+    auto const stem = path.stem().string();
+    bool const is_of_slot = stem == "data" || stem.find_first_not_of("0123456789") == stem.npos;
+    if (is_of_slot && path.extension() == ".db" && is_file((path.parent_path() / "0.slot").string()))
+        throw std::runtime_error("'" + path.string() +
+                                 "' would be the data file of a Python worker; put the backup into another folder");
+}
+
 inventory write_backup(part_reader const& source, std::string const& path) {
     std::optional<dunlin::backup_writer> file;
     inventory taken;
@@ -165,6 +174,7 @@ inventory stream_backup(part_reader const& source) {
 int backup(call const& c) {
     catch_interrupts();
     auto const& path = c.words[1];
+    refuse_name_of_slot(path);
     std::vector<std::string> warnings;
     auto const source = source_of_backup(c, warnings);
     auto const taken = path == "-" ? stream_backup(source) : write_backup(source, path);

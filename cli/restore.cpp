@@ -188,6 +188,9 @@ int restore(call const& c) {
             "'restore' needs either --member, for a new member of the cluster that the backup is from, "
             "or --new-cluster, for the first node of a cluster of its own"};
     catch_interrupts();
+    if (is_backup(c.words[1]))
+        throw std::runtime_error("'" + c.words[1] +
+                                 "' is a backup, and was not touched; name the backup first, and then the new place");
     std::filesystem::path const named = c.words[1];
     if (c.words[1].ends_with('/')) std::filesystem::create_directories(named);
     auto const target = (std::filesystem::is_directory(named) ? named / "data.db" : named).string();
@@ -227,7 +230,8 @@ int restore(call const& c) {
     std::cerr << "A Python program takes the folder instead, in which the file must have the name data.db.\n";
     if (files.size() > 1)
         std::cerr << "The shards are in " << files.size() << " files, up to " << shown_text(files.back().second)
-                  << ". Let one node join with each. Move each file together with its .identity.\n";
+                  << ". Let one node join with each; Python workers take all files of their folder. Move each file "
+                     "together with its .identity.\n";
     if (is_new_cluster)
         std::cerr << "Then let the other nodes join, with empty folders.\n"
                      "Jobs are paused until `dunlin jobs start`.\n";

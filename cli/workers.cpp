@@ -84,8 +84,8 @@ std::vector<worker_slot> slots_in(std::string const& folder) {
 std::vector<key_source> possible_keys(std::string const& folder, key_source const& named) {
     auto const own = (files::path(folder) / "cluster.key").string();
     std::vector<key_source> all;
+    if (!named.file.empty()) all.push_back(named); // first, because a worker raises an alarm for each wrong key
     if (named.option != "--key-file" && files::exists(own)) all.push_back({"the key file", own});
-    if (!named.file.empty()) all.push_back(named);
     if (named.option != "--key-file" || named.file.empty()) all.push_back({named.option, ""});
     return all;
 }

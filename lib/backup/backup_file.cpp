@@ -56,6 +56,8 @@ backup_head read_head(std::string const& path, std::istream& in, hasher<32>& sum
         return sum.update(bytes), bytes;
     };
     auto const magic = next(backup_magic.size());
+    if (is_first && (magic.starts_with("\x1f\x8b") || magic.starts_with("\x28\xb5\x2f\xfd")))
+        fail_backup(path, "is no backup as it is; unpack it first, with gzip or zstd");
     if (magic != sharded_magic && (magic != backup_magic || !is_first))
         fail_backup(path, is_first ? "is no backup; make one with `dunlin backup`" : "is damaged; use another backup");
     backup_head head;

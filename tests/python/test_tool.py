@@ -1,5 +1,6 @@
 """The tool takes a Python folder, the files of stopped nodes, and pipes (docs/tool.md)."""
 
+import gzip
 import json
 import os
 import pty
@@ -193,6 +194,17 @@ def test_the_folder_of_another_user_is_named():
     shutil.copytree(RELEASED / "folder-1", "state")
     Path("state/0.slot").chmod(0)
     assert "as the user who owns it" in refusal("status", "state")
+
+
+def test_slips_with_shards_and_backups_are_named(worker):
+    worker(sharded=True).do("visit('a')")
+    assert "add --space wide" in refusal("get", "state/", "Page", "a")
+    assert "another folder" in refusal("backup", "state/", "state/5.db")
+    assert not Path("state/5.db").exists()
+    run("backup", "state/", "state/good.backup")
+    assert "name the backup first" in refusal("restore", "new/", "state/good.backup", "--new-cluster")
+    Path("packed").write_bytes(gzip.compress(Path("state/good.backup").read_bytes()))
+    assert "unpack it" in refusal("restore", "packed", "new/", "--new-cluster")
 
 
 def test_the_files_of_killed_workers_are_merged(worker):
