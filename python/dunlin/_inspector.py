@@ -178,7 +178,8 @@ class _Inspector:
 
     def _answer_target(self, request: _Request, target: str, *, may_write: bool) -> Steps[_Answer]:
         if not _is_from_own_page(request):
-            return _problem(403, "Only the inspector's own page may send this. A proxy must pass on the header Host.")
+            why = "Only the inspector's own page may send this: Origin must match Host, which a proxy must pass on."
+            return _problem(403, why)
         if request.method != "GET" and not may_write:
             return _problem(403, "You may only read.")
         if request.method not in _TARGETS or not re.fullmatch(_TARGETS[request.method], target, re.ASCII):
