@@ -250,7 +250,9 @@ class file_reader {
                 note_gap(needs_all,
                          "'" + path_ + "' lacks " + std::to_string(missing) + " of the " +
                              std::to_string(shards.count) + " shards of '" + name + "'",
-                         "Name a running member, or a folder with the files of enough members (docs/tool.md)");
+                         purpose_ != file_purpose::backup && only_.empty()
+                             ? "Name a running member or a folder with the files of enough members, or add --space main"
+                             : "Name a running member, or a folder with the files of enough members (docs/tool.md)");
             if (records.common.is_restoring)
                 note_gap(needs_all, "the restore of '" + name + "' has not ended, so objects are missing",
                          "Start the cluster, and see `dunlin health`");

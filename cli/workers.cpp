@@ -1,12 +1,14 @@
 #include "workers.hpp"
 #include "terminal.hpp"
 #include <boost/json.hpp>
+#include <dunlin/lib/backup/backup_file.hpp>
 #include <dunlin/net/error.hpp>
 #include <dunlin/net/explain.hpp>
 #include <fcntl.h>
 #include <filesystem>
 #include <fstream>
 #include <iostream>
+#include <set>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -67,16 +69,21 @@ worker_slot read_slot(files::path const& folder, int number) {
     return slot;
 }
 
-std::vector<worker_slot> slots_in(std::string const& folder) {
+std::vector<worker_slot> used_slots(std::string const& folder) {
     constexpr int slots_max = 1024;
     if (::access(folder.c_str(), X_OK) != 0) fail_to_read(folder);
     std::vector<worker_slot> all;
     for (int number = 0; number < slots_max; ++number)
         if (auto slot = read_slot(folder, number); slot.has_data || slot.runs) all.push_back(std::move(slot));
+    return all;
+}
+
+std::vector<worker_slot> slots_in(std::string const& folder) {
+    auto all = used_slots(folder);
     if (all.empty())
         throw std::runtime_error("'" + folder +
-                                 "' is a folder without data files. Name the folder that the program gives to "
-                                 "dunlin.Node(data=...), or the address of a node");
+                                 "' is a folder without data files of Python workers. Name the folder that the program "
+                                 "gives to dunlin.Node(data=...), or the address of a node");
     return all;
 }
 
@@ -120,9 +127,17 @@ key_source greet_worker(worker_slot const& slot, std::vector<key_source> const& 
 } // namespace
 
 std::vector<std::string> files_of_workers(std::string const& folder) {
-    std::vector<std::string> all;
-    for (auto const& slot : slots_in(folder)) all.push_back(slot.file);
-    return all;
+    std::set<std::string> all;
+    for (auto const& slot : used_slots(folder)) all.insert(slot.file);
+    if (!files::exists(files::path(folder) / "0.slot")) // no worker has used it, so the files may have any name
+        for (auto const& one : files::directory_iterator(folder))
+            if (one.path().extension() == ".db" && one.is_regular_file() && !dunlin::is_backup(one.path()))
+                all.insert(one.path());
+    if (all.empty())
+        throw std::runtime_error("'" + folder +
+                                 "' is a folder without data files. Name a data file, a folder with files whose names "
+                                 "end in .db, or the address of a node");
+    return {all.begin(), all.end()};
 }
 
 bool is_in_use(std::string const& file) {
@@ -153,12 +168,12 @@ void find_worker(command const& of, std::string& word, call& c, bool takes_files
     bool const is_folder = files::is_directory(word);
     auto const folder =
         is_folder ? word : (files::path(word).has_parent_path() ? files::path(word).parent_path() : ".").string();
+    if (takes_files && is_folder && std::ranges::none_of(used_slots(folder), &worker_slot::runs)) return;
     auto slots = slots_in(folder);
     if (!is_folder)
         std::erase_if(slots,
                       [&](auto const& s) { return files::path(s.path).filename() != files::path(word).filename(); });
     auto const running = std::ranges::find_if(slots, &worker_slot::runs);
-    if (running == slots.end() && takes_files && is_folder) return;
     if (running == slots.end())
         throw std::runtime_error("no worker of '" + word +
                                  "' runs. Start the program; only backup, export, schema and verify work without it");

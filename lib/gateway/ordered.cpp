@@ -93,7 +93,7 @@ struct ordered_list::wish {
                                       : "selected") +
                  " by " + names +
                  ": the program allows that with gateway::order_by(), and `dunlin serve` with --index. Or add `scan`, "
-                 "which reads all objects.");
+                 "which reads all objects. If an index has several fields, name them all, and order by the last.");
         return nullptr;
     }
 

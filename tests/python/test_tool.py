@@ -260,11 +260,15 @@ def test_a_backup_of_files_has_all_shards_or_fails(worker):
 
     assert "of the 8 shards of 'wide'" in refusal("backup", "state/0.db", "backup")
     assert "of the 8 shards of 'wide'" in refusal("backup", "state/0.db", "-")
-    assert "of the 8 shards of 'wide'" in refusal("export", "state/0.db", "-")
+    assert "add --space main" in refusal("export", "state/0.db", "-")
     assert visits("state/0.db", "--space=main") == {("main", "home"): 2}
     assert "of the 8 shards of 'wide'" in answer("verify", "state/0.db")["warnings"][0]
     assert os.listdir() == ["state"]
 
+    Path("gathered").mkdir()
+    for file in Path("state").glob("*.db*"):
+        shutil.copy(file, f"gathered/node{file.name}")
+    assert visits("gathered") == expected
     assert answer("backup", "state", "backup")["warnings"] == []
     run("restore", "backup", "new/", "--new-cluster")
     assert visits("new") == expected  # before its first start

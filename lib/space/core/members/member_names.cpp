@@ -27,7 +27,7 @@ member_match match_member(std::string_view beginning, std::vector<node_id> const
     if (all.size() == 1) return {all.front(), {}};
     if (all.size() > 1) return {{}, "may be any of" + names + ": give more of the id"};
     if (std::any_of(removed.begin(), removed.end(), matches)) return {{}, "was removed before"};
-    return {{}, "is not known here: give the beginning of an id that `dunlin status` shows in \"roster\""};
+    return {{}, "is not known here: give the beginning of its id, not its name; `dunlin members` shows both"};
 }
 
 } // namespace dunlin
