@@ -71,11 +71,17 @@ std::uint64_t store_file::log_bytes_kept() {
     std::uint64_t const budget = std::min(options_.log_budget_bytes, reserve_.log_bytes_max(before_.log_bytes));
     std::uint64_t const least = options_.thresholds.log_bytes_least;
     if (now_.log_bytes <= std::min(least, budget)) return budget;
-    use all(connection_->all_pages), unused(connection_->free_pages);
-    if (step(all) != SQLITE_ROW || step(unused) != SQLITE_ROW) return budget;
-    auto used = std::uint64_t(all.integer(0) - unused.integer(0)) * page_bytes;
-    auto of_log = room_of_log();
-    return std::min(budget, std::max<std::uint64_t>(least, 2 * (used - std::min(used, of_log))));
+    // SQLite compiles a pragma again for each use. So it is not asked while only the log grows.
+    auto& c = *connection_;
+    auto const changes = std::uint64_t(sqlite3_total_changes64(c.db)) - now_.next_row;
+    if (c.object_changes != changes) {
+        use all(c.all_pages), unused(c.free_pages);
+        if (step(all) != SQLITE_ROW || step(unused) != SQLITE_ROW) return budget;
+        auto const used = std::uint64_t(all.integer(0) - unused.integer(0)) * page_bytes;
+        c.object_bytes = used - std::min(used, room_of_log());
+        c.object_changes = changes;
+    }
+    return std::min(budget, std::max(least, 2 * c.object_bytes));
 }
 
 /// Cuts the oldest rows while the log is above its budget, or while they are too old. Never cuts above the checkpoint
