@@ -97,6 +97,13 @@ function(dunlin_ahead target)
   endif()
 endfunction()
 
+# The files of a unity batch share the work on headers and templates. Users get smaller batches than the tests do, because
+# these need less memory and can use more cores.
+set(batch_size 22)
+if(DUNLIN_TESTS AND NOT DUNLIN_INSTALL)
+  set(batch_size 33)
+endif()
+
 # Defines the library dunlin_NAME from all sources in FOLDER. The remaining arguments are the libraries that it links.
 function(dunlin_layer name folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${layers}/${folder}/*.cpp)
@@ -107,7 +114,7 @@ function(dunlin_layer name folder)
   target_include_directories(dunlin_${name} PUBLIC $<BUILD_INTERFACE:${dunlin_include}> $<BUILD_INTERFACE:${dunlin_compat}>
     $<INSTALL_INTERFACE:include>)
   target_compile_features(dunlin_${name} PUBLIC cxx_std_20)
-  set_target_properties(dunlin_${name} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE 13
+  set_target_properties(dunlin_${name} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE ${batch_size}
     DEFINE_SYMBOL "" # so static and shared libraries can be made of the same objects
     OPTIMIZE_DEPENDENCIES ${is_part} # with make, no layer waits until the one below is compiled
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} # before 1.0 a minor version may break
@@ -134,7 +141,6 @@ endif()
 dunlin_layer(crdt crdt PUBLIC Boost::headers Boost::json)
 dunlin_layer(net net PUBLIC dunlin_crdt Threads::Threads PRIVATE sodium::sodium)
 dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE ${sqlite} zstd::zstd)
-set_target_properties(dunlin_lib PROPERTIES UNITY_BUILD_BATCH_SIZE 20) # it has five times as many files as the others
 set(linked dunlin_lib) # the library that dunlin_program links
 if(NOT simulator STREQUAL dunlin_lib)
   dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE ${sqlite})
@@ -181,7 +187,7 @@ if(TARGET CLI11::CLI11)
   else()
     target_compile_definitions(dunlin PRIVATE DUNLIN_WITHOUT_GATEWAY)
   endif()
-  set_target_properties(dunlin dunlin_table PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE 20)
+  set_target_properties(dunlin dunlin_table PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE ${batch_size})
   if(DUNLIN_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     target_compile_options(dunlin PRIVATE -Wno-subobject-linkage -Wno-shadow)
     target_compile_options(dunlin_table PRIVATE -Wno-subobject-linkage -Wno-shadow)

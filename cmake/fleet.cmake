@@ -1,7 +1,7 @@
 # The example of docs/sharding.md, and its test with a cluster that grows and shrinks.
 dunlin_program(fleet examples/fleet/fleet.cpp)
 target_link_libraries(fleet PRIVATE dunlin_gateway)
-add_dependencies(quick fleet)
+add_dependencies(extended fleet)
 
 dunlin_test(long fleet_grows_and_shrinks python3 -B ${PROJECT_SOURCE_DIR}/tests/soak/fleet_test.py $<TARGET_FILE:fleet>
   $<TARGET_FILE:dunlin>)

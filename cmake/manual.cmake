@@ -7,6 +7,6 @@ string(REGEX MATCH "<!-- fragment: stopped -->\n```cpp\n([^`]*)```" block "${pag
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/tutorial_service.cpp CONTENT "${CMAKE_MATCH_1}" @ONLY)
 dunlin_program(tutorial_service ${PROJECT_BINARY_DIR}/tutorial_service.cpp)
 set_target_properties(tutorial_service PROPERTIES EXCLUDE_FROM_ALL ON)
-add_dependencies(long tutorial_service dunlin)
-dunlin_test(long tutorial bash ${PROJECT_SOURCE_DIR}/tests/tutorial.sh $<TARGET_FILE:tutorial_service> $<TARGET_FILE:dunlin> ${tutorial})
+add_dependencies(quick tutorial_service dunlin)
+dunlin_test(quick tutorial bash ${PROJECT_SOURCE_DIR}/tests/tutorial.sh $<TARGET_FILE:tutorial_service> $<TARGET_FILE:dunlin> ${tutorial})
 set_tests_properties(tutorial PROPERTIES TIMEOUT 300)

@@ -4,7 +4,7 @@
 #   tests/released/released_test.cpp   released_tests: these programs still run, and files of that release still open
 #   tests/released/upgrade_test.cpp    upgrade_tests: old nodes of each release, built from git history, run with current nodes
 dunlin_files(programs tests/released/*/*.cpp)
-dunlin_test_program(released_tests tests/released/released_test.cpp)
+dunlin_test_program(extended released_tests tests/released/released_test.cpp)
 dunlin_gtest_program(upgrade_tests tests/released/upgrade_test.cpp)
 
 # The upgrades of a release are divided into parts that run side by side, also while the next release is compiled.

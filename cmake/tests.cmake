@@ -26,16 +26,17 @@
 # Any other source file in these folders is linked into each program of its folder.
 #
 # CTest runs the tests. The label of a test decides when it runs (see CMakePresets.json and ./run):
-#   quick      in the quick build, before each commit; the GoogleTest tests with this label also run under ASan
+#   quick      in the quick build, before each commit
+#   extended   in the quick build, in .ci/run: what takes much longer to compile than to run, like the programs of the manual
 #   long       in the quick build: suites named heavy_*, and programs that run for a long time
 #   sanitized  only under ASan: tests that look for invalid memory accesses
-# Each label has a target of the same name, which builds its tests. The target `test_programs` builds those quick tests that
-# also run under ASan. Examples and snippets do not, because the test programs call the same functions.
+# Each label has a target of the same name, which builds its tests. The GoogleTest programs of the first two labels also
+# run under ASan; the target `test_programs` builds them. Examples and snippets do not, because the test programs call the same functions.
 enable_testing()
 include(GoogleTest)
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
-foreach(label quick long sanitized test_programs)
+foreach(label quick extended long sanitized test_programs)
   add_custom_target(${label})
 endforeach()
 
@@ -66,15 +67,15 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   set(batch_flags -Wno-subobject-linkage -Wno-shadow)
 endif()
 
-# With DUNLIN_UNITY, the sources of the target are compiled four at a time. They must not define the same name.
+# With DUNLIN_UNITY, the sources of the target are compiled in batches. They must not define the same name.
 function(dunlin_batches target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE 4)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE ${batch_size})
   if(DUNLIN_UNITY)
     target_compile_options(${target} PRIVATE ${batch_flags})
   endif()
 endfunction()
 
-# dunlin_test_batches(OUT NAME SOURCES...): SOURCES, with generated batches of at most 20 files in place of the *_test.cpp.
+# dunlin_test_batches(OUT NAME SOURCES...): SOURCES, with generated batches of at most 32 files in place of the *_test.cpp.
 # tests/one_unit.sh says which names must differ. The files in `alone` would affect the others.
 set(alone tests/crdt/print_test.cpp tests/crdt/struct_test.cpp)
 function(dunlin_test_batches out name)
@@ -84,7 +85,7 @@ function(dunlin_test_batches out name)
   set(sources ${ARGN})
   list(REMOVE_ITEM sources ${tests})
   list(LENGTH tests count)
-  math(EXPR batches "(${count} + 19) / 20")
+  math(EXPR batches "(${count} + 31) / 32")
   math(EXPR size "(${count} + ${batches} - 1) / ${batches}")
   math(EXPR last "${count} - 1")
   foreach(first RANGE 0 ${last} ${size})
@@ -126,8 +127,8 @@ function(dunlin_relinked_program name)
   target_sources(${name} PRIVATE ${objects})
 endfunction()
 
-# dunlin_test_program(NAME SOURCES...): defines a GoogleTest program, and registers each of its tests with CTest.
-function(dunlin_test_program name)
+# dunlin_test_program(LABEL NAME SOURCES...): defines a GoogleTest program, and registers each of its tests with CTest.
+function(dunlin_test_program label name)
   if(DUNLIN_TEST_OBJECTS AND name IN_LIST large_programs)
     dunlin_relinked_program(${name})
   else()
@@ -140,8 +141,8 @@ function(dunlin_test_program name)
     list(FILTER parts INCLUDE REGEX "TARGET_OBJECTS")
     file(GENERATE OUTPUT ${name}.objects CONTENT "$<TARGET_OBJECTS:${name}>;${parts}")
   endif()
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX ${name}/ TEST_FILTER "-heavy_*:*/heavy_*" PROPERTIES LABELS quick)
-  add_dependencies(quick ${name})
+  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX ${name}/ TEST_FILTER "-heavy_*:*/heavy_*" PROPERTIES LABELS ${label})
+  add_dependencies(${label} ${name})
   add_dependencies(test_programs ${name})
   foreach(file ${ARGN})
     if(file MATCHES "_test\\.cpp$")
@@ -180,11 +181,11 @@ foreach(folder crdt net lib sim)
     dunlin_batches(${folder}_parts)
     set(parts $<TARGET_OBJECTS:${folder}_parts>)
   endif()
-  dunlin_test_program(${folder}_tests ${tests} ${parts})
+  dunlin_test_program(quick ${folder}_tests ${tests} ${parts})
 endforeach()
 
 dunlin_files(tests tests/cli/*_test.cpp)
-dunlin_test_program(cli_tests ${tests} $<TARGET_OBJECTS:dunlin_table>)
+dunlin_test_program(quick cli_tests ${tests} $<TARGET_OBJECTS:dunlin_table>)
 
 # tidy_tests reads the whole tree once for all of its tests, so CTest runs it as a single test.
 dunlin_gtest_program(tidy_tests tests/tidy_test.cpp tests/tidy_rules_test.cpp)
@@ -308,13 +309,13 @@ add_dependencies(long lobby)
 set_tests_properties(demo PROPERTIES RUN_SERIAL ON)
 
 dunlin_files(tests examples/*_test.cpp)
-dunlin_test_program(examples_tests ${tests})
+dunlin_test_program(quick examples_tests ${tests})
 dunlin_files(examples examples/*.cpp)
 list(FILTER examples EXCLUDE REGEX "(_test|/lobby|/demo[a-z_]*)\\.cpp$")
 foreach(file ${examples})
   get_filename_component(name ${file} NAME_WE)
   dunlin_program(${name} ${file})
-  add_dependencies(quick ${name})
+  add_dependencies(extended ${name})
 endforeach()
 dunlin_test(long leaderboard_of_a_million leaderboard)
 

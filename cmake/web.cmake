@@ -13,7 +13,7 @@ endfunction()
 dunlin_files(tests js/test/*_test.js)
 dunlin_web_test(quick js_with_fakes node ${tests})
 dunlin_web_test(quick js_with_nodes npm tests/web/nodes_test.mjs)
-dunlin_web_test(quick js_package npm tests/web/package_test.mjs)
+dunlin_web_test(extended js_package npm tests/web/package_test.mjs)
 dunlin_web_test(long js_in_chromium chromium tests/web/browser_test.mjs)
 dunlin_web_test(long js_behind_nginx chromium,nginx tests/web/nginx_test.mjs)
 set_tests_properties(js_in_chromium js_behind_nginx PROPERTIES RUN_SERIAL ON) # they depend on timing

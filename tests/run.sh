@@ -17,7 +17,7 @@ tested() {
     # ThreadSanitizer of g++ 12 needs the addresses of a kernel with fewer random bits.
     if [ "$1" = tsan ] && setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
     # Many quick tests wait for the system, and none depends on timing.
-    if [[ $tests = quick || $tests = asan_layers ]]; then at_once=$((jobs + jobs / 2)); fi
+    if [[ $tests = quick || $tests = extended || $tests = asan_layers ]]; then at_once=$((jobs + jobs / 2)); fi
     if [ "$tests" = upgrades ]; then at_once=12; fi # see cmake/released.cmake
     ${launcher[@]+"${launcher[@]}"} ctest --preset "$tests" -j "$at_once" 2>&1 </dev/null | tee "$log" | without_passed || true
     count "$log" "build/$1/Testing/Temporary/LastTest.log"
@@ -48,7 +48,7 @@ timed() { # WHAT COMMAND...
 }
 
 asan_layers_tests() {
-    built quick quick # it has the objects of the large test programs
+    built quick quick extended # it has the objects of the large test programs
     tested asan_layers asan_layers test_programs
 }
 
@@ -56,7 +56,7 @@ long_tests() {
     (ensure_clang clang-tidy-19 clang-tidy-19) || true # without it, the tests that need it fail
     (ensure_tools) || true                             # without them, the tests that need them are skipped
     if command -v apt-get >/dev/null; then (install_missing absent chromium) || true; fi
-    timed 'many seeds, real processes, clang-tidy' tested long quick quick long
+    timed 'many seeds, real processes, clang-tidy' tested long quick quick extended long
     part ./run tests hosts
     timed 'every way to install and link' tested links quick dunlin
     timed 'the quick tests, under ASan and UBSan' asan_layers_tests

@@ -13,7 +13,7 @@ namespace asio = boost::asio;
 namespace http = boost::beast::http;
 
 namespace {
-boost::beast::string_view beast_text(std::string_view t) { return {t.data(), t.size()}; }
+boost::beast::string_view for_beast(std::string_view t) { return {t.data(), t.size()}; }
 
 std::string_view plain_text(boost::beast::string_view t) { return {t.data(), t.size()}; }
 
@@ -96,7 +96,7 @@ awaitable<gateway::response> gateway::handle(request q, asio::ip::tcp::endpoint 
         a.problem(501, "The server of this program does not pass on connections. It can do so with gateway::serve().");
     response out(http::status::ok, q.version());
     out.result(a.status);
-    for (auto& [name, value] : a.headers) out.insert(beast_text(name), beast_text(value));
+    for (auto& [name, value] : a.headers) out.insert(for_beast(name), for_beast(value));
     out.keep_alive(q.keep_alive());
     if (a.header("Cache-Control").empty()) out.set(http::field::cache_control, "no-store");
     out.set("X-Content-Type-Options", "nosniff");
