@@ -85,6 +85,8 @@ int refound_shards(call const& c);
 int drain(call const& c);
 /// What `dunlin shards list` has about the sharded space that the second argument names. Throws if there is none.
 boost::json::object ask_about_sharded(connection& node, call const& c);
+/// Waits while holders of that space are away only because their removal has not ended. Throws after a minute.
+void await_removed_holders(connection& node, call const& c);
 // transfer_commands.cpp
 int copy_type(call const& c);
 int restore_shards(call const& c);

@@ -54,6 +54,21 @@ std::string state_of_sharded(json::value const& one) {
     return one.at("written") == true ? "in use" : "never written";
 }
 
+bool has_removed_holder(connection& node, std::string const& name) {
+    auto const listed = node.ask({"sharded"}); // 0.3 cannot
+    auto const all = listed.failed ? json::object() : json::parse(listed.text).as_object();
+    auto const* const one = all.if_contains(name);
+    if (!one || one->at("holders_away") == 0) return false;
+    auto const status = node.json({"status", "quick"});
+    return std::ranges::any_of(one->at("nodes").as_array(), [&](json::value const& holder) {
+        auto const is_in = [&](char const* list) {
+            return std::ranges::any_of(status.at(list).as_array(),
+                                       [&](json::value const& n) { return n.at("node") == holder.at("node"); });
+        };
+        return holder.at("answers") == false && (is_in("being_removed") || !is_in("roster"));
+    });
+}
+
 int print_sharded_list(call const& c, json::value const& all) {
     if (c.wants_json) return print_json(all);
     table spaces({"SHARDED SPACE", "SHARDS", "COPIES", "NODES", "AWAY", "STATE"});
@@ -76,6 +91,17 @@ json::object ask_about_sharded(connection& node, call const& c) {
         throw std::runtime_error("the cluster has no sharded space '" + c.words[1] +
                                  "'; `dunlin shards list` shows them");
     return one->as_object();
+}
+
+void await_removed_holders(connection& node, call const& c) {
+    if (!has_removed_holder(node, c.words[1])) return;
+    std::cerr << "Waiting until the removal of a holder has ended.\n";
+    auto const until = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    for (progress shown; has_removed_holder(node, c.words[1]); shown.show("waiting")) {
+        if (std::chrono::steady_clock::now() > until)
+            throw std::runtime_error("the removal has not ended, so nothing was changed; see `dunlin health`");
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
 }
 
 int list_sharded(call const& c) { return print_sharded_list(c, c.connect().json({"sharded"})); }
@@ -131,6 +157,7 @@ int shards(call const& c) {
 
 int refound_shards(call const& c) {
     auto node = c.connect();
+    await_removed_holders(node, c);
     auto const begun = node.json({"refound", c.words[1]});
     auto const listed = node.ask({"sharded"}); // 0.3 cannot
     auto const all = listed.failed ? json::object() : json::parse(listed.text).as_object();

@@ -138,6 +138,7 @@ int restore_shards(call const& c) {
     auto const &name = c.words[1], &backup = c.words[2];
     catch_interrupts();
     auto node = c.connect();
+    await_removed_holders(node, c);
     auto state = ask_about_sharded(node, c);
     if (state["holders_away"] != 0)
         throw std::runtime_error("the holders of " + plain_text(state["holders_away"]) +

@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import urllib.error
 import urllib.request
@@ -172,6 +173,23 @@ def test_lost_shards_come_back_from_a_backup(servers):
     first.run("erase", "item", "k1", "--space=s")
     assert "--again" in first.run("shards restore", "s", "backup", status=1)
     assert first.count() == 199
+
+
+def test_a_restore_waits_for_a_removal_that_has_not_ended(servers):
+    first, second, lost = servers.grow(3, "s:32:1")
+    first.fill("s", 50)
+    first.run("backup", "backup")
+    gone = lost.run("status", "--quick")["node"]
+    lost.stop()
+    second.process.send_signal(signal.SIGSTOP)  # the removal needs its report
+    first.run("remove", gone, "--force")
+    words = [PROGRAMS / "dunlin", "shards", "restore", first.address, "s", "backup"]
+    with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as restoring:
+        said = restoring.stderr.readline()
+        second.process.send_signal(signal.SIGCONT)
+        assert "removal" in said
+        assert restoring.wait(120) == 0, restoring.stderr.read()
+    eventually(lambda: first.count() == 50)
 
 
 def test_a_restore_takes_no_foreign_backup_and_shows_until_it_has_ended(servers):
