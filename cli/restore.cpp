@@ -145,6 +145,7 @@ void found_new_cluster(std::string const& database, std::uint64_t id, backup_hea
         node.await([&](auto done) { node->body()->context.tasks.spawn(purge_file(node->body()->parts, 0), done); });
     } catch (purge_obstacle const& e) { throw std::runtime_error("the new node cannot be made, because " + e.why); }
     node.require_sound();
+    node->body()->file.store()->write(meta_write{meta_restored_as, hex_of(node->id())});
     for (auto const& [name, held] : closed) node.await([&](auto done) { node->space(name).close(done); });
     node.await([&](auto done) { node->stop(done); });
 }

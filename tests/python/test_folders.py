@@ -9,7 +9,7 @@ from pathlib import Path
 
 import dunlin
 import pytest
-from conftest import PROGRAMS
+from conftest import PROGRAMS, eventually
 
 
 class Account(dunlin.Object):
@@ -57,6 +57,20 @@ def test_a_data_file_that_no_worker_uses_is_named(caplog):
     assert tool("restore", "nightly", "new/other.db", "--new-cluster").returncode == 0
     with dunlin.Node(data="new"):
         assert "['other.db']" in caplog.text
+
+
+@pytest.mark.usefixtures("_nightly")
+@pytest.mark.parametrize("has_identity", [True, False])
+def test_a_restored_file_that_was_moved_without_its_identity_is_named(has_identity, caplog):
+    assert tool("restore", "nightly", "new", "--new-cluster").returncode == 0
+    if not has_identity:
+        Path("new/data.db.identity").unlink()
+    for _ in range(2):
+        with dunlin.Node(data="new") as node:
+            assert node.open(Account, "ada").cents == 100
+    if not has_identity:
+        eventually(lambda: "was restored with another" in caplog.text)
+    assert caplog.text.count("was restored with another") == (not has_identity)
 
 
 @pytest.mark.usefixtures("_nightly")

@@ -194,6 +194,7 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     began_empty_ = !found->run;
     auto const own = hex_of(id());
     if (node_id n; found->leaving.starts_with(own) && read_hex(found->leaving.substr(own.size()), n)) heir_ = n;
+    if (!found->restored_as.empty()) check_restored(found->restored_as);
     if (found->cluster) cluster_ = found->cluster;
     auto run = number_after(std::max(found->run, run_before_), node_.seams.clock.wall_now());
     if (node_.outside && node_.outside->run) run = node_.outside->run;
@@ -201,6 +202,17 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     write_number(meta_run, run);
     trust_.opened(*found, id(), is_simulated() ? std::string() : path_);
     co_return found;
+}
+
+/// The shards and rights of a restored file belong to the identity that the restore has made. A node without links says
+/// nothing, because the tool opens copies of files in that way.
+void data_file::check_restored(std::string const& owner) {
+    store_->write(meta_write{meta_restored_as, {}});
+    if (owner == hex_of(id()) || node_.is_unlinked()) return;
+    node_.alarm({alarm_kind::setting,
+                 name() + " was restored with another .identity file, so its shards and rights belong to a member that "
+                          "never answers; restore the backup again, and move both files together",
+                 severity::error});
 }
 
 /// Scans the file. If the store moves it aside, this goes on with an empty one.

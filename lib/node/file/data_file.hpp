@@ -103,6 +103,7 @@ private:
 
     void enter(stage next);
     store_options file_options() const;
+    void check_restored(std::string const& owner);
     void write_number(std::uint32_t key, std::uint64_t number);
     awaitable<std::shared_ptr<file_content>> read();
     void was_moved_aside(file_content const& old, std::string const& to);
