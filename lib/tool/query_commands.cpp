@@ -57,7 +57,9 @@ awaitable<std::string> run_query_of_tool(query_scope in, std::string name, boost
     using boost::asio::use_awaitable;
     using boost::system::error_code;
     auto const* const type = service::declared_type(in, name);
-    if (!type) throw refusal("the program of this node has not declared the type '" + printable(name) + "'");
+    if (!type)
+        throw refusal("the program of this node has not declared the type '" + printable(name) +
+                      "', or not yet used it; let it call declare() at its start");
     query_body what(in, *type, plan_of_tool(*type, asked));
     what.with_json = asked.contains("objects");
     if (asked.contains("count")) {

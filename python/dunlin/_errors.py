@@ -97,8 +97,8 @@ _CODES: dict[type[Error], tuple[str, ...]] = {
 _CLASSES = {code: kind for kind, codes in _CODES.items() for code in codes}
 
 
-def error(code: str, text: str) -> Error:
-    made = _CLASSES.get(code, Error)(text)
+def error(code: str, text: str, kind: type[Error] | None = None) -> Error:
+    made = (kind or _CLASSES.get(code, Error))(text)
     made.code = code
     if isinstance(made, _AboutObject) and (named := re.match(r"([^ .]+)(?:\.(\S+))? ", text)):
         made.type = named[1]
@@ -111,4 +111,5 @@ def error_for(message: bytes, subject: bytes) -> Error:
     text = message.decode(errors="replace")
     name, _, rest = text.partition(": ")
     code, text = (name.rpartition(".")[2], rest) if name.startswith("dunlin.") else ("", text)
-    return error(code, in_python(f"{subject.decode(errors='replace')}: {text}" if subject else text))
+    kind = Error if name == "dunlin.net.not_found" else None  # of a host, not of an object
+    return error(code, in_python(f"{subject.decode(errors='replace')}: {text}" if subject else text), kind)

@@ -73,7 +73,8 @@ awaitable<web::response> answer_request(std::shared_ptr<mounted> to, std::string
     try {
         co_await route_request(*to, reader.found(), a);
     } catch (boost::system::system_error const& e) { a.problem(e); } catch (std::runtime_error const& e) {
-        a.problem(400, e.what()); // a holder has refused the change
+        bool const is_taken = std::string_view(e.what()).starts_with("dunlin.node.taken: ");
+        a.problem(is_taken ? 409 : 400, e.what()); // a holder has refused the change
     }
     co_return a;
 }

@@ -117,7 +117,7 @@ def test_it_sorts_and_filters_in_each_kind_of_space(filled):
 
 def test_changes_obey_the_rules(filled):
     assert ask("PATCH", "/v1/main/Editor/bob", {"op": "set", "path": "/email", "value": "ada@example.org"})[0] == 409
-    assert ask("PATCH", "/v1/meters/Meter/a", {"op": "set", "path": "/number", "value": 3})[0] == 400
+    assert ask("PATCH", "/v1/meters/Meter/a", {"op": "set", "path": "/number", "value": 3})[0] == 409
     assert ask("PATCH", "/v1/meters/Meter/a", {"op": "set", "path": "/number", "value": 2**62 + 1})[0] == 200
     assert (store.get(Editor, "bob").email, store.get(Meter, "a").number) == ("bob@example.org", 2**62 + 1)
     assert ask("DELETE", "/v1/main/Essay/a")[0] == ask("DELETE", "/v1/main/Editor/" + quote(MARKUP, safe=""))[0] == 204

@@ -281,6 +281,11 @@ def test_a_message_names_the_argument(node):
             slip()
 
 
+def test_an_unknown_host_is_no_missing_object():
+    error = _errors.error_for(b"dunlin.net.not_found: no host has this name", b"")
+    assert (type(error), error.code) == (dunlin.Error, "not_found")
+
+
 def test_a_stopped_node_has_one_text():
     with dunlin.Node(data="state") as node:
         item = node.open(Item, "a")
