@@ -54,9 +54,14 @@ std::string state_of_sharded(json::value const& one) {
     return one.at("written") == true ? "in use" : "never written";
 }
 
+/// Empty at a node of release 0.3, which cannot list them.
+json::object sharded_spaces_at(connection& node) {
+    auto const listed = node.ask({"sharded"});
+    return listed.failed ? json::object() : json::parse(listed.text).as_object();
+}
+
 bool has_removed_holder(connection& node, std::string const& name) {
-    auto const listed = node.ask({"sharded"}); // 0.3 cannot
-    auto const all = listed.failed ? json::object() : json::parse(listed.text).as_object();
+    auto const all = sharded_spaces_at(node);
     auto const* const one = all.if_contains(name);
     if (!one || one->at("holders_away") == 0) return false;
     auto const status = node.json({"status", "quick"});
@@ -159,8 +164,7 @@ int refound_shards(call const& c) {
     auto node = c.connect();
     await_removed_holders(node, c);
     auto const begun = node.json({"refound", c.words[1]});
-    auto const listed = node.ask({"sharded"}); // 0.3 cannot
-    auto const all = listed.failed ? json::object() : json::parse(listed.text).as_object();
+    auto const all = sharded_spaces_at(node);
     auto const* const one = all.if_contains(c.words[1]);
     if (one && one->at("restoring") == true) node.json({"sharded", c.words[1], "not-restoring"});
     if (!one || one->at("holders_away") == 0) return print_json(begun);

@@ -84,7 +84,7 @@ struct store_connection : store_handle {
     int wal_frames = 0; // WAL frames that a checkpoint still has to copy
     /// The number of frames in the WAL after the last commit. It is 0 if that commit wrote nothing.
     int log_frames = 0;
-    /// What the file had besides the log, after so many changes of other rows.
+    /// The bytes of the file outside the log, and how many rows had changed, besides new log rows, when that was read.
     std::uint64_t object_bytes = 0;
     std::optional<std::uint64_t> object_changes;
     std::optional<parent_only> files;

@@ -175,7 +175,8 @@ def test_lost_shards_come_back_from_a_backup(servers):
     assert first.count() == 199
 
 
-def test_a_restore_waits_for_a_removal_that_has_not_ended(servers):
+@pytest.mark.parametrize("command", ["restore", "refound"])
+def test_lost_shards_wait_for_a_removal_that_has_not_ended(servers, command):
     first, second, lost = servers.grow(3, "s:32:1")
     first.fill("s", 50)
     first.run("backup", "backup")
@@ -183,13 +184,16 @@ def test_a_restore_waits_for_a_removal_that_has_not_ended(servers):
     lost.stop()
     second.process.send_signal(signal.SIGSTOP)  # the removal needs its report
     first.run("remove", gone, "--force")
-    words = [PROGRAMS / "dunlin", "shards", "restore", first.address, "s", "backup"]
+    words = [PROGRAMS / "dunlin", "shards", command, first.address, "s", *(["backup"] if command == "restore" else [])]
     with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as restoring:
         said = restoring.stderr.readline()
         second.process.send_signal(signal.SIGCONT)
         assert "removal" in said
         assert restoring.wait(120) == 0, restoring.stderr.read()
-    eventually(lambda: first.count() == 50)
+    if command == "restore":
+        eventually(lambda: first.count() == 50)
+    else:
+        eventually(lambda: first.count() in range(1, 50))
 
 
 def test_a_restore_takes_no_foreign_backup_and_shows_until_it_has_ended(servers):

@@ -10,7 +10,7 @@ namespace dunlin {
 
 /// A key of the table `meta`, beside those of stored_space.hpp: the ids of a node that leaves and of its heir, in hex.
 constexpr std::uint32_t meta_leaving = 26;
-/// Another one: the id of the node for which a restore has made the file, in hex. Empty after its first start.
+/// A key of `meta`: the id of the node for which a restore has made the file, in hex. Empty after the first start.
 constexpr std::uint32_t meta_restored_as = 27;
 
 /// The name that a dropped space gets in the file. It looks like that of staging rows, which older releases skip.
