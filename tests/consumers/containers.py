@@ -177,6 +177,7 @@ def check_compose(folder, dunlin):
                 node.process.wait()
 
 
-with tempfile.TemporaryDirectory() as temporary:
+# The user of a container may not be allowed to enter TMPDIR.
+with tempfile.TemporaryDirectory(dir="/tmp" if IS_ROOT else None) as temporary:
     {"image": check_image, "compose": check_compose}[sys.argv[1]](Path(temporary), *sys.argv[2:])
 print("ok")
