@@ -30,10 +30,7 @@ def ask(program: servers.Server, command: str) -> str:
 
 
 def free_ports(count: int) -> list[int]:
-    ports: set[int] = set()
-    while len(ports) < count:
-        ports.add(servers.free_port())
-    return list(ports)
+    return [servers.free_port() for _ in range(count)]
 
 
 class Deciders(ABC):

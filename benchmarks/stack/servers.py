@@ -19,6 +19,7 @@ START_LIMIT = 30  # seconds
 POSTGRES = "/usr/lib/postgresql/*/bin/postgres"
 REDIS = "/usr/bin/redis-check-rdb"  # it is the server too, if it is called by that name
 TICKS = os.sysconf("SC_CLK_TCK")
+RESERVED: list[socket.socket] = []
 
 
 class Failed(Exception):
@@ -56,9 +57,11 @@ def run_in_folder(prefix, parent, work):
 
 
 def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
+    """The port stays bound, so the kernel gives it to nobody else. A server can still listen there."""
+    RESERVED.append(held := socket.socket())
+    held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    held.bind(("127.0.0.1", 0))
+    return held.getsockname()[1]
 
 
 def wait_for_port(port, server):

@@ -1,3 +1,4 @@
+import contextlib
 import json
 import os
 import socket
@@ -13,6 +14,7 @@ import pytest
 
 TOP = Path(__file__).resolve().parents[2]
 PROGRAMS = Path(os.environ.get("DUNLIN_PROGRAMS", TOP / "build/quick"))
+RESERVED = contextlib.ExitStack()
 
 
 def eventually(is_done, seconds=60):
@@ -24,9 +26,16 @@ def eventually(is_done, seconds=60):
     return result
 
 
-def free_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
+def free_port(wanted=0):
+    """The port stays bound, so the kernel gives it to nobody else. A server can still listen there."""
+    held = RESERVED.enter_context(socket.socket())
+    held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    held.bind(("127.0.0.1", wanted))
+    return held.getsockname()[1]
+
+
+def pytest_unconfigure():
+    RESERVED.close()
 
 
 def listens(port):

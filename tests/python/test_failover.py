@@ -19,9 +19,7 @@ def tool(*words):
 
 @pytest.fixture
 def voters():
-    addresses = set()
-    while len(addresses) < 3:
-        addresses.add(f"127.0.0.1:{free_port()}")
+    addresses = [f"127.0.0.1:{free_port()}" for _ in range(3)]
     nodes = [dunlin.Node(data=f"n{k}", listen=a, founders=",".join(addresses)) for k, a in enumerate(addresses)]
     with contextlib.ExitStack() as stack:
         for node in nodes:

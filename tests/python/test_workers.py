@@ -57,10 +57,11 @@ def files(folder="state"):
 def first_of_three_free_ports():
     port = free_port()
     try:
-        with socket.create_server(("127.0.0.1", port + 1)), socket.create_server(("127.0.0.1", port + 2)):
-            return port
+        free_port(port + 1)
+        free_port(port + 2)
     except OSError:
         return None
+    return port
 
 
 def stand_ins(node):
