@@ -317,6 +317,8 @@ public:
     void congested(peer_number p, bool is, instant now, actions& out);
 
     void receive(peer_number from, space_message&& content, instant now, actions& out);
+    /// In place of receive(), while the space cannot be read. Answers a request with `busy`, and ignores all else.
+    void decline(peer_number from, space_message const& content, actions& out);
     void tick(instant now, chance& random, actions& out);
     /// When tick() wants to be called.
     instant next_tick() const;

@@ -4,6 +4,14 @@
 
 namespace dunlin {
 
+/// Without an answer, the peer would ask nobody else until its deadline has passed.
+void replication::decline(peer_number from, space_message const& content, actions& out) {
+    auto const* const p = find(from);
+    auto const* const pull = std::get_if<word::pull>(&content);
+    if (!p || (!pull && !std::holds_alternative<word::state_pull>(content))) return;
+    send(*p, word::busy{pull ? pull->ticket : 0, std::chrono::milliseconds(100)}, out);
+}
+
 void replication::on(peer& p, word::pull& w, instant, actions& out) {
     auto reading = std::count_if(peers_.begin(), peers_.end(), [](auto& x) { return x.reading != 0; });
     if (p.reading || std::size_t(reading) >= bounds_.reads)

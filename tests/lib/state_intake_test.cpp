@@ -34,6 +34,23 @@ TEST_F(taken_state, is_joined_with_the_rows_of_the_space) {
     EXPECT_FALSE(wants_state());
 }
 
+// After a restore, all nodes take states from each other. One that got no answer would wait for ten seconds.
+TEST_F(taken_state, makes_the_space_say_that_it_is_busy_until_it_is_joined) {
+    add_row("a");
+    begin_join(stage_state());
+    space.sent.clear();
+    space.receive(word::pull{7, {}, 1000});
+    space.receive(word::state_pull{0, "first"});
+    space.receive(word::digest{});
+    auto const answers = space.take_sent<word::busy>();
+    ASSERT_EQ(answers.size(), 2U);
+    EXPECT_EQ(answers[0].ticket, 7U);
+    EXPECT_EQ(answers[1].ticket, 0U);
+    EXPECT_TRUE(space.sent.empty());
+    space.wait([&] { return space.state().is(rows_stage::matching); });
+    EXPECT_FALSE(space.chunks().empty());
+}
+
 // A space drops the deltas for an unknown object. So its row lacks changes, even if it can be read again. The object
 // must therefore stay unknown until a state arrives that has all these changes.
 TEST_F(taken_state, leaves_an_object_unknown_if_it_lacks_entries_that_the_object_had) {

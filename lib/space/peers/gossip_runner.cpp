@@ -131,7 +131,12 @@ void gossip_runner::receive(peer_number from, space_message&& content) {
     // Gossip fetches the entries of an ignored message later. But a peer of release 0.2 does not repeat `closed`, and
     // the link is useless without it.
     bool const is_allowed = context_.state.allows(activity::messages);
-    if (!is_allowed && !std::holds_alternative<word::closed>(content)) return;
+    if (!is_allowed && !std::holds_alternative<word::closed>(content)) {
+        if (context_.state.is(run_stage::shut_out)) return;
+        machine_->decline(from, content, actions_);
+        if (rare_path<"gossip: a request comes while the rows are rewritten">(!actions_.empty())) act();
+        return;
+    }
     rare_path<"closing: a peer names its closings during a join">(!is_allowed);
     run([&](auto& m, auto& out) {
         m.receive(from, std::move(content), context_.now(), out);
