@@ -224,11 +224,16 @@ int restore(call const& c) {
         put_in_place(database, to);
         targets.emplace_back(json_name(to));
     }
+    std::filesystem::path const file = target;
+    bool const suits_python = file.filename() == "data.db";
+    auto const python_data = file.has_parent_path() ? file.parent_path().string() : ".";
     std::cerr << "Restored the backup of " << time_text(head.made)
               << ". Start a node with DUNLIN_DATA=" << shown_text(target)
+              << (suits_python ? " (in Python: " + shown_text(python_data) + "/)" : "")
               << (is_new_cluster ? ", and without DUNLIN_JOIN.\n"
                                  : ". It is a new member. If it replaces one, `dunlin remove` that.\n");
-    std::cerr << "A Python program takes the folder instead, in which the file must have the name data.db.\n";
+    if (!suits_python)
+        std::cerr << "A Python program takes the folder instead, in which the file must have the name data.db.\n";
     if (files.size() > 1)
         std::cerr << "The shards are in " << files.size() << " files, up to " << shown_text(files.back().second)
                   << ". Let one node join with each; Python workers take all files of their folder. Move each file "

@@ -168,8 +168,10 @@ int refound_shards(call const& c) {
     auto const* const one = all.if_contains(c.words[1]);
     if (one && one->at("restoring") == true) node.json({"sharded", c.words[1], "not-restoring"});
     if (!one || one->at("holders_away") == 0) return print_json(begun);
-    std::cerr << "dunlin: the holders of " << plain_text(one->at("holders_away"))
-              << " shards are away, but still members; start them, or use `dunlin remove --force` first\n";
+    std::cerr << "dunlin: " << plain_text(begun.at("shards")) << " shards have begun again. The holders of "
+              << plain_text(one->at("holders_away"))
+              << " more are away, but still members (see `dunlin members`); start them, or use `dunlin remove --force` "
+                 "and repeat this command\n";
     print_json(begun);
     return 1;
 }

@@ -244,7 +244,9 @@ class file_reader {
             if (!only_.empty() && name != only_) continue;
             bool const needs_all = purpose_ != file_purpose::check;
             if (missing && lacks_identity_)
-                note_gap(needs_all, "it is not known which shards of '" + name + "' are complete in '" + path_ + "'",
+                note_gap(needs_all,
+                         "it is not known which shards of '" + name + "' are complete in '" + path_ +
+                             "', because an .identity file is missing",
                          "Put the .identity file of each data file beside it");
             else if (missing)
                 note_gap(needs_all,

@@ -17,6 +17,7 @@ from ._dispatcher import Dispatcher, log
 from ._errors import Error, TimedOut, error
 from ._slots import Holder, Slot
 from ._waiting import Pause, Steps, steady_time
+from ._wording import in_python
 from ._workers import Folder
 
 _LOOK_EVERY = 0.2
@@ -57,6 +58,7 @@ class _StandIn:
                 yield from self._result(node.start())
                 self.slot.publish(node.address(), is_stand_in=True)
                 self.node = node
+                self._report_own_file(node)
                 yield from self._serve(node)
             except (Error, OSError) as caught:
                 failure = caught
@@ -68,6 +70,12 @@ class _StandIn:
                 self.slot.erase()
             elif failure:
                 raise failure
+
+    def _report_own_file(self, node: _native.Node) -> None:
+        """Other alarms would repeat those of the worker."""
+        for alarm in json.loads(node.status())["alarms"]:
+            if self.slot.file().name in alarm["text"]:
+                log.warning("%s", in_python(alarm["text"]))
 
     def _serve(self, node: _native.Node) -> _Polled:
         due = steady_time() + (0 if self.slot.path("leaving").exists() else _LEAVE_AFTER)

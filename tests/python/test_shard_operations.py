@@ -196,6 +196,16 @@ def test_lost_shards_wait_for_a_removal_that_has_not_ended(servers, command):
         eventually(lambda: first.count() in range(1, 50))
 
 
+def test_a_later_file_of_a_restore_is_named_if_it_lacks_its_identity(servers, caplog):
+    first, _ = servers.grow(2, "s:32:1")
+    first.fill("s", 50)
+    first.run("backup", "backup")
+    subprocess.run([PROGRAMS / "dunlin", "restore", "backup", "new/", "--new-cluster"], check=True)
+    Path("new/data.db.2.identity").unlink()
+    with dunlin.Node(data="new"):
+        eventually(lambda: "data.db.2' was restored with another .identity" in caplog.text, 30)
+
+
 def test_a_restore_takes_no_foreign_backup_and_shows_until_it_has_ended(servers):
     first, lost = servers.grow(2, "s:32:1")
     first.fill("s", 50)

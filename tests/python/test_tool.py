@@ -278,6 +278,7 @@ def test_a_backup_of_files_has_all_shards_or_fails(worker):
 
     Path("state/1.db.identity").unlink()
     assert ".identity" in refusal("backup", "state", "backup")
+    assert b".identity" in run("verify", "state").stdout
     assert visits("backup") == expected
 
 

@@ -85,7 +85,8 @@ std::string founding::obstacle() const {
         return "this node has join addresses, and has not reached another member. If it is the only one, start it "
                "without them";
     return "this node has not found its cluster, and these addresses have not answered: " + address_list(missing) +
-           ". Start those nodes, or correct the addresses. For a new cluster, most of them are enough after a minute";
+           ". Start those nodes, or correct the addresses or the key. For a new cluster, most of them are enough after "
+           "a minute";
 }
 
 void founding::write(after_change const& next) {
