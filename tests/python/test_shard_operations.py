@@ -196,6 +196,23 @@ def test_lost_shards_wait_for_a_removal_that_has_not_ended(servers, command):
         eventually(lambda: first.count() in range(1, 50))
 
 
+def test_refound_says_what_it_has_done_while_other_holders_are_away(servers):
+    first, lost, away = servers.grow(3, "s:32:1")
+    first.fill("s", 50)
+    gone = lost.run("status", "--quick")["node"]
+    lost.stop()
+    first.run("remove", gone, "--force")
+    eventually(lambda: first.run("shards list")["s"]["without_holder"])
+    away.stop()
+    eventually(lambda: first.run("shards list")["s"]["holders_away"])
+    words = [PROGRAMS / "dunlin", "shards", "refound", first.address, "s"]
+    done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
+    begun = json.loads(done.stdout)["shards"]
+    assert done.returncode == 1
+    assert begun > 0
+    assert f"{begun} shards have begun again" in done.stderr
+
+
 def test_a_later_file_of_a_restore_is_named_if_it_lacks_its_identity(servers, caplog):
     first, _ = servers.grow(2, "s:32:1")
     first.fill("s", 50)
