@@ -132,7 +132,6 @@ void gossip_runner::receive(peer_number from, space_message&& content) {
     // the link is useless without it.
     bool const is_allowed = context_.state.allows(activity::messages);
     if (!is_allowed && !std::holds_alternative<word::closed>(content)) {
-        if (context_.state.is(run_stage::shut_out)) return;
         machine_->decline(from, content, actions_);
         if (rare_path<"gossip: a request comes while the rows are rewritten">(!actions_.empty())) act();
         return;
