@@ -5,6 +5,7 @@
 #include "../json/time_text.hpp"
 #include "../set.hpp"
 #include "applying.hpp"
+#include "plain_operation.hpp"
 #include "type_ops.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
@@ -56,6 +57,11 @@ std::vector<operation> operations_in(boost::json::value const& from) {
 }
 
 std::vector<operation> read_operations(std::string_view json) {
+    if (auto plain = read_plain_operation(json)) {
+        std::vector<operation> all;
+        all.push_back(std::move(*plain));
+        return all;
+    }
     std::string problem;
     unsigned char memory[1024]; // enough for a few operations, which then need no allocations while they are parsed
     boost::json::monotonic_resource there(memory, sizeof memory);
@@ -134,6 +140,7 @@ void applying::no_argument() const {
 }
 
 std::int64_t applying::integer() const {
+    if (auto const* const whole = argument().if_int64()) return *whole;
     auto text = argument().if_string();
     if (text && time_from_text(*text)) fail(shown(what_.name) + " takes a whole number, not the time " + shown(*text));
     return decoder(value('i')).i();

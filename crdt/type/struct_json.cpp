@@ -3,6 +3,7 @@
 #include "applying.hpp"
 #include "struct.hpp"
 #include <algorithm>
+#include <boost/container/small_vector.hpp>
 #include <boost/json/value.hpp>
 #include <map>
 #include <set>
@@ -11,7 +12,7 @@ namespace dunlin {
 
 void struct_ops::to_json(void const* v, boost::json::value& out) const {
     auto& o = out.emplace_object();
-    std::vector<member const*> declared;
+    boost::container::small_vector<member const*, 16> declared;
     for (auto& m : members_)
         if (m.id) declared.push_back(&m);
     std::sort(declared.begin(), declared.end(), [](auto a, auto b) { return a->number < b->number; });

@@ -5,6 +5,7 @@
 // Each input runs on a replica that has the C++ struct and on one that does not. A refused operation must change
 // nothing. Other nodes must accept the changes of an operation, and the resulting state must load again.
 #include "parts.hpp"
+#include <dunlin/crdt/json/parse_json.hpp>
 #include <dunlin/crdt/type/operation.hpp>
 
 namespace {
@@ -47,13 +48,21 @@ bool changes(rig::replica& by, rig::replica& other, std::vector<operation> const
 } // namespace
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
+    std::string_view const text(reinterpret_cast<char const*>(data), size);
     std::vector<operation> all;
     try {
-        all = read_operations(std::string_view(reinterpret_cast<char const*>(data), size));
+        all = read_operations(text);
     } catch (boost::system::system_error const& e) {
         must(e.code() == crdt_errc::bad_operation, "an error that is not about the operation");
         return -1;
     }
+    std::string problem;
+    auto const tree = read_json(text, problem);
+    must(problem.empty(), "operations were read from text that is not JSON");
+    auto const is_same = [](operation const& a, operation const& b) {
+        return a.path == b.path && a.name == b.name && a.argument == b.argument;
+    };
+    must(std::ranges::equal(all, operations_in(tree), is_same), "the text and its tree have different operations");
     static struct_ops const nothing("every");
     rig::replica with(rig::writer(1), {&declared()}, 0, &schema()), without(rig::writer(2), {&nothing}, 2, &schema());
     auto first = with.turn([&] { sampled::change(with.get<sampled::every>(), 1); });
