@@ -37,9 +37,7 @@ void store::open(store_options options, std::shared_ptr<store_sink> sink,
 
 void store::stop(std::function<void()> done) { core_->stop(std::move(done)); }
 
-void store::write(store_write write, std::function<void(write_result const&)> done) {
-    core_->submit(std::move(write), std::move(done));
-}
+void store::write(store_write write, write_callback done) { core_->submit(std::move(write), std::move(done)); }
 
 void store::hurry() { core_->hurry(); }
 

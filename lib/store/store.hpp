@@ -43,6 +43,7 @@
 #include "store_names.hpp"
 #include "store_rows.hpp"
 #include "store_runner.hpp"
+#include "write_callback.hpp"
 
 namespace dunlin {
 
@@ -82,7 +83,7 @@ public:
     /// with disk_full.
     void stop(std::function<void()> done);
 
-    void write(store_write write, std::function<void(write_result const&)> done = {});
+    void write(store_write write, write_callback done = {});
     /// Commits what is queued without delay, because somebody waits for it.
     void hurry();
     /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.

@@ -17,13 +17,13 @@ void store::core::answer_refused() {
     deliver(
         [refused = std::make_shared<std::vector<queued>>(std::move(refused)), result] {
             for (auto& one : *refused)
-                if (one.done) one.done(result);
+                if (one.done) one.done.call(result);
         },
         n);
 }
 
 void store::core::answer_all_writes(error_code error) {
-    std::vector<std::function<void(write_result const&)>> answers;
+    std::vector<write_callback> answers;
     for (auto& one : waiting_) {
         queued_bytes_ -= one.bytes;
         if (one.done) answers.push_back(std::move(one.done));
@@ -35,8 +35,8 @@ void store::core::answer_all_writes(error_code error) {
     result.error = error;
     auto n = answers.size();
     deliver(
-        [answers = std::move(answers), result] {
-            for (auto& done : answers) done(result);
+        [all = std::make_shared<decltype(answers)>(std::move(answers)), result] {
+            for (auto& done : *all) done.call(result);
         },
         n);
 }

@@ -263,7 +263,7 @@ bool store::core::commit_from_queue(bool frugal) {
 
 void store::core::after_commit(commit_result const& result, std::size_t count) {
     first_row_ = result.first_row;
-    std::vector<std::pair<std::function<void(write_result const&)>, write_result>> answers;
+    std::vector<std::pair<write_callback, write_result>> answers;
     answers.reserve(count);
     std::size_t bytes = 0;
     auto end = waiting_.begin() + std::ptrdiff_t(count);
@@ -280,8 +280,8 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
     if (answers.empty()) return;
     auto n = answers.size();
     deliver(
-        [answers = std::move(answers)] {
-            for (auto& [done, outcome] : answers) done(outcome);
+        [all = std::make_shared<decltype(answers)>(std::move(answers))] {
+            for (auto& [done, outcome] : *all) done.call(outcome);
         },
         n);
 }

@@ -8,6 +8,7 @@
 #include "store.hpp"
 #include "store_opener.hpp"
 #include <atomic>
+#include <boost/container/deque.hpp>
 #include <deque>
 #include <limits>
 #include <mutex>
@@ -23,16 +24,18 @@ public:
     using read_job = std::function<completion(store_file* file, error_code error)>;
     struct queued {
         store_write write;
-        std::function<void(write_result const&)> done;
+        write_callback done;
         std::size_t bytes = 0;
-        std::shared_ptr<void> until_final{}; // the storage thread drops it when the outcome is final
+        std::shared_ptr<void> until_final; // the storage thread drops it when the outcome is final
+
+        queued(store_write&& w, write_callback&& then, std::size_t size, std::shared_ptr<void> kept = {})
+            : write(std::move(w)), done(std::move(then)), bytes(size), until_final(std::move(kept)) {}
     };
 
     core(any_io_executor executor, clock& clock) : executor_(std::move(executor)), clock_(clock) {}
 
     // ---- any thread (store_queue.cpp)
-    void submit(store_write write, std::function<void(write_result const&)> done,
-                std::shared_ptr<void> until_final = {});
+    void submit(store_write&& write, write_callback&& done, std::shared_ptr<void> until_final = {});
     void submit(read_job job);
     /// Unlike other reads, this one runs before all writes that are submitted later.
     void submit_before_writes(read_job job);
@@ -86,6 +89,9 @@ private:
         std::function<void(error_code, store_summary)> done;
     };
     class naming_sink;
+    /// A std::deque would allocate for every second write, and another thread would have to free that memory.
+    using write_queue =
+        boost::container::deque<queued, void, boost::container::deque_options_t<boost::container::block_size<32>>>;
 
     bool run_control();
     bool run_reads();
@@ -126,7 +132,7 @@ private:
     clock& clock_;
 
     mutable std::mutex mutex_;
-    std::deque<queued> arrived_;        // under mutex_: queued writes that no step has taken yet
+    write_queue arrived_;               // under mutex_: queued writes that no step has taken yet
     nanoseconds commit_delay_{};        // under mutex_
     std::size_t delayed_bytes_ = 0;     // under mutex_: the size of arrived_ if all of it may wait, and else 0
     nanoseconds delayed_until_{};       // under mutex_: when delayed_bytes_ are committed
@@ -155,7 +161,7 @@ private:
     name_collector collector_;
     std::weak_ptr<store_snapshot const> snapshot_;
     int last_pages_ = 64; // how many more pages the name collector may read while the store stops
-    std::deque<queued> waiting_;
+    write_queue waiting_;
     std::vector<write_result> results_;
     commit_result committed_;    // the result of committing the first `unanswered_` writes in waiting_
     std::size_t unanswered_ = 0; // committed writes whose answers wait until the file is known to be at its path

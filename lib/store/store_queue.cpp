@@ -44,8 +44,7 @@ void store::core::expect_answer() {
     if (answers_due_++ == 0) work_ = boost::asio::prefer(executor_, boost::asio::execution::outstanding_work.tracked);
 }
 
-void store::core::submit(store_write write, std::function<void(write_result const&)> done,
-                         std::shared_ptr<void> until_final) {
+void store::core::submit(store_write&& write, write_callback&& done, std::shared_ptr<void> until_final) {
     auto bytes = bytes_of(write);
     auto object = object_of(write);
     std::optional<nanoseconds> due_within;
@@ -63,7 +62,7 @@ void store::core::submit(store_write write, std::function<void(write_result cons
         if (may_wait && !delayed_bytes_) delayed_until_ = clock_.steady_now() + commit_delay_;
         delayed_bytes_ = may_wait ? delayed_bytes_ + bytes : 0;
         queued_bytes_ += bytes;
-        arrived_.push_back({std::move(write), std::move(done), bytes, std::move(until_final)});
+        arrived_.emplace_back(std::move(write), std::move(done), bytes, std::move(until_final));
     }
     if (due_within) runner->wake_within(*due_within);
 }

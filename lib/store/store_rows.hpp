@@ -14,6 +14,7 @@
 //         refused with too_large.
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
+#include "../../crdt/bytes/inline_bytes.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../tuning/thresholds.hpp"
 #include "index_rows.hpp"
@@ -77,7 +78,7 @@ constexpr std::uint32_t greatest_number(name_kind kind) {
 /// A series of entries, encoded as it is sent to peers. The store puts consecutive series into one log row.
 struct log_write {
     entry_span span;
-    std::string bytes;
+    inline_bytes<112> bytes;
 };
 /// The whole state of an object. It replaces what was stored, and ends the quarantine of the object.
 struct state_write {

@@ -50,7 +50,7 @@ public:
     }
     /// Queues the write, and calls then(write_result) later. If the state allows no write, the result is
     /// `operation_canceled`.
-    template <class F> void write(store_write what, F then) {
+    template <class F> void write(store_write&& what, F then) {
         if (context_.state.allows(activity::write)) return store_->write(std::move(what), answer(std::move(then)));
         context_.post([then = std::move(then)]() mutable {
             then(write_result{make_error_code(boost::system::errc::operation_canceled)});

@@ -63,7 +63,7 @@ void space_log::write(writer_id const& w, std::uint64_t position) {
     bytes.bytes(i.body); // as series::add() would have done, but without a copy
     written_bytes_ += bytes.size();
     entry_span span{file_.number(), codec_.number_of(w), one.first, one.first};
-    file_.write(log_write{span, bytes.take()}, [this, position](write_result const& r) { entry_saved(position, r); });
+    file_.write(log_write{span, bytes.view()}, [this, position](write_result const& r) { entry_saved(position, r); });
     // A node of an older release does not say when it waits for copies.
     if (is_half_full() || !context_.cluster.older_nodes.empty()) hurry();
 }
