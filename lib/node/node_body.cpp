@@ -236,8 +236,9 @@ std::vector<sharded_stats> node_body::shard_figures() const {
 bool node_body::names_sharded(std::string_view name) const {
     if (!sharded_) return false;
     auto const it = sharded_->keepers().find(std::string(name));
-    return it != sharded_->keepers().end() &&
-           !(it->second->refusal() == node_errc::bad_name && spaces.holds(it->first));
+    if (it == sharded_->keepers().end()) return false;
+    auto const refusal = it->second->refusal();
+    return !refusal || refusal != node_errc::bad_name || !spaces.holds(it->first);
 }
 
 std::shared_ptr<sharding::address const> node_body::sharded_address(std::string_view name) {

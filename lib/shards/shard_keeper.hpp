@@ -150,6 +150,7 @@ private:
     std::vector<std::string> other_fields_; // the schema lines that only other nodes declare
     cluster_facts facts_;
     peer_reports peers_;
+    std::uint64_t records_version_ = 0; // of the catalog, when records_ were copied
     shard_records records_;
     shard_definition definition_;
     std::size_t copies_ = options_.copies();

@@ -59,7 +59,8 @@ void shard_keeper::notice_drop() {
 }
 
 void shard_keeper::follow_records() {
-    records_ = node_.members.catalog().of(name_);
+    auto const& catalog = node_.members.catalog();
+    if (std::exchange(records_version_, catalog.version()) != catalog.version()) records_ = catalog.of(name_);
     auto found = records_.definition();
     if (!found.count) {
         records_.common.shards.clear();

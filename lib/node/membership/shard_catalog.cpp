@@ -52,6 +52,7 @@ void shard_catalog::read() {
         must_read_ = must_read_ || ec;
         if (ec) return read_again_->expires_after(std::chrono::seconds(1), [this] { read(); });
         records_ = sharding::by_sharded_space(std::move(rows));
+        ++version_;
         if (must_read_) read();
         on_change_();
     };

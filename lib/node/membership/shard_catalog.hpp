@@ -19,6 +19,8 @@ public:
     /// False while the roster's space has changes that were not read yet.
     bool is_current() const { return watch_ && !must_read_ && !is_reading_ && !watch_->has_answer(); }
     std::map<std::string, sharding::shard_records> const& all() const { return records_; }
+    /// Rises each time that the records may have changed.
+    std::uint64_t version() const { return version_; }
     /// Empty records if there are none.
     sharding::shard_records const& of(std::string const& name) const;
     /// 0 unless the cluster has this sharded space, and has not dropped it.
@@ -35,6 +37,7 @@ private:
     std::unique_ptr<object_watch> watch_;
     std::unique_ptr<timer> read_again_;
     std::map<std::string, sharding::shard_records> records_;
+    std::uint64_t version_ = 1;
     bool must_read_ = true, is_reading_ = false;
     std::shared_ptr<bool> alive_;
 
