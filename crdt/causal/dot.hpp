@@ -12,6 +12,7 @@
 // Folder crdt/causal/: names of changes, and what a node has seen of them. Read next: dots.hpp (what a change removes),
 // writer.hpp (who makes changes) and stamp.hpp (clocks).
 #pragma once
+#include "by_slot.hpp"
 #include <algorithm>
 #include <compare>
 #include <cstdint>
@@ -34,7 +35,7 @@ public:
 };
 
 class version_vector {
-    std::vector<std::uint64_t> numbers_;
+    by_slot<std::uint64_t> numbers_;
 
 public:
     std::uint64_t operator[](std::uint32_t slot) const { return slot < numbers_.size() ? numbers_[slot] : 0; }

@@ -1,12 +1,13 @@
 #include "writer.hpp"
 #include "../bytes/digits.hpp"
+#include <algorithm>
 
 namespace dunlin {
 
 std::string hex_of(node_id const& n) { return to_hex({reinterpret_cast<char const*>(n.data()), n.size()}); }
 
 std::uint32_t writers::intern(writer_id const& w) {
-    if (auto it = slots_.find(w); it != slots_.end()) return it->second;
+    if (auto const known = find(w); known != none) return known;
     if (ids_.size() == writers_max) return none;
     auto slot = std::uint32_t(ids_.size());
     slots_.emplace(w, slot);
@@ -17,6 +18,10 @@ std::uint32_t writers::intern(writer_id const& w) {
 }
 
 std::uint32_t writers::find(writer_id const& w) const {
+    if (ids_.size() <= few_writers) {
+        auto const it = std::ranges::find(ids_, w);
+        return it == ids_.end() ? none : std::uint32_t(it - ids_.begin());
+    }
     auto it = slots_.find(w);
     return it == slots_.end() ? none : it->second;
 }

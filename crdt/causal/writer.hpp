@@ -8,6 +8,7 @@
 // data that names a new writer. For entries of other nodes, the limit is a little lower (foreign_max).
 // Source  Treating each run of a node as a writer of its own is similar to Riak's actor epochs.
 #pragma once
+#include "by_slot.hpp"
 #include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <compare>
@@ -29,7 +30,9 @@ struct writer_id {
     std::uint32_t run = 0;
     std::uint32_t nonce = 0;
     auto operator<=>(writer_id const&) const = default;
+    bool operator==(writer_id const& other) const { return std::memcmp(this, &other, sizeof other) == 0; }
 };
+static_assert(std::has_unique_object_representations_v<writer_id>);
 
 inline std::size_t hash_value(writer_id const& w) {
     std::uint64_t a, b;
@@ -42,7 +45,7 @@ class writers {
     struct hash_of_node {
         std::size_t operator()(node_id const& n) const { return hash_value(writer_id{n, 0, 0}); }
     };
-    std::vector<writer_id> ids_;
+    by_slot<writer_id> ids_;
     std::vector<std::uint32_t> before_; // for each slot: the previous slot of the same node, or `none`
     boost::unordered_flat_map<writer_id, std::uint32_t> slots_;
     boost::unordered_flat_map<node_id, std::uint32_t, hash_of_node> last_of_;

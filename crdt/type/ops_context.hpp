@@ -33,13 +33,13 @@ constexpr unsigned depth_max = 32; // the deepest allowed nesting of maps, lists
 
 /// Writers of one entry, numbered in order of first use; 0 is the author.
 class entry_writers {
-    std::vector<std::uint32_t> slots_;
+    by_slot<std::uint32_t> slots_;
     boost::unordered_flat_map<std::uint32_t, std::uint32_t> indices_; // only used for more than a few writers
 
 public:
     void begin(std::uint32_t author);
     std::uint32_t index(std::uint32_t slot);
-    std::span<std::uint32_t const> slots() const { return slots_; }
+    std::span<std::uint32_t const> slots() const { return {slots_.data(), slots_.size()}; }
 };
 
 /// An update that a turn sends separately from its entry: the new value of an ephemeral (ephemeral.hpp), or its reset.

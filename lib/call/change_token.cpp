@@ -9,6 +9,7 @@ constexpr std::size_t token_check_size = 3;
 
 std::string token_check(bytes_view bytes, std::string_view subject) {
     encoder both;
+    both.buffer().reserve(subject.size() + bytes.size() + sizeof(std::uint64_t));
     both.bytes(subject);
     both.raw(bytes);
     encoder out;
@@ -32,7 +33,9 @@ std::optional<std::string> checked_bytes(std::string_view text, std::string_view
 }
 
 std::string change_token::text(std::string_view space) const {
+    constexpr std::size_t usual_bytes = 40;
     encoder out;
+    out.buffer().reserve(usual_bytes);
     write_writer(out, writer);
     out.u(number);
     return checked_text(out.take(), space);

@@ -88,21 +88,30 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
     confirmation wanted(t);
     if (t.why()) return a.problem(t.why()), outcome::answered;
     auto& body = s.all.space().body();
+    body->prefetch_for_change();
     auto type = body->find_type(t[2]);
     auto found = type && body->synced() ? body->find(*type, t[3]) : nullptr;
     if (!found || wanted.copies > 0 || wanted.rights || !q.idempotency_key.empty()) return outcome::waits;
+    bool const is_alone = s.saving->comes_alone() && !wanted.saved;
     try {
         auto all = operations_of(q);
         if (sets_guarded_field(*type, all)) return outcome::waits;
         body->objects().pin(*found);
         any_ref object(body, *found);
-        if (all.size() > 1)
-            s.all.space().atomic([&] { make_changes(all, object, q); });
-        else
-            make_changes(all, object, q);
-        show_changed(object, q, false, a);
+        auto const make = [&] {
+            if (all.size() > 1)
+                s.all.space().atomic([&] { make_changes(all, object, q); });
+            else
+                make_changes(all, object, q);
+            show_changed(object, q, false, a);
+        };
+        is_alone ? body->turns().seal_after(make) : make();
     } catch (boost::system::system_error const& e) { return a.problem(e), outcome::answered; }
     describe_answer(q, a);
+    if (is_alone) {
+        if (auto const token = s.saving->token(); !token.empty()) a.add_header(token_field, token);
+        return outcome::answered;
+    }
     a.saving = s.saving;
     a.needs_disk = wanted.saved;
     return outcome::waits;

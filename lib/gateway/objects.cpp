@@ -75,7 +75,7 @@ std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
         spaces_.erase(it);
     }
     if (spaces_.size() >= 2 * spaces_kept_) {
-        std::erase_if(spaces_, forget_closed);
+        boost::unordered::erase_if(spaces_, forget_closed);
         spaces_kept_ = spaces_.size();
     }
     auto found = open.find(std::string(space));
@@ -119,8 +119,9 @@ bool objects::check(request const& q, target const& t, response& a) const {
 outcome objects::begin(request const& q, target& t, bool is_free, response& a) {
     if (!check(q, t, a)) return outcome::answered;
     if (t.size() == 1) return wants_websocket(q) ? outcome::upgrades : outcome::waits;
-    auto s = find_for_client(t[1]);
-    if (!s && !node_->sharded_address(t[1])) {
+    bool const is_sharded = node_->names_sharded(t[1]);
+    auto s = is_sharded ? nullptr : find_for_client(t[1]);
+    if (!s && !is_sharded) {
         a.problem(404, "This node has no space " + in_quotes(t[1]) + ". GET /v1 lists those that it has.");
         return outcome::answered;
     }

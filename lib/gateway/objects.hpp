@@ -22,8 +22,8 @@
 #include "response.hpp"
 #include "shared_save.hpp"
 #include "target.hpp"
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <deque>
-#include <unordered_map>
 
 namespace dunlin::web {
 
@@ -70,7 +70,7 @@ private:
 
     std::shared_ptr<node_body> node_;
     gateway_options const& options_;
-    std::unordered_map<std::string, std::shared_ptr<served_space>, name_hash, std::equal_to<>> spaces_;
+    boost::unordered_flat_map<std::string, std::shared_ptr<served_space>, name_hash, std::equal_to<>> spaces_;
     std::size_t spaces_kept_ = 0; // how many were left when the closed ones were last forgotten
     std::deque<served_index> indexes_;
 

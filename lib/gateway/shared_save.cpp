@@ -40,18 +40,31 @@ awaitable<std::string> shared_save::wait(bool needs_disk) {
     return asio::async_initiate<asio::use_awaitable_t<> const, ended>(join, asio::use_awaitable);
 }
 
+bool shared_save::comes_alone() {
+    constexpr std::chrono::microseconds together{500};
+    auto const& context = space_.body()->context();
+    auto const enough = context.setup.thresholds.lone_requests;
+    auto const now = context.now();
+    came_alone_ = now - std::exchange(last_came_, now) < together ? 0 : std::min(came_alone_ + 1, enough);
+    return came_alone_ == enough;
+}
+
+receipt shared_save::last() const {
+    auto const& body = space_.body();
+    return {body, dot(body->self(), body->known()[body->self()].number)};
+}
+
 /// Seals the turn, and answers the waiting requests when this node's latest entry is saved. The receipt of
 /// space::seal() is not used, because the changes of these requests may be in an entry that was sealed earlier.
 void shared_save::seal() {
     space_.seal();
-    auto& body = space_.body();
-    receipt last(body, dot(body->self(), body->known()[body->self()].number));
-    auto const token = last.token();
+    auto const made = last();
+    auto const token = made.token();
     auto answer = [token](std::vector<handler> all, boost::system::error_code ec) {
         for (auto& one : all) std::move(one)(ec, token);
     };
     if (!for_disk_.empty())
-        last.saved([answer, all = std::exchange(for_disk_, {})](boost::system::error_code ec) mutable {
+        made.saved([answer, all = std::exchange(for_disk_, {})](boost::system::error_code ec) mutable {
             answer(std::move(all), after_change(ec));
         });
     answer(std::exchange(for_seal_, {}), {});

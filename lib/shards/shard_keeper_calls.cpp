@@ -164,6 +164,7 @@ void shard_keeper::compare(shard& s, fitness result) {
 std::optional<space> shard_keeper::begin_call(std::uint32_t number, std::optional<fitness> accepted) {
     if (refusal_ || !has_looked_ || number >= shards_.size()) return std::nullopt;
     auto& s = shards_[number];
+    if (s.body) s.body->prefetch();
     if (!node_.members.links() && s.at == stage::absent && (!is_founded(s) || node_.spaces.holds(s.space))) {
         take(s);
         if (s.body) s.at = stage::whole;

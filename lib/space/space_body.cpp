@@ -1,5 +1,6 @@
 #include "space_body.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/prefetch.hpp"
 #include "core/object/hash_order.hpp"
 
 namespace dunlin {
@@ -60,10 +61,33 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     return type;
 }
 
+void space_body::prefetch() const {
+    prefetch_all(static_cast<parts_owner const&>(*this), context_, file_, types_, log_, gossip_, turns_, applier_,
+                 features_.watches, ending_);
+    objects_.prefetch();
+}
+
+void space_body::prefetch_for_change() const {
+    turns_.prefetch();
+    gossip_.prefetch();
+    prefetch_for_entry();
+}
+
+void space_body::prefetch_for_entry() const {
+    types_.registry.prefetch();
+    log_.entries().prefetch();
+    if (gossip_.has_machine()) gossip_.machine().prefetch();
+    prefetch_all(features_);
+}
+
 void space_body::receive(peer_number from, space_message&& content) {
+    prefetch();
     thread_check::scope inside(context_.threads());
     if (stopped() || features_.receive(from, content) || ending_.receive(from, content)) return;
-    log_.note_cut_rows();
+    if (std::holds_alternative<word::push>(content))
+        prefetch_for_entry();
+    else
+        log_.note_cut_rows();
     gossip_.receive(from, std::move(content));
 }
 

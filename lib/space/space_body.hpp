@@ -87,6 +87,10 @@ public:
     object_type& type_of(struct_ops const& ops, bool reserved = false);
     /// A message of a peer, for a feature or for the replication.
     void receive(peer_number from, space_message&& content);
+    /// Has the processor fetch the parts that each entry needs. Any thread may call it.
+    void prefetch() const;
+    /// Then this fetches the rest of what a change needs. Only for the executor of the space.
+    void prefetch_for_change() const;
     space_figures figures();
     /// The checks that are too costly for each change. The simulator calls this between events.
     void check_invariants() const;
@@ -137,6 +141,7 @@ public:
     void show_undeclared_ephemerals(object const& o, boost::json::object& out) const override;
 
 private:
+    void prefetch_for_entry() const;
     void committed();
     void file_failed();
 };

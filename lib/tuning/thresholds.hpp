@@ -18,6 +18,7 @@ struct thresholds {
     // ---- opening objects
     std::size_t slice_calls = 128;     // after so many calls of open() that have not waited, other work runs
     std::size_t opened_together = 256; // open_many() loads so many objects at a time
+    std::size_t busy_deltas = 32;      // a cold object with so many pending deltas is loaded, if there is room
 
     // ---- entries
     std::size_t entry_bytes = 512 << 10;    // a larger turn becomes several entries
@@ -66,6 +67,9 @@ struct thresholds {
     std::size_t busy_entries = 12;         // after so many entries in ten push delays, entries are pushed in batches
     std::size_t gathered_bytes = 64 << 10; // a batch of this size is pushed at once
     std::size_t heads_fanout = 3;          // so many peers are told of new heads
+
+    // ---- the gateway
+    std::size_t lone_requests = 4; // after so many changes have come one by one, the next does not wait for others
 
     // ---- decisions
     std::size_t decision_bytes = 256 << 10; // further requests wait for the next proposal

@@ -6,6 +6,7 @@
 #pragma once
 #include "../../crdt/causal/writer.hpp"
 #include <algorithm>
+#include <boost/container/flat_map.hpp>
 #include <map>
 #include <optional>
 #include <set>
@@ -16,7 +17,8 @@ class fork_detector {
     std::set<writer_id> frozen_;
     // By the slot of a writer. same_ has an entry number for which the writer's own node sent the same hash as ours.
     // other_ has a number for which it sent a different hash.
-    std::map<std::uint32_t, std::uint64_t> same_, other_;
+    boost::container::small_flat_map<std::uint32_t, std::uint64_t, 4> same_;
+    std::map<std::uint32_t, std::uint64_t> other_;
 
 public:
     bool is_frozen(writer_id const& w) const { return frozen_.contains(w); }

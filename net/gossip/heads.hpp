@@ -72,7 +72,7 @@ enum class verdict : std::uint8_t {
 
 class heads {
     writers& table_;
-    std::vector<head> heads_;
+    by_slot<head> heads_;
     version_vector applied_;
     closed_runs closed_;
     std::uint64_t digest_ = 0;

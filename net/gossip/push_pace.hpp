@@ -28,7 +28,11 @@ public:
     /// Each peer costs a packet, so pushes that go to many peers are gathered for several push delays.
     static unsigned delays_for(std::size_t peers) { return unsigned(std::clamp<std::size_t>(peers / 2, 1, 4)); }
 
+    /// The entries of shards go to different peers, so fewer of them share a packet.
+    static unsigned delays_for_shards(std::size_t links) { return unsigned(std::clamp<std::size_t>(links / 2, 1, 5)); }
+
     void push_to(std::size_t peers) { delays_ = delays_for(peers); }
+    void push_shards_to(std::size_t links) { delays_ = delays_for_shards(links); }
 
     /// How long the first entry of a batch waits. It is less than the push delays, because the timer adds a little.
     nanoseconds delay() const { return delays_ * period_ / (delays_in_period + 1); }

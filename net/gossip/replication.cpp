@@ -1,5 +1,6 @@
 #include "replication.hpp"
 #include "../../crdt/error.hpp"
+#include "../system/prefetch.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -163,7 +164,8 @@ bool replication::is_on_its_way(peer const* named_by, writer_id const& w) const 
 void replication::pull_unless_pushed(peer& p, bool is_on_its_way, instant now, actions& out) {
     if (patient_until_ != instant{}) return;
     if (!is_on_its_way) return pull_from(p, now, out);
-    auto const longest_batch = push_pace::delays_for(peers_.size()) * bounds_.push_delay;
+    auto const delays = is_whole_ ? push_pace::delays_for_shards(SIZE_MAX) : push_pace::delays_for(peers_.size());
+    auto const longest_batch = delays * bounds_.push_delay;
     patient_until_ = now + std::max(bounds_.push_patience, 2 * longest_batch);
 }
 
@@ -299,6 +301,12 @@ void replication::expire(instant now, actions& out) {
     }
     // The buffered entries have waited too long for missing ones. Drop them all: a pull brings them again.
     if (!waiting_.empty() && now >= waiting_.since() + 2 * bounds_.pull_deadline) waiting_.clear();
+}
+
+/// A space with many peers is not a shard, and seldom cold.
+void replication::prefetch() const {
+    constexpr std::size_t few_peers = 3;
+    if (peers_.size() <= few_peers) prefetch_bytes(peers_.data(), peers_.size() * sizeof(peer));
 }
 
 instant replication::next_tick() const {

@@ -218,8 +218,8 @@ class replication {
         // `sent_durable`: those that we have told it are on our disk.
         version_vector known, offered, sent_durable;
         std::uint64_t durable_sent = 0;
-        std::vector<std::uint32_t> owed; // slots whose durable numbers we still have to send to the peer
-        std::vector<bool> owes;
+        by_slot<std::uint32_t> owed; // slots whose durable numbers we still have to send to the peer
+        by_slot<bool> owes;
         std::set<writer_id> suspects; // writers ignored on this link: the peer sent a wrong entry of theirs
         std::uint64_t reading = 0;    // id of the running read_log() for the peer's pull; 0: none
         word::pull pulled;
@@ -322,6 +322,7 @@ public:
     void tick(instant now, chance& random, actions& out);
     /// When tick() wants to be called.
     instant next_tick() const;
+    void prefetch() const;
     /// True if nothing has happened for a while.
     bool is_quiet() const { return quiet_rounds_ >= quiet_after; }
 

@@ -7,8 +7,9 @@ namespace dunlin {
 
 std::optional<instant> replication::publish(series const& s, bool hold, instant now, actions& out) {
     wake(now);
-    pace_.push_to(is_whole_ ? 1 : peers_.size()); // for a shard, the mesh adds the further delays
-    bool const waits = !peers_.empty() && pace_.waits(now) && !hold && !holding();
+    pace_.push_to(peers_.size());
+    // The mesh gathers the entries of all shards.
+    bool const waits = !is_whole_ && !peers_.empty() && pace_.waits(now) && !hold && !holding();
     if (!rare_path<"gossip: an entry waits for further ones">(waits)) return sealed(s, hold, out), std::nullopt;
     if (gathered_.count) {
         require(s.first == gathered_.last() + 1, "replication: gathered entries have a gap");
@@ -88,7 +89,7 @@ void replication::report_durable(peer& p, actions& out) {
     auto& durable = space_.durable();
     auto& known = space_.known();
     word::durable d;
-    std::erase_if(p.owed, [&](auto slot) {
+    auto const paid_from = std::remove_if(p.owed.begin(), p.owed.end(), [&](auto slot) {
         if (durable[slot] > p.sent_durable[slot] && !known.is_closed(slot)) {
             d.vector.push_back({known.table().id(slot), durable[slot]});
             p.sent_durable.raise(slot, durable[slot]);
@@ -97,6 +98,7 @@ void replication::report_durable(peer& p, actions& out) {
         if (paid) p.owes[slot] = false;
         return paid;
     });
+    p.owed.erase(paid_from, p.owed.end());
     if (d.vector.empty()) return;
     sort(d.vector);
     out.emplace_back(event::send{p.number, std::move(d)});

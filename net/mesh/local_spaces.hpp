@@ -5,7 +5,8 @@
 #include "mesh.hpp"
 #include <algorithm>
 #include <boost/asio/post.hpp>
-#include <unordered_map>
+#include <boost/container/small_vector.hpp>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 namespace dunlin {
 
@@ -20,7 +21,7 @@ class local_spaces {
 public:
     class space {
         space_access access_;
-        std::vector<node_id> holders_; // sorted
+        boost::container::small_vector<node_id, 3> holders_; // sorted
         any_io_executor executor_;
         std::shared_ptr<space_side> side_;
         std::shared_ptr<std::size_t> posted_; // counts pending posted calls; null if the mesh has another executor
@@ -83,7 +84,7 @@ public:
     }
 
 private:
-    std::unordered_map<std::string, space, name_hash, std::equal_to<>> open_;
+    boost::unordered_flat_map<std::string, space, name_hash, std::equal_to<>> open_;
 };
 
 } // namespace dunlin

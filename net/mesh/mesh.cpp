@@ -23,7 +23,7 @@ bool mesh::inside::gather(connection& c, std::string_view space, series const& p
         g.entries += g.last_waits;
     }
     if (!g.last_waits || c.over->queued_bytes() >= options.gathered_bytes) return false;
-    g.pace.push_to(links.size());
+    g.pace.push_shards_to(links.size());
     if (g.links.empty()) g.due->expires_after(g.pace.delay(), [this] { flush_gathered(); });
     if (!std::exchange(c.has_gathered, true)) g.links.push_back(c.number);
     return true;
@@ -259,7 +259,7 @@ void mesh::use_keys(std::vector<cluster_key> const& keys) {
     in_->options.other_keys.assign(keys.begin() + 1, keys.end());
     in_->answering = nullptr;
     in_->renew(nanoseconds::max());
-    for (auto& [number, c] : std::map(in_->links))
+    for (auto const all = in_->links; auto const& [number, c] : all)
         if (!in_->still_fits(*c->over)) in_->end(c);
     in_->whom.try_again(in_->now());
     in_->poke();

@@ -5,11 +5,13 @@
 #pragma once
 #include "../gossip/push_pace.hpp"
 #include "../system/address.hpp"
+#include "../system/prefetch.hpp"
 #include "../system/task_group.hpp"
 #include "mesh_connection.hpp"
 #include "tool.hpp"
 #include "twin_watch.hpp"
 #include <algorithm>
+#include <boost/container/flat_map.hpp>
 #include <map>
 #include <tuple>
 
@@ -42,7 +44,7 @@ public:
     std::unique_ptr<acceptor> door;
     std::unique_ptr<timer> dial_again, accept_again;
     std::unique_ptr<timer> next_beat; // null while the failure detector is off
-    std::map<link_number, connected> links;
+    boost::container::flat_map<link_number, connected> links;
     std::vector<link_number> unflushed; // the links for which flush_all() is posted
     gathered_pushes gathered{push_pace(options.busy_entries, options.push_delay), world.clock.make_timer(executor)};
     local_spaces spaces;
@@ -415,6 +417,7 @@ public:
         auto it = links.find(to);
         if (it == links.end()) return;
         auto& c = *it->second;
+        prefetch_all(c);
         // Never drop these: no pull would repair the loss. A space queues only one of the first two at a time.
         bool pulled = !std::holds_alternative<word::ephemerals>(content) &&
                       !std::holds_alternative<word::closed>(content) && !std::holds_alternative<word::call>(content);

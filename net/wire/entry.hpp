@@ -86,13 +86,14 @@ public:
 /// the delta names.
 class entry_builder {
     encoder delta_, table_, dependencies_;
-    std::vector<std::uint32_t> index_of_slot_, slots_;
+    by_slot<std::uint32_t> index_of_slot_, slots_;
     std::vector<dependency> depends_;
     std::optional<predecessor> pred_;
 
 public:
     void begin(std::uint32_t author_slot);
     encoder& delta() { return delta_; }
+    encoder const& delta() const { return delta_; }
     /// The writer's index in this body; writers::none when the table is full.
     std::uint32_t index(std::uint32_t slot, writers const& table);
     /// Adds a dependency. Call it at most once for each writer. Returns false when the table is full.

@@ -2,7 +2,9 @@
 #include "../lib/folder.hpp"
 #include "fixture.hpp"
 #include <dunlin/lib/gateway/target.hpp>
+#include <dunlin/lib/space/space_body.hpp>
 #include <future>
+#include <set>
 
 namespace {
 using namespace gateway_test;
@@ -279,6 +281,41 @@ TEST(gateway_server, the_watch_of_a_type_tells_which_object) {
     EXPECT_TRUE(c.read("\n\n").starts_with(R"(data: {"key":"home","value":{"title":"Home")"));
     g.patch("/v1/main/page/new", add_visits(1));
     EXPECT_TRUE(c.read("\n\n").starts_with(R"(data: {"key":"new","value":{)"));
+}
+
+/// Makes each change count as one that comes alone. Returns how many entries the node has made.
+asio::awaitable<std::uint64_t> entries_made_alone(dunlin::node& node) {
+    auto& context = node.space("main").body()->context();
+    context.setup.thresholds.lone_requests = 0;
+    co_return context.counts.made;
+}
+
+asio::awaitable<void> visit_home(dunlin::node& node) {
+    dunlin::ref<page> const found = co_await node.open<page>("home");
+    found->visits += 1;
+}
+
+TEST(gateway_server, a_change_that_comes_alone_has_its_token_and_leaves_later_turns_working) {
+    running g;
+    auto entries = g.run(entries_made_alone(g.node()));
+    std::set<std::string> tokens;
+    std::string const wrong = R"({"op":"add","path":"/nothing","value":1})";
+    for (auto const& body : {add_visits(1), wrong, "[" + add_visits(1) + "," + wrong + "]",
+                             "[" + add_visits(1) + "," + add_visits(1) + "]"}) {
+        auto const a = g.patch(home + "?wait=no", body);
+        bool const works = body.find(wrong) == std::string::npos;
+        EXPECT_EQ(a.status(), works ? 200 : 400) << body;
+        if (works) {
+            auto const line = a.text.substr(a.text.find("Dunlin-Token: "));
+            auto const header = line.substr(0, line.find('\n') + 1);
+            EXPECT_TRUE(tokens.insert(header).second);
+            EXPECT_EQ(g.get(home, header).body(), a.body());
+        }
+        g.run(visit_home(g.node()));
+        entries += works ? 2 : 1;
+        EXPECT_EQ(g.run(entries_made_alone(g.node())), entries) << body;
+    }
+    EXPECT_EQ(g.get(home).json().at("visits"), 7);
 }
 
 TEST(gateway_server, a_slow_client_gets_the_latest_state) {

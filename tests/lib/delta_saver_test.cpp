@@ -21,6 +21,28 @@ TEST_F(saved_deltas, leave_the_memory_in_the_order_of_their_rows_when_they_excee
     EXPECT_TRUE(cold().has_deltas({&lamps(), order[1]}));
 }
 
+TEST_F(saved_deltas, are_few_for_a_busy_object_because_it_is_loaded) {
+    add_row("a");
+    for (int k = 0; k < 10; ++k) add_deltas("a");
+    space.settle();
+    EXPECT_FALSE(resident("a"));
+    for (int k = 0; k < 90; ++k) add_deltas("a");
+    space.settle();
+    ASSERT_TRUE(resident("a"));
+    EXPECT_EQ(lamp_of(*resident("a")).lit.value(), 101);
+    EXPECT_EQ(cold().received.bytes(), 0U);
+}
+
+TEST_F(saved_deltas, go_on_waiting_if_the_memory_is_half_full) {
+    label(space, "in use", std::string(20'000, 'x'));
+    objects().cache().measure(*resident("in use"));
+    setup().memory_bytes = objects().cache().bytes() * 3 / 2;
+    for (int k = 0; k < 40; ++k) add_deltas("a");
+    space.settle();
+    EXPECT_FALSE(resident("a"));
+    EXPECT_TRUE(resident("in use"));
+}
+
 TEST_F(saved_deltas, are_written_by_a_checkpoint_only_if_they_are_older_than_it) {
     EXPECT_FALSE(saver().oldest());
     add_resident("b");

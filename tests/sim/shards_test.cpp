@@ -215,8 +215,17 @@ TEST(shard_pushes, of_a_busy_node_share_packets_and_wait_at_most_5_ms) {
     EXPECT_LE(c.delay(), idle + 6ms);
 }
 
+TEST(shard_pushes, of_one_busy_shard_wait_no_longer) {
+    two_holders c;
+    for (std::int64_t k = 1; k <= 400; ++k) {
+        c.points(0, "busy", 1);
+        c.advance(1ms);
+        EXPECT_GE(c.points(1, "busy"), k - 6) << "5 ms, and the network";
+    }
+}
+
 TEST(shard_pushes, wait_longer_among_many_nodes_but_at_most_25_ms) {
-    fleet c(10, seed(1), shards(32, 2));
+    fleet c(12, seed(1), shards(32, 2));
     ASSERT_RESTS(c);
     auto const writer = c.find("a", true);
     std::size_t reader = 0;

@@ -10,7 +10,7 @@
 #include "node_roster.hpp"
 #include "shard_catalog.hpp"
 #include "space_directory.hpp"
-#include <unordered_map>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 namespace dunlin {
 
@@ -60,7 +60,7 @@ private:
     std::function<void()> on_change_;
     space_directory directory_{roster_space_, [this] { tell_holders(); },
                                [this](auto& name) { return may_list(name); }};
-    std::unordered_map<std::string, line> lines_;
+    boost::unordered_flat_map<std::string, line, name_hash, std::equal_to<>> lines_;
     holder_basis basis_;               // as the listed spaces were last told
     std::set<std::string> unadmitted_; // the spaces whose holders the mesh has to be told
     std::set<std::string> misnamed_;   // spaces of this node that the cluster knows only as sharded ones

@@ -22,6 +22,7 @@ public:
     void peer_down(peer_number p) override;
     bool receive(peer_number from, space_message& content) override;
     void entry_logged(entry const& e, bool) override {
+        if (followed_.expired()) followed_.reset(); // then the next look reads no other memory
         if (!followed_.expired() || serving_.awaits_entries()) follow(e);
     }
     void tick() override;

@@ -94,11 +94,11 @@ public:
 private:
     space_context const& context_;
     object_host& owner_;
-    object_table table_;
     /// `idle_` has the unpinned objects, least recently used first. `leaving_` has those being saved for eviction.
     used_list idle_, leaving_;
     std::size_t bytes_ = 0, leaving_bytes_ = 0;
     std::map<type_and_key, std::vector<open_handler>> loading_;
+    object_table table_; // last, because it is large (space_objects::prefetch)
 
     void hold(object& o);
 };

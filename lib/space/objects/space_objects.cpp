@@ -1,6 +1,7 @@
 #include "space_objects.hpp"
 #include "../../../crdt/type/table.hpp"
 #include "../../../net/explain.hpp"
+#include "../../../net/system/prefetch.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../context/space_texts.hpp"
 #include "../context/stuck_join.hpp"
@@ -267,6 +268,26 @@ void space_objects::fold_row(type_and_key const& name) {
     visit(*name.type, name.key, [this](object* o, bool) {
         if (o) saver_.changed_without_entry(*o);
     });
+}
+
+void space_objects::load_busy(object_type& type, std::string_view key) {
+    auto const& setup = context_.setup;
+    auto const limit =
+        setup.memory_account ? std::min(setup.memory_bytes, setup.memory_account->allowance()) : setup.memory_bytes;
+    if (cache_.bytes() > limit / 2 || cache_.loads() >= delta_saver::loads_max) return;
+    context_.post([this, name = type_and_key{&type, std::string(key)}] {
+        bool const is_cold = context_.state.is(run_stage::serving) && context_.state.allows(activity::evict) &&
+                             !find(*name.type, name.key);
+        if (rare_path<"load: a cold object has many deltas">(is_cold) && cache_.load(name)) load(*name.type, name.key);
+    });
+}
+
+void space_objects::prefetch() const {
+    constexpr std::size_t head = 128; // what follows is a large table, of which an entry reads one line
+    prefetch_bytes(this, sizeof(void*));
+    prefetch_bytes(&cache_, head);
+    prefetch_bytes(&saver_, head);
+    prefetch_all(cold_, deltas_, feature_bytes_);
 }
 
 // ---- reserved objects

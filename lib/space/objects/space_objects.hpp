@@ -86,6 +86,11 @@ public:
     void resume();
     /// Gives the objects of a type, which only the schema knew so far, the program's struct. They get new addresses.
     void relocate(object_type& type, struct_ops const& ops);
+    /// Loads an object for which many deltas have come, if there is room. Otherwise each listing and each comparison
+    /// would join them all again.
+    void load_busy(object_type& type, std::string_view key);
+    /// Has the processor fetch what each entry needs.
+    void prefetch() const;
     /// Answers all calls that wait.
     void stop();
 

@@ -7,6 +7,7 @@
 //
 // Folder lib/space/peers/: the links of a space. Read next: cluster_contact.hpp (who can be reached).
 #pragma once
+#include "../../../net/system/prefetch.hpp"
 #include "../context/space_context.hpp"
 #include "cluster_contact.hpp"
 
@@ -34,6 +35,10 @@ public:
     template <class F> void run(F step) {
         step(*machine_, actions_);
         act();
+    }
+    /// Has the processor fetch the memory for the actions of publish().
+    void prefetch() const {
+        prefetch_bytes(actions_.data(), std::min<std::size_t>(actions_.capacity(), 2) * sizeof actions_[0]);
     }
     /// Passes a new entry of this node to the peers, see replication::publish().
     void publish(series const& s, bool hold);

@@ -59,8 +59,9 @@ void entry_applier::join(entry const& e, entry_body const& body, std::uint64_t p
             objects_.saver().changed(*o, position, e, body, one.delta);
             joined.emplace_back(o, one.delta);
         } else if (!is_unknown) {
-            objects_.cold().received.add(codec.number_of(type), one.key, codec.record_of(e, body, one.delta, 0),
-                                         position);
+            auto const count = objects_.cold().received.add(codec.number_of(type), one.key,
+                                                            codec.record_of(e, body, one.delta, 0), position);
+            if (count == context_.setup.thresholds.busy_deltas) objects_.load_busy(type, one.key);
             observer.cold_object_changed(type, one.key,
                                          {change_cause::entry, true, type.ops->touched_by(one.delta), at, one.delta});
         }

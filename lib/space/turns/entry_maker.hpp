@@ -9,6 +9,7 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../net/gossip/heads.hpp"
+#include "../../../net/system/prefetch.hpp"
 #include "../../tuning/thresholds.hpp"
 #include "../core/entries/new_dependencies.hpp"
 #include "../core/object/object.hpp"
@@ -48,6 +49,7 @@ public:
     entry_body const& body() const { return body_; }
     /// How many tombstones the entries have made since the last call.
     std::size_t take_tombstones() { return std::exchange(tombstones_, 0); }
+    void prefetch() const { prefetch_texts(builder_.delta().view(), bytes_.view()); }
 
 private:
     std::size_t dependencies_max_; // the most dependencies that one entry lists
@@ -57,7 +59,7 @@ private:
     std::uint32_t self_ = writers::none;
     entry_builder builder_;
     entry_writers named_;
-    std::vector<object_type*> types_; // the types that the entry has named so far
+    boost::container::small_vector<object_type*, 4> types_; // the types that the entry has named so far
     entry_body body_;
     encoder bytes_;
     std::uint64_t stamp_ = 0;

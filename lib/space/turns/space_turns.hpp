@@ -53,8 +53,25 @@ public:
     bool may_change_guarded = false;
 
     // ---- the end of a turn
+    /// Has the processor fetch the buffers for the next entry.
+    void prefetch() const {
+        maker_.prefetch();
+        prefetch_texts(sent_.bodies);
+    }
     /// Ends the running turn and makes its entry. Returns the number of the entry, or 0 if nothing was changed.
     std::uint64_t seal();
+    /// Calls f, and then seals. This spares the posted call that would end the turn.
+    template <class F> void seal_after(F const& f) {
+        bool const ends_here = !context_.is_stopped() && turn_.plan_end();
+        try {
+            f();
+        } catch (...) {
+            if (ends_here) end_turn();
+            throw;
+        }
+        if (ends_here) turn_.end_has_come(false);
+        seal();
+    }
     /// Seals if that is possible now, so that a reader sees the changes. A reader inside an atomic does not.
     void try_seal();
     /// Seals. The entry is sent only when it is on disk, so that no peer sees what a crash could undo.

@@ -3,13 +3,13 @@
 namespace dunlin {
 
 std::uint64_t entry_log::append(dot at, std::uint64_t stamp, std::uint64_t prior, bytes_view body) {
-    tail_.push_back({at, stamp, prior, std::string(body)});
+    tail_.push_back({at, stamp, prior, body});
     tail_bytes_ += cost(tail_.back());
     unsaved_bytes_ += cost(tail_.back());
     return next_position() - 1;
 }
 
-static void add_span(std::vector<entry_log::span>& known, entry_log::span const& r) {
+static void add_span(boost::container::small_vector_base<entry_log::span>& known, entry_log::span const& r) {
     if (!known.empty() && known.back().slot == r.slot && known.back().last + 1 == r.first)
         known.back().last = r.last;
     else
@@ -81,7 +81,8 @@ void entry_log::rows_were_cut(std::uint64_t first_row) {
 
 void entry_log::forget_above(version_vector const& heads) {
     for (auto& held : rows_) {
-        std::erase_if(held.spans, [&](span const& r) { return r.first > heads[r.slot]; });
+        auto const is_above = [&](span const& r) { return r.first > heads[r.slot]; };
+        held.spans.erase(std::remove_if(held.spans.begin(), held.spans.end(), is_above), held.spans.end());
         for (auto& r : held.spans) r.last = std::min(r.last, heads[r.slot]);
     }
 }

@@ -12,7 +12,9 @@
 // Folder lib/space/core/entries/: entries that peers may still need. Read next: entry_delta.hpp (what is in an entry)
 // and log_reader.hpp (what a peer gets).
 #pragma once
+#include "../../../../crdt/bytes/inline_bytes.hpp"
 #include "../../../../net/gossip/heads.hpp"
+#include "../../../../net/system/prefetch.hpp"
 #include "../../../tuning/thresholds.hpp"
 #include <deque>
 
@@ -25,7 +27,7 @@ public:
     struct item {
         dot at;
         std::uint64_t stamp, prior;
-        std::string body;
+        inline_bytes<48> body;
     };
     struct span {
         std::uint32_t slot;
@@ -35,7 +37,13 @@ public:
     /// Returns the position of the new entry.
     std::uint64_t append(dot at, std::uint64_t stamp, std::uint64_t prior, bytes_view body);
     std::uint64_t next_position() const { return first_position_ + tail_.size(); }
-    item const& at(std::uint64_t position) const { return tail_[position - first_position_]; }
+    item const& at(std::uint64_t position) const {
+        return position + 1 == next_position() ? tail_.back() : tail_[position - first_position_];
+    }
+    /// Fetches the memory for the next append().
+    void prefetch() const {
+        if (!tail_.empty()) prefetch_bytes(&tail_.back() + 1, sizeof(item));
+    }
 
     // ---- with a file
     /// row_found() records a log row that was found in the file at start. saved() records that the entry at `position`,
@@ -92,7 +100,7 @@ private:
     std::size_t kept_saved_bytes_;
     struct row {
         std::uint64_t id;
-        std::vector<span> spans;
+        boost::container::small_vector<span, 1> spans;
     };
     struct position_row {
         std::uint64_t position, row;

@@ -2,15 +2,15 @@
 // set if this node has applied entries of it that none of our own entries depends on yet. A writer leaves the set when
 // an entry of another writer in the set depends on these entries.
 #pragma once
+#include "../../../../crdt/causal/by_slot.hpp"
 #include <algorithm>
 #include <cstdint>
-#include <vector>
 
 namespace dunlin {
 
 class new_dependencies {
-    std::vector<std::uint32_t> slots_;
-    std::vector<bool> contains_;
+    by_slot<std::uint32_t> slots_;
+    by_slot<bool> contains_;
 
 public:
     void add(std::uint32_t slot) {
@@ -37,11 +37,12 @@ public:
         slots_.erase(slots_.begin(), end);
     }
     template <class F> void remove_if(F f) {
-        std::erase_if(slots_, [&](std::uint32_t slot) {
+        auto const removed = std::remove_if(slots_.begin(), slots_.end(), [&](std::uint32_t slot) {
             bool is = f(slot);
             if (is) contains_[slot] = false;
             return is;
         });
+        slots_.erase(removed, slots_.end());
     }
 };
 

@@ -28,9 +28,12 @@ object_name object_codec::name_of(object_type& type, std::string_view key) const
 
 std::uint32_t object_codec::number_of(writer_id const& w) const {
     if (!file_) return table_.intern(w);
-    auto& number = numbers_[w];
-    if (!number) number = file_->intern(name_kind::writer, view_of_writer(w));
-    return number;
+    auto const slot = table_.find(w);
+    if (slot < numbers_.size() && numbers_[slot]) return numbers_[slot];
+    auto const number = file_->intern(name_kind::writer, view_of_writer(w));
+    if (slot == writers::none) return number;
+    if (slot >= numbers_.size()) numbers_.resize(slot + 1);
+    return numbers_[slot] = number;
 }
 
 std::uint32_t object_codec::slot_of(std::uint64_t number) const {

@@ -83,7 +83,7 @@ private:
     settled_entries* settled_ = nullptr;
     std::uint32_t self_ = writers::none, space_ = 0;
     /// The number of each writer in the file. Cached here, because asking the store takes a lock.
-    mutable boost::unordered_flat_map<writer_id, std::uint32_t> numbers_;
+    mutable by_slot<std::uint32_t> numbers_;
 
     /// How a stored state refers to a writer: by its number in the file, or by its full id if there is no file.
     writer_names names() const;

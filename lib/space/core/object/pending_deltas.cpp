@@ -36,14 +36,14 @@ pending_deltas::item const* pending_deltas::find(std::pair<std::uint64_t, std::u
     return nullptr;
 }
 
-void pending_deltas::add(std::uint32_t type, bytes_view key, bytes_view bytes, std::uint64_t position) {
+std::size_t pending_deltas::add(std::uint32_t type, bytes_view key, bytes_view bytes, std::uint64_t position) {
     bytes_ += bytes.size();
     auto hash = hash_of(type, key);
     auto& in = parts_[part_of(hash)];
     auto at = in.begin();
     for (; at != in.end() && at->hash <= hash; ++at)
         if (at->hash == hash && at->of->where.type == type && at->of->where.key == key)
-            return void(at->of->held.records.append(bytes));
+            return at->of->held.records.append(bytes), ++at->of->count;
     at = in.insert(
         at, item{hash, std::make_unique<content>(content{{type, std::string(key)}, {std::string(bytes), position}})});
     if (by_key_) by_key_->insert(&at->of->where);
@@ -51,6 +51,7 @@ void pending_deltas::add(std::uint32_t type, bytes_view key, bytes_view bytes, s
     bytes_ += overhead + key.size();
     if (++size_ > parts_.size() * part_items) grow();
     if (order_.size() > 2 * size_ + 1024) forget_taken();
+    return 1;
 }
 
 bool pending_deltas::contains(std::uint32_t type, bytes_view key) const { return find(type, key); }

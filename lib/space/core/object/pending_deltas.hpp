@@ -53,7 +53,8 @@ public:
     using type_names = std::function<std::string(std::uint32_t number)>;
     explicit pending_deltas(type_names names) : name_of_(std::move(names)) {}
 
-    void add(std::uint32_t type, bytes_view key, bytes_view record_bytes, std::uint64_t position);
+    /// Returns how many records the object has now.
+    std::size_t add(std::uint32_t type, bytes_view key, bytes_view record_bytes, std::uint64_t position);
     bool contains(std::uint32_t type, bytes_view key) const;
     /// Returns the records of an object without removing them.
     bytes_view look(std::uint32_t type, bytes_view key) const;
@@ -81,6 +82,7 @@ private:
     struct content {
         place where;
         waiting held;
+        std::size_t count = 1;
     };
     struct item {           // small, so that a search reads little memory
         std::uint64_t hash; // object_hash(type name, key)

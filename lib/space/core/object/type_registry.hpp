@@ -8,6 +8,7 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../../crdt/type/kind_registry.hpp"
+#include "../../../../net/system/prefetch.hpp"
 #include "object.hpp"
 #include <map>
 #include <set>
@@ -53,6 +54,9 @@ public:
 
     dunlin::kind_registry& kinds() override { return kinds_; }
     dunlin::kind_registry const& kinds() const { return kinds_; }
+    void prefetch() const {
+        if (last_found_) prefetch_all(*last_found_);
+    }
     types::const_iterator begin() const { return types_.begin(); }
     types::const_iterator end() const { return types_.end(); }
 
