@@ -132,6 +132,7 @@ bool space_features::receive(peer_number from, space_message& content) {
     return any;
 }
 void space_features::tick() {
+    std::erase_if(attached_, [](auto& weak) { return weak.expired(); }); // each event would look at them
     each([](auto& f) { f.tick(); });
 }
 instant space_features::tick_due() {
