@@ -285,6 +285,7 @@ TEST(gateway_server, the_watch_of_a_type_tells_which_object) {
 
 /// Makes each change count as one that comes alone. Returns how many entries the node has made.
 asio::awaitable<std::uint64_t> entries_made_alone(dunlin::node& node) {
+    co_await asio::post(node.executor(), asio::use_awaitable); // the last turn ends first
     auto& context = node.space("main").body()->context();
     context.setup.thresholds.lone_requests = 0;
     co_return context.counts.made;
