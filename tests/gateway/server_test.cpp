@@ -1,10 +1,10 @@
 // The gateway as its clients see it, over loopback.
 #include "../lib/folder.hpp"
 #include "fixture.hpp"
+#include <dunlin/lib/call/change_token.hpp>
 #include <dunlin/lib/gateway/target.hpp>
 #include <dunlin/lib/space/space_body.hpp>
 #include <future>
-#include <set>
 
 namespace {
 using namespace gateway_test;
@@ -299,7 +299,6 @@ asio::awaitable<void> visit_home(dunlin::node& node) {
 TEST(gateway_server, a_change_that_comes_alone_has_its_token_and_leaves_later_turns_working) {
     running g;
     auto entries = g.run(entries_made_alone(g.node()));
-    std::set<std::string> tokens;
     std::string const wrong = R"({"op":"add","path":"/nothing","value":1})";
     for (auto const& body : {add_visits(1), wrong, "[" + add_visits(1) + "," + wrong + "]",
                              "[" + add_visits(1) + "," + add_visits(1) + "]"}) {
@@ -307,10 +306,9 @@ TEST(gateway_server, a_change_that_comes_alone_has_its_token_and_leaves_later_tu
         bool const works = body.find(wrong) == std::string::npos;
         EXPECT_EQ(a.status(), works ? 200 : 400) << body;
         if (works) {
-            auto const line = a.text.substr(a.text.find("Dunlin-Token: "));
-            auto const header = line.substr(0, line.find('\n') + 1);
-            EXPECT_TRUE(tokens.insert(header).second);
-            EXPECT_EQ(g.get(home, header).body(), a.body());
+            auto const rest = a.text.substr(a.text.find("Dunlin-Token: ") + 14);
+            auto const token = dunlin::change_token::read(rest.substr(0, rest.find('\r')), "main");
+            EXPECT_EQ(token ? token->number : 0, entries + 1) << body;
         }
         g.run(visit_home(g.node()));
         entries += works ? 2 : 1;
