@@ -164,7 +164,8 @@ bool replication::is_on_its_way(peer const* named_by, writer_id const& w) const 
 void replication::pull_unless_pushed(peer& p, bool is_on_its_way, instant now, actions& out) {
     if (patient_until_ != instant{}) return;
     if (!is_on_its_way) return pull_from(p, now, out);
-    auto const delays = is_whole_ ? push_pace::delays_for_shards(SIZE_MAX) : push_pace::delays_for(peers_.size());
+    constexpr auto most_links = SIZE_MAX; // a shard does not know how many links the writer's node has
+    auto const delays = is_whole_ ? push_pace::delays_for_shards(most_links) : push_pace::delays_for(peers_.size());
     auto const longest_batch = delays * bounds_.push_delay;
     patient_until_ = now + std::max(bounds_.push_patience, 2 * longest_batch);
 }

@@ -1,4 +1,5 @@
 #include "object_cache.hpp"
+#include "../../../net/system/prefetch.hpp"
 #include "../../store/store_rows.hpp"
 #include "../core/object/hash_order.hpp"
 #include "../core/object/key_order.hpp"
@@ -8,16 +9,14 @@
 namespace dunlin {
 
 void object_cache::prefetch(object_type const& type, std::span<std::string const> keys) const {
-    constexpr std::size_t line = 64, bytes_max = 8 * line;
+    constexpr std::size_t bytes_max = 512;
     auto const bytes = std::min(sizeof(object) + sizeof(header) + type.ops->size(), bytes_max);
     boost::container::static_vector<object* const*, prefetched_max> places;
     for (auto const& key : keys.first(std::min(keys.size(), prefetched_max)))
         if (auto const* const place = table_.guess(type, key)) __builtin_prefetch(places.emplace_back(place));
     for (auto const* const place : places) __builtin_prefetch(&(*place)->used);
     for (auto const* const place : places) {
-        auto const* const first = reinterpret_cast<char const*>(*place);
-        for (std::size_t at = 0; at < bytes; at += line) __builtin_prefetch(first + at);
-        __builtin_prefetch(first + bytes - 1);
+        prefetch_bytes(*place, bytes);
         auto const* const link = (*place)->used.this_ptr(); // pin() changes its neighbours in the list
         __builtin_prefetch(used_list::node_traits::get_next(link), 1);
         __builtin_prefetch(used_list::node_traits::get_previous(link), 1);
