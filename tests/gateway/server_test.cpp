@@ -307,8 +307,10 @@ TEST(gateway_server, a_change_that_comes_alone_has_its_token_and_leaves_later_tu
         EXPECT_EQ(a.status(), works ? 200 : 400) << body;
         if (works) {
             auto const rest = a.text.substr(a.text.find("Dunlin-Token: ") + 14);
-            auto const token = dunlin::change_token::read(rest.substr(0, rest.find('\r')), "main");
+            auto const text = rest.substr(0, rest.find('\r'));
+            auto const token = dunlin::change_token::read(text, "main");
             EXPECT_EQ(token ? token->number : 0, entries + 1) << body;
+            EXPECT_EQ(g.get(home, "Dunlin-Token: " + text + "\r\n").body(), a.body());
         }
         g.run(visit_home(g.node()));
         entries += works ? 2 : 1;
