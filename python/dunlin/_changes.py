@@ -62,7 +62,8 @@ class _Hidden(NamedTuple):
 
     def _advice(self, cls: type[Object] | None, was: str) -> str:
         forms = cls._forms.items() if cls else []
-        name, form = next(((n, f) for n, f in forms if cls and (cls._declared[n].stored_as or n) == self.field), ("", None))
+        stored = ((n, f) for n, f in forms if cls and (cls._dunlin_declared[n].stored_as or n) == self.field)
+        name, form = next(stored, ("", None))
         if not (form and self.kind[0] == "R" and (form.is_value or isinstance(form, TextForm | CounterForm))):
             return f"If this program is the newer one, declare it as {was} again, and give the new field another name"
         was = "<its earlier annotation>" if self.kind[1] in _COMPOUNDS else was
@@ -81,7 +82,7 @@ def _hidden(stored: str, known: dict[str, type[Object]]) -> list[_Hidden]:
 
 
 def _space_of(cls: type[Object]) -> str:
-    return cls._sharded._name if cls._sharded else "main"
+    return cls._dunlin_sharded._name if cls._dunlin_sharded else "main"
 
 
 def _moved(cls: type[Object], before: str) -> str:
@@ -97,10 +98,10 @@ def look_at_stored(node: _native.Node) -> None:
     space = node.space("main")
     stored, known = _native.stored_fields(space), _known_classes()
     for name in json.loads(stored):
-        if (cls := known.get(name)) and cls._erase_wins and not cls._sharded:
+        if (cls := known.get(name)) and cls._dunlin_erase_wins and not cls._dunlin_sharded:
             space.declare(type_of(cls))
             declare_followers(cls, space)
-        if cls and cls._sharded and wait(Objects(Source(cls, Space(space)._get))._count()):
+        if cls and cls._dunlin_sharded and wait(Objects(Source(cls, Space(space)._get))._count()):
             log.warning("%s", _moved(cls, "main"))
     for one in _hidden(stored, known):
         if one.successor and (one.field or all(cls._name != one.of for cls in classes)):
@@ -136,7 +137,7 @@ def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: 
         [space] = noted.get(name, {}).get(_SPACE, ["main"])
         if name in noted and space != _space_of(cls):
             lines.append(_moved(cls, space))
-        if cls._sharded:
+        if cls._dunlin_sharded:
             fields[name][_SPACE] = {_space_of(cls): ""}
     if lines and not accept:
         raise error("bad_struct", "\n".join([*lines, "If these values may be hidden, call this once with accept=True"]))

@@ -76,7 +76,7 @@ class _Collection(View):
     def copy(self) -> Any:
         raise NotImplementedError
 
-    def _plain_copy(self) -> Any:
+    def _dunlin_plain_copy(self) -> Any:
         return plain(self.copy())
 
     def _part(self, form: Access, field: _native.Field) -> Any:

@@ -67,9 +67,9 @@ def _cascade_target(form: Form) -> str:
     target = target_of(form)
     if not target:
         raise TypeError("cascade=True needs a Ref")
-    if not hasattr(target, "_erase_wins"):
+    if not hasattr(target, "_dunlin_erase_wins"):
         raise TypeError(f"the target of a cascade must be defined first; move '{target.name}' up")
-    if not target._erase_wins:
+    if not target._dunlin_erase_wins:
         raise TypeError(f"the target of a cascade must stay erased; write class {target.__name__}(..., erase_wins=True)")
     name: str = target._name
     return name

@@ -22,7 +22,7 @@ class Text(Marked, str):
     """The text at the time of reading. Its methods change the field, and keep the edits of all nodes."""
 
     _field: _native.Field
-    _read_from: tuple[object, int]
+    _dunlin_read_from: tuple[object, int]
     _is_sum = False  # made by +=, and not yet assigned
     _assigned: list[str] | None = None  # the text that the field has got already; a chain of += shares it
 
@@ -35,7 +35,7 @@ class Text(Marked, str):
     def __iadd__(self, more: str) -> Self:
         longer = self._of(self._field, self + more)
         longer._is_sum = True
-        longer._read_from = origin(self)
+        longer._dunlin_read_from = origin(self)
         longer._assigned = self._assigned or [str(self)]
         return longer
 
@@ -140,7 +140,7 @@ class Expiry(View):
         """Removes the deadline."""
         self._field.never()
 
-    def _plain_copy(self) -> datetime | None:
+    def _dunlin_plain_copy(self) -> datetime | None:
         return self.deadline
 
     def __copy__(self) -> "Expiry":

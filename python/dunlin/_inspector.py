@@ -112,7 +112,7 @@ def _codec_of(form: Form) -> Codec | None:
 def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
     """Adds what only Python knows of the fields. lib/gateway/inspector/setup.js reads it."""
     for name, form in cls._forms.items():
-        declared, codec = cls._declared[name], _codec_of(form)
+        declared, codec = cls._dunlin_declared[name], _codec_of(form)
         field = declared.stored_as or name
         choices: list[tuple[str, object]] = []
         if isinstance(codec, Reference):
@@ -135,7 +135,7 @@ def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
 def _followers_of(cls: type[Object]) -> list[_native.Type]:
     found = [cls]
     for one in found:
-        found += [other for other in one._followers if other not in found and not other._sharded]
+        found += [other for other in one._dunlin_followers if other not in found and not other._dunlin_sharded]
     return list(map(type_of, found[1:]))
 
 
@@ -220,7 +220,7 @@ class _Inspector:
                 native.add_indexes(type_of(new))
                 added.add(new)
         names = [unquote(name) for name in urlsplit(target).path.split("/")[2:4]]
-        if names[1:] and (cls := known.get(names[1])) and not cls._sharded:
+        if names[1:] and (cls := known.get(names[1])) and not cls._dunlin_sharded:
             native.declare(names[0], type_of(cls), _followers_of(cls))
         return native
 

@@ -144,10 +144,11 @@ class Object(View, metaclass=_WithoutDict):
     _type: ClassVar[_native.Type | None] = None
     _name: ClassVar[str]
     _forms: ClassVar[dict[str, Form]] = {}
-    _declared: ClassVar[dict[str, Declared]] = {}
-    _erase_wins: ClassVar[bool] = False
-    _sharded: ClassVar[Any] = None
-    _followers: ClassVar[list[Any]] = []  # their objects are erased with those of this class
+    # Any other name may belong to the subclass, so each further one begins with `_dunlin_`.
+    _dunlin_declared: ClassVar[dict[str, Declared]] = {}
+    _dunlin_erase_wins: ClassVar[bool] = False
+    _dunlin_sharded: ClassVar[Any] = None
+    _dunlin_followers: ClassVar[list[Any]] = []  # their objects are erased with those of this class
 
     def __init_subclass__(
         cls, name: str | None = None, erase_wins: bool = False, sharded: "Sharded | None" = None, **options: Any
@@ -156,28 +157,29 @@ class Object(View, metaclass=_WithoutDict):
         cls._name = text(name or cls.__name__, "name")
         structs: dict[str, type[Object]] = {}
         hints = _hints_of(cls)
-        cls._declared = {field: _declared_of(cls, field) for field in hints}
+        cls._dunlin_declared = {field: _declared_of(cls, field) for field in hints}
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
-        erase_wins = erase_wins or any(base._erase_wins for base in bases)
-        cls._erase_wins = erase_wins or any(one.cascade for one in cls._declared.values())
+        erase_wins = erase_wins or any(base._dunlin_erase_wins for base in bases)
+        cls._dunlin_erase_wins = erase_wins or any(one.cascade for one in cls._dunlin_declared.values())
         cls._forms = _forms_of(cls, hints, structs)
-        cls._erase_wins = cls._erase_wins or any(form.rules.startswith(" unique") for form in cls._forms.values())
+        has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
+        cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
         declared = [(field, form.declaration()) for field, form in cls._forms.items()]
-        lives = [("", "erase_wins")] * cls._erase_wins
+        lives = [("", "erase_wins")] * cls._dunlin_erase_wins
         cls._type = _native.Type(cls._name, declared + lives, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
             if isinstance(form, CounterForm):
                 setattr(cls, field, _native.CounterMember(type_of(cls), field))
-            elif cls._declared[field].convert:
-                setattr(cls, field, _ConvertedMember(field, form, cls._declared[field]))
+            elif cls._dunlin_declared[field].convert:
+                setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
             elif isinstance(form, ValueForm):
                 setattr(cls, field, _ValueMember(type_of(cls), field, form))
             else:
                 setattr(cls, field, _Member(field, form))
-        _register(cls, sharded or next((base._sharded for base in bases if base._sharded), None))
+        _register(cls, sharded or next((base._dunlin_sharded for base in bases if base._dunlin_sharded), None))
 
     @classmethod
     def __get_pydantic_core_schema__(cls, _: object, handler: Any) -> Any:
@@ -195,7 +197,7 @@ class Object(View, metaclass=_WithoutDict):
 
     def __eq__(self, other: object) -> bool:
         if isinstance(other, dict):
-            return self._plain_copy() == other
+            return self._dunlin_plain_copy() == other
         if isinstance(other, Ref):
             return other == self
         return isinstance(other, Object) and are_equal(self._field, other._field)
@@ -208,13 +210,13 @@ class Object(View, metaclass=_WithoutDict):
         state = self._field.state() or {}
 
         def read(name: str, form: Form) -> Any:
-            if self._declared[name].convert:
+            if self._dunlin_declared[name].convert:
                 return getattr(self, name)
             return form.read_state(functools.partial(self._field.member, name), state.get(name))
 
         return ((name, plain(read(name, form))) for name, form in self._forms.items())
 
-    def _plain_copy(self) -> dict[str, Any]:
+    def _dunlin_plain_copy(self) -> dict[str, Any]:
         return dict(iter(self))  # dict(self) would call a field that is named `keys`
 
     def __repr__(self) -> str:
@@ -228,33 +230,33 @@ def type_of(cls: type[Object]) -> _native.Type:
 
 
 def _register(cls: type[Object], sharded: "Sharded | None") -> None:
-    cls._followers = []
-    cls._sharded = sharded
+    cls._dunlin_followers = []
+    cls._dunlin_sharded = sharded
     if sharded is not None and not hasattr(sharded, "_adopt"):
         given = shown(sharded)
         raise error("bad_struct", f"'{cls.__name__}' has sharded={given}; pass the result of node.sharded(name)")
     if not cls._type:
         return
     classes.add(cls)
-    for name, declared in cls._declared.items():
+    for name, declared in cls._dunlin_declared.items():
         if declared.stored_as:
             FIELD_NAMES[cls._name, declared.stored_as] = name
         if declared.cascade:
             target = target_of(cls._forms[name])
-            target._followers.append(cls)
-            if target._sharded and not sharded:
-                target._sharded._declare_in_main(cls)
+            target._dunlin_followers.append(cls)
+            if target._dunlin_sharded and not sharded:
+                target._dunlin_sharded._declare_in_main(cls)
     if sharded:
         sharded._adopt(cls)
 
 
 def declare_followers(cls: type[Object], space: _native.Space) -> None:
     """A node erases the children of an object only if it knows their classes."""
-    if cls._sharded:
+    if cls._dunlin_sharded:
         return
     todo = [cls]
     for one in todo:
-        todo += [other for other in one._followers if other not in todo and not other._sharded]
+        todo += [other for other in one._dunlin_followers if other not in todo and not other._dunlin_sharded]
     for one in todo[1:]:
         space.declare(type_of(one))
 
@@ -309,7 +311,7 @@ def _hints_of(cls: type[Object]) -> dict[str, Any]:
 def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[Object]]) -> dict[str, Form]:
     forms = {}
     for name, hint in hints.items():
-        declared = cls._declared[name]
+        declared = cls._dunlin_declared[name]
         try:
             if name.startswith("_"):
                 raise TypeError("its name begins with an underscore")
@@ -340,7 +342,8 @@ def _declared_of(cls: type[Object], name: str) -> Declared:
         given = vars(cls)[name]
         return given if isinstance(given, Declared) else Declared(given)
     bases = [] if name in inspect.get_annotations(cls) else cls.__mro__[1:]
-    return next((base._declared[name] for base in bases if issubclass(base, Object) and name in base._declared), Declared())
+    inherited = (base._dunlin_declared for base in bases if issubclass(base, Object))
+    return next((declared[name] for declared in inherited if name in declared), Declared())
 
 
 def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_DEFAULT, *, is_field: bool = False) -> Form:
@@ -467,7 +470,7 @@ def erase(of: Object) -> None:
     require_object(of, "erase")
     if is_snapshot(of):
         raise error("bad_call", "this is a snapshot of an object; erase the object with node.erase() or node.aerase()")
-    if of._followers and isinstance(space := origin(of)[0], _native.Space):
+    if of._dunlin_followers and isinstance(space := origin(of)[0], _native.Space):
         declare_followers(type(of), space)
     of._field.erase()
     note_removal(of._field, only_parts=True)

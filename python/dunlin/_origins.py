@@ -3,8 +3,8 @@
 Assigning such a value back means "restore it". Otherwise, the assignment only ends a += or |=, and must keep what
 other threads and nodes have done meanwhile.
 
-`_read_from` of a value has its parent and the time of reading. The parent of an opened object is its space, and its time
-does not matter.
+`_dunlin_read_from` of a value has its parent and the time of reading. The parent of an opened object is its space,
+and its time does not matter.
 """
 
 import contextlib
@@ -32,12 +32,12 @@ _removals = _Removals()
 
 
 def read_from(parent: object, value: Any) -> Any:
-    value._read_from = parent, _now()
+    value._dunlin_read_from = parent, _now()
     return value
 
 
 def origin(value: object) -> tuple[Any, int]:
-    return getattr(value, "_read_from", _UNKNOWN)
+    return getattr(value, "_dunlin_read_from", _UNKNOWN)
 
 
 def note_removal(field: _native.Field, *, only_parts: bool = False) -> None:

@@ -12,7 +12,7 @@ def plain(value: Any) -> Any:
     """A copy of an object or a field that consists of Python's own types. It is read in one step."""
     kind = type(value)
     if issubclass(kind, View):
-        return value._plain_copy()
+        return value._dunlin_plain_copy()
     if kind in (dict, _PoppedDict, _FrozenDict):
         return {key: plain(element) for key, element in value.items()}
     if kind in (list, _PoppedList, _FrozenList):
@@ -32,9 +32,9 @@ def _pydantic_serializer() -> object:
 class View:
     """Something that follows its field: an object, a collection or an expiry."""
 
-    __slots__ = ("_read_from",)  # see _origins.py
+    __slots__ = ("_dunlin_read_from",)  # see _origins.py
 
-    def _plain_copy(self) -> Any:
+    def _dunlin_plain_copy(self) -> Any:
         raise NotImplementedError
 
     @property

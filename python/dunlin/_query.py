@@ -168,7 +168,7 @@ class _Selection(Generic[T]):
         A class that names its sharded space gives snapshots. For other objects in a sharded space, use `json`.
         """
         source = self._source
-        if source.is_sharded and source.cls._sharded:
+        if source.is_sharded and source.cls._dunlin_sharded:
             return Loop(self._pages_of_snapshots)
         if source.is_sharded:
             raise error("bad_call", "the objects of a sharded space are on other nodes; use json(), or a shard function")

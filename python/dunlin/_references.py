@@ -59,10 +59,10 @@ class Ref(Marked, str, Generic[T_co]):
 
 
 def refs_to(target: type) -> type[Ref[Any]]:
-    made: type[Ref[Any]] | None = vars(target).get("_refs")
+    made: type[Ref[Any]] | None = vars(target).get("_dunlin_refs")
     if made is None:
         made = type("Ref", (Ref,), {"__slots__": (), "_of": target})
-        target._refs = made  # type: ignore[attr-defined]
+        target._dunlin_refs = made  # type: ignore[attr-defined]
     return made
 
 

@@ -54,7 +54,7 @@ def create(cls: type[T], scope: Scope, name: str | None, values: dict[str, objec
         require(name, str)
         if not name.encode():
             raise error("bad_name", "the key is empty; leave it out to get a UUID")
-    for field, declared in cls._declared.items():
+    for field, declared in cls._dunlin_declared.items():
         if field not in values and (declared.default_factory or declared.default is not NO_DEFAULT):
             values[field] = declared.default_factory() if declared.default_factory else declared.default
     return _write(cls, scope, name or "", "create", values)

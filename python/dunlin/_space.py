@@ -125,7 +125,7 @@ class Space:
     def all(self, cls: type[T]) -> Objects[T]:
         """All objects of a class, to list, count or query them. It reads nothing yet."""
         type_of(cls)  # refuses what is no class of objects
-        found: Objects[T] = cls._sharded.all(cls) if self._is_elsewhere(cls) else Objects(Source(cls, self._get))
+        found: Objects[T] = cls._dunlin_sharded.all(cls) if self._is_elsewhere(cls) else Objects(Source(cls, self._get))
         return found
 
     def atomic(self) -> Atomic:
@@ -153,7 +153,7 @@ class Space:
         if isinstance(what, Object):
             return Watch(_native.watch_object(what._field, saved), Change._make)
         if type_of(what) and self._is_elsewhere(what) and not saved:
-            changes: Watch[Change] = what._sharded.watch(what)
+            changes: Watch[Change] = what._dunlin_sharded.watch(what)
             return changes
         self._refuse_sharded(what)
         return Watch(self._now().watch(type_of(what), saved), Change._make)
@@ -182,7 +182,7 @@ class Space:
 
     def _is_elsewhere(self, cls: type[Object]) -> bool:
         """A shard itself is no Part."""
-        return cls._sharded is not None and isinstance(self._of, Part)
+        return cls._dunlin_sharded is not None and isinstance(self._of, Part)
 
     def _refuse_sharded(self, cls: type[Object]) -> None:
         if self._is_elsewhere(cls):
@@ -194,7 +194,7 @@ class Space:
 
     def _scope(self, cls: type[Object]) -> Steps[_rules.Scope]:
         type_of(cls)  # refuses what is no class of objects
-        scope: _rules.Scope = yield from (cls._sharded._scope() if self._is_elsewhere(cls) else self._get())
+        scope: _rules.Scope = yield from (cls._dunlin_sharded._scope() if self._is_elsewhere(cls) else self._get())
         return scope
 
     def _scope_of(self, of: Object, call: str) -> Steps[_rules.Scope]:
@@ -243,7 +243,7 @@ class Space:
         of = self._of
         try:
             if isinstance(of, Part):
-                if not of.life.node or cls._sharded:
+                if not of.life.node or cls._dunlin_sharded:
                     return None
                 of = of.native
             return of.instance(cls, cls._type, key)  # type: ignore[arg-type]
@@ -258,7 +258,7 @@ class Space:
         try:
             if not isinstance(of, Part):
                 return keys, of.instances(cls, cls._type, keys)  # type: ignore[arg-type]
-            if of.life.node and not cls._sharded:
+            if of.life.node and not cls._dunlin_sharded:
                 return keys, of.native.instances(cls, cls._type, keys)  # type: ignore[arg-type]
         except (TypeError, AttributeError):
             pass

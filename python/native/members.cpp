@@ -43,7 +43,7 @@ nb::handle field_type() {
 }
 
 constinit slot field_slot("_field"), from_native_slot("from_native");
-constinit slot origin_slot("_read_from"); // see python/dunlin/_origins.py
+constinit slot origin_slot("_dunlin_read_from"); // see python/dunlin/_origins.py
 } // namespace
 
 nb::object make_instance(nb::handle cls, any_field field, nb::handle origin) {

@@ -490,7 +490,7 @@ def test_a_class_inherits_its_options_from_any_base():
     with node:
         node.create(Poster, "p", title="Flocks")
         assert node.get(Poster, "p").title == "Flocks"
-        assert Poster._sharded is talks
+        assert Poster._dunlin_sharded is talks
         with pytest.raises(dunlin.NotFound):
             node.open(Talk, "never created").likes += 1
 
