@@ -16,6 +16,7 @@
 #include <dunlin/lib/purge/file_purge.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <dunlin/lib/space/core/members/shard_records.hpp>
+#include <dunlin/lib/space/features/space_waits.hpp>
 #include <dunlin/lib/store/store_file.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>

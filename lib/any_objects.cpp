@@ -4,6 +4,7 @@
 #include "node/node_body.hpp"
 #include "service/in_space.hpp"
 #include "space/core/schema/declared_value.hpp"
+#include "space/features/indexes.hpp"
 #include "space/listing.hpp"
 #include <set>
 

@@ -2,6 +2,7 @@
 #include "call/refusal.hpp"
 #include "decide/decisions_body.hpp"
 #include "decide/names.hpp"
+#include "decide/node_decisions.hpp"
 #include "node/node_body.hpp"
 
 namespace dunlin {

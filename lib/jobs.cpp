@@ -4,6 +4,7 @@
 #include "call/refusal.hpp"
 #include "decide/decisions_body.hpp"
 #include "decide/names.hpp"
+#include "decide/node_decisions.hpp"
 #include "jobs/job_worker.hpp"
 #include "jobs/periodic_work.hpp"
 #include "node/node_body.hpp"

@@ -1,10 +1,13 @@
 #include "node.hpp"
 #include "../net/explain.hpp"
 #include "../net/system.hpp"
+#include "backup/node_backup.hpp"
 #include "call/any_waiter.hpp"
 #include "call/refusal.hpp"
+#include "leave/leave.hpp"
 #include "node/node_status.hpp"
 #include "node/withheld_rights.hpp"
+#include "purge/node_purge.hpp"
 #include <boost/asio/post.hpp>
 
 namespace dunlin {

@@ -2,6 +2,7 @@
 #include "../crdt/json/json_text.hpp"
 #include "call/any_waiter.hpp"
 #include "space/core/object/snapshots.hpp"
+#include "space/features/rights.hpp"
 #include "space/space_body.hpp"
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/value.hpp>

@@ -6,6 +6,7 @@
 #include "service/operations.hpp"
 #include "service/page_watch.hpp"
 #include "space/core/index/index_shape.hpp"
+#include "space/features/indexes.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {

@@ -1,6 +1,7 @@
 #include "receipt.hpp"
 #include "call/change_token.hpp"
 #include "call/refusal.hpp"
+#include "space/features/space_waits.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {

@@ -1,4 +1,5 @@
 #include "rights_wait.hpp"
+#include "space/features/rights.hpp"
 #include "space/space_body.hpp"
 #include <boost/asio/use_awaitable.hpp>
 

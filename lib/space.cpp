@@ -3,6 +3,7 @@
 #include "call/change_token.hpp"
 #include "call/refusal.hpp"
 #include "node/node_body.hpp"
+#include "space/features/space_waits.hpp"
 #include "space/listing.hpp"
 #include "space/turns/atomic_now.hpp"
 #include <algorithm>

@@ -2,6 +2,7 @@
 // entry for a cold object), reading the top ten, and finding a rank. Also measures the first query, which reads the
 // whole file.
 #include "bench_node.hpp"
+#include <dunlin/lib/space/features/indexes.hpp>
 #include <dunlin/lib/space/space_body.hpp>
 #include <malloc.h>
 

@@ -5,6 +5,7 @@
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
 #include "../decide/names.hpp"
+#include "../decide/node_decisions.hpp"
 #include "../node/node_body.hpp"
 #include "../service/in_space.hpp"
 #include "earlier_changes.hpp"

@@ -1,6 +1,7 @@
 // Object changes: answers the requests PATCH and DELETE, which change or erase an object.
 #include "../node/node_body.hpp"
 #include "../rules.hpp"
+#include "../space/features/space_waits.hpp"
 #include "../space/space_body.hpp"
 #include "conditions.hpp"
 #include "kept_reply.hpp"

@@ -1,5 +1,6 @@
 #include "text_requests.hpp"
 #include "../../net/explain.hpp"
+#include "../space/features/space_waits.hpp"
 #include "../space/space_body.hpp"
 #include <boost/asio/use_awaitable.hpp>
 

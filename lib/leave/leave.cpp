@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../shards/sharded_spaces.hpp"
+#include "../space/features/ended_pockets.hpp"
 #include "../space/own_objects.hpp"
 #include <boost/json/object.hpp>
 

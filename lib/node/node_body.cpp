@@ -1,17 +1,41 @@
 #include "node_body.hpp"
+#include "../backup/node_backup.hpp"
+#include "../leave/leave.hpp"
+#include "../purge/node_purge.hpp"
+#include "../repair/repair.hpp"
 #include "../shards/sharded_spaces.hpp"
+#include "../space/features/space_waits.hpp"
 #include "../tool/tool_server.hpp"
 #include "context/settings_check.hpp"
 
 namespace dunlin {
 
+struct node_body::all_features {
+    node_decisions decisions;
+    node_backup backup;
+    node_purge purge;
+    node_repair repair;
+    sharding::shard_cleaner shard_cleaner;
+    node_leave leave;
+
+    explicit all_features(node_body& node)
+        : decisions(node.parts, [&node](done_handler h) { node.start(std::move(h)); }),
+          backup(node.parts, [&node] { return node.shard_figures(); }), purge(node.parts),
+          repair(node.parts, node.sharded_), shard_cleaner(node.parts),
+          leave(node.parts, decisions, node.sharded_, shard_cleaner) {}
+};
+
 node_body::node_body(any_io_executor executor, options const& o, std::optional<surroundings> outside)
-    : context(std::move(executor), o, std::move(outside)) {
+    : context(std::move(executor), o, std::move(outside)), features_(std::make_unique<all_features>(*this)),
+      decisions(features_->decisions), backup(features_->backup), purge(features_->purge), repair(features_->repair),
+      shard_cleaner(features_->shard_cleaner), leave(features_->leave) {
     file.on_failed = [this](boost::system::error_code ec) { file_failed(ec); };
     members.on_change = [this] { members_changed(); };
     members.on_shards = [this] { shards_changed(); };
     members.has_decisions = [this] { return !decisions.figures().value_or(decision_stats()).voters.empty(); };
 }
+
+node_body::~node_body() { drop(); }
 
 /// The handler is posted, so that it does not run inside a call of the program.
 void node_body::answer(done_handler handler, owned_error const& ec) const {

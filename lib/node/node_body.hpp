@@ -8,17 +8,18 @@
 //
 // Folder lib/node/: a node as a whole. Read next: node_body.cpp (start and stop).
 #pragma once
-#include "../backup/node_backup.hpp"
-#include "../decide/node_decisions.hpp"
-#include "../leave/leave.hpp"
-#include "../purge/node_purge.hpp"
-#include "../repair/repair.hpp"
-#include "../shards/shard_cleaner.hpp"
+#include "membership/node_parts.hpp"
 
 namespace dunlin {
 
+class node_backup;
+class node_decisions;
+class node_leave;
+class node_purge;
+class node_repair;
 class tool_server;
 namespace sharding {
+class shard_cleaner;
 class sharded_spaces;
 struct offers;
 } // namespace sharding
@@ -31,18 +32,24 @@ public:
     membership members{context, file, spaces};
     node_parts const parts{context, file, spaces, members};
 
-    node_decisions decisions{parts, [this](done_handler h) { start(std::move(h)); }};
-    node_backup backup{parts, [this] { return shard_figures(); }};
-    node_purge purge{parts};
-    node_repair repair{parts, sharded_};
-    sharding::shard_cleaner shard_cleaner{parts};
-    node_leave leave{parts, decisions, sharded_, shard_cleaner};
+private:
+    // Only the callers of a feature include its header, so that few files are compiled after an edit of it.
+    struct all_features;
+    std::unique_ptr<all_features> const features_;
+
+public:
+    node_decisions& decisions;
+    node_backup& backup;
+    node_purge& purge;
+    node_repair& repair;
+    sharding::shard_cleaner& shard_cleaner;
+    node_leave& leave;
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
 
     /// The caller must set context.body at once.
     node_body(any_io_executor executor, options const& o, std::optional<surroundings> outside);
-    ~node_body() { drop(); }
+    ~node_body();
 
     void start(done_handler handler);
     /// Saves all changes that the node has accepted, whatever the network does. All callers are answered together.

@@ -1,4 +1,5 @@
 // Node stats: collects the statistics of a node.
+#include "../decide/node_decisions.hpp"
 #include "node_status.hpp"
 
 namespace dunlin {

@@ -1,6 +1,9 @@
 #include "node_status.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "../leave/leave.hpp"
 #include "../space/core/index/index_shape.hpp"
+#include "../space/features/ended_pockets.hpp"
+#include "../space/features/run_closer.hpp"
 #include "../space/listing.hpp"
 
 namespace dunlin {

@@ -1,4 +1,6 @@
 #include "withheld_rights.hpp"
+#include "../space/features/ended_pockets.hpp"
+#include "../space/features/space_waits.hpp"
 
 namespace dunlin {
 

@@ -1,6 +1,7 @@
 #include "file_purge.hpp"
 #include "../../net/explain.hpp"
 #include "../space/core/schema/shapes.hpp"
+#include "../space/features/tombstone_collector.hpp"
 #include "row_rewriter.hpp"
 #include <filesystem>
 

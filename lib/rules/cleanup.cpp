@@ -11,6 +11,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../decide/names.hpp"
 #include "../service/in_space.hpp"
+#include "../space/features/cleanups.hpp"
 #include "references.hpp"
 #include <boost/asio/co_spawn.hpp>
 

@@ -4,6 +4,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
 #include "../decide/names.hpp"
+#include "../space/features/cleanups.hpp"
 #include <boost/asio/as_tuple.hpp>
 
 namespace dunlin::rules {

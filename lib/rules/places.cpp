@@ -3,6 +3,7 @@
 #include "../../net/gossip/rounds.hpp"
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
+#include "../decide/node_decisions.hpp"
 #include "../node/node_body.hpp"
 #include "../service/in_space.hpp"
 #include "../shards/sharded_spaces.hpp"

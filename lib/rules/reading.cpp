@@ -2,6 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../service/shard_queries.hpp"
 #include "../space/core/object/snapshots.hpp"
+#include "../space/features/cleanups.hpp"
 #include "steps.hpp"
 
 namespace dunlin::rules {

@@ -4,6 +4,7 @@
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
 #include "../service/shard_survey.hpp"
+#include "../space/features/space_waits.hpp"
 
 namespace dunlin::rules {
 

@@ -10,6 +10,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
 #include "../service/in_space.hpp"
+#include "../space/features/cleanups.hpp"
 #include "references.hpp"
 
 namespace dunlin::rules {

@@ -15,6 +15,7 @@
 #include "../rules.hpp"
 #include "../space/core/schema/declared_value.hpp"
 #include "../space/core/schema/filling.hpp"
+#include "../space/features/space_waits.hpp"
 #include "../space/space_body.hpp"
 #include "in_space.hpp"
 #include "row_pieces.hpp"

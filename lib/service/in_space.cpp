@@ -6,6 +6,7 @@
 #include "../call/awaited.hpp"
 #include "../rules.hpp"
 #include "../space/core/schema/shapes.hpp"
+#include "../space/features/indexes.hpp"
 #include "../space/listing.hpp"
 #include "scan.hpp"
 #include <boost/asio/as_tuple.hpp>

@@ -1,6 +1,7 @@
 #include "scan.hpp"
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
+#include "../space/core/index/index.hpp"
 #include "../space/core/index/index_shape.hpp"
 #include "../space/space_body.hpp"
 

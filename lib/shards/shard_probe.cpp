@@ -2,6 +2,7 @@
 #include "../ref.hpp"
 #include "../space/core/members/member_names.hpp"
 #include "../space/core/members/shard_records.hpp"
+#include "../space/features/space_waits.hpp"
 #include "../space/space_body.hpp"
 
 namespace dunlin::sharding {

@@ -2,6 +2,11 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/prefetch.hpp"
 #include "core/object/hash_order.hpp"
+#include "features/ephemeral_exchange.hpp"
+#include "features/indexes.hpp"
+#include "features/leases.hpp"
+#include "features/rights.hpp"
+#include "features/run_closer.hpp"
 
 namespace dunlin {
 
@@ -63,7 +68,7 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
 
 void space_body::prefetch() const {
     prefetch_all(static_cast<parts_owner const&>(*this), context_, file_, types_, log_, gossip_, turns_, applier_,
-                 features_.watches, ending_);
+                 features_, ending_);
     objects_.prefetch();
 }
 
@@ -77,7 +82,7 @@ void space_body::prefetch_for_entry() const {
     types_.registry.prefetch();
     log_.entries().prefetch();
     if (gossip_.has_machine()) gossip_.machine().prefetch();
-    prefetch_all(features_);
+    features_.prefetch();
 }
 
 void space_body::receive(peer_number from, space_message&& content) {
@@ -201,6 +206,10 @@ void space_body::read_state(std::uint64_t request, std::uint64_t token, std::str
 }
 
 // ---- object_host
+
+void space_body::rights_changed(object& o) { features_.rights.moved(o); }
+
+void space_body::announced() { features_.leases.announced(); }
 
 std::int64_t space_body::lease_ms(std::uint32_t writer, std::uint64_t stamp) const {
     return features_.leases.of(writer, stamp);

@@ -131,9 +131,9 @@ public:
     bool may_begin_anew(object& o) const override { return turns_.may_begin_anew(o); }
     writers& table() override { return context_.table; }
     std::int64_t now_ms() const override { return context_.now_ms(); }
-    void rights_changed(object& o) override { features_.rights.moved(o); }
+    void rights_changed(object& o) override;
     std::int64_t lease_ms(std::uint32_t writer, std::uint64_t stamp) const override;
-    void announced() override { features_.leases.announced(); }
+    void announced() override;
     void changes_sequence() const override;
     void changes_guarded(object const& o, std::string_view field) const override;
     bool schema_has(std::string_view type, std::uint32_t field) const override;

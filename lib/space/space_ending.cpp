@@ -1,5 +1,6 @@
 #include "space_ending.hpp"
 #include "../../net/explain.hpp"
+#include "features/rights.hpp"
 #include "space_body.hpp"
 
 namespace dunlin {

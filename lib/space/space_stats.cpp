@@ -1,4 +1,6 @@
 // Collects the statistics ("figures") of a space for its node.
+#include "features/comparison_runner.hpp"
+#include "features/ended_pockets.hpp"
 #include "space_body.hpp"
 
 namespace dunlin {

@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
+#include "../leave/leave.hpp"
 #include "../metrics.hpp"
 #include "../node/node_status.hpp"
 #include "commands.hpp"

@@ -3,8 +3,11 @@
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
+#include "../leave/leave.hpp"
 #include "../node/node_status.hpp"
 #include "../node/withheld_rights.hpp"
+#include "../purge/node_purge.hpp"
+#include "../repair/repair.hpp"
 #include "tool_server.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

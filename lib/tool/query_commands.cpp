@@ -6,6 +6,7 @@
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
 #include "../service/query_words.hpp"
+#include "../space/features/indexes.hpp"
 #include "commands.hpp"
 #include <boost/json/value_to.hpp>
 

@@ -4,6 +4,7 @@
 #include "../../net/mesh/tool.hpp"
 #include "../call/awaited.hpp"
 #include "../node/node_status.hpp"
+#include "../shards/shard_cleaner.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "commands.hpp"
 #include <charconv>

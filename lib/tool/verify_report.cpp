@@ -1,6 +1,7 @@
 // Verify report: answers `dunlin verify` (docs/verify.md). "begin" first begins to compare all spaces with all peers.
 #include "../../crdt/json/json_text.hpp"
 #include "../node/node_status.hpp"
+#include "../space/features/comparison_runner.hpp"
 #include "commands.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

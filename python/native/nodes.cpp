@@ -3,6 +3,7 @@
 #include "last_stop.hpp"
 #include <dunlin/lib/metrics.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/space/features/ended_pockets.hpp>
 #include <dunlin/net/key.hpp>
 #include <dunlin/net/system.hpp>
 #include <nanobind/stl/map.h>

@@ -12,6 +12,7 @@
 #include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/rules/places.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
+#include <dunlin/lib/space/features/cleanups.hpp>
 
 namespace dunlin::python {
 

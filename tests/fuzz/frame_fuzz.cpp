@@ -11,6 +11,8 @@
 #include "driver.hpp"
 #include "memory_stream.hpp"
 #include "parts.hpp"
+#include <dunlin/lib/space/features/comparison_runner.hpp>
+#include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 
 namespace {
 using namespace fuzz;

@@ -8,6 +8,7 @@
 // After an accepted delta or state, another replica must accept the state of this one.
 #include "../lib/lone_space.hpp"
 #include "driver.hpp"
+#include <dunlin/crdt/erase_wins.hpp>
 #include <dunlin/lib/rules/names.hpp>
 #include <dunlin/lib/sim/rig.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>

@@ -1,5 +1,7 @@
 // How the pockets of closed runs are found and released.
 #include "real_space.hpp"
+#include <dunlin/lib/space/features/ended_pockets.hpp>
+#include <dunlin/lib/space/features/run_closer.hpp>
 #include <gtest/gtest.h>
 
 namespace ended_pockets_tests {

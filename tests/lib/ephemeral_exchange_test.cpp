@@ -1,6 +1,7 @@
 // Ephemeral values of peers: which are kept, which are passed on, and when the observer is told.
 #include "real_space.hpp"
 #include <dunlin/crdt/ephemeral.hpp>
+#include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 #include <gtest/gtest.h>
 
 namespace ephemeral_exchange_tests {

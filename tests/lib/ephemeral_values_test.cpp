@@ -7,6 +7,7 @@
 #include <dunlin/crdt/latest.hpp>
 #include <dunlin/crdt/map.hpp>
 #include <dunlin/lib/ref.hpp>
+#include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 #include <gtest/gtest.h>
 
 namespace {

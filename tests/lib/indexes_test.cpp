@@ -2,6 +2,7 @@
 #include "real_space.hpp"
 #include <dunlin/crdt/counter.hpp>
 #include <dunlin/crdt/indexed.hpp>
+#include <dunlin/lib/space/features/indexes.hpp>
 #include <gtest/gtest.h>
 
 namespace indexes_tests {

@@ -1,6 +1,7 @@
 // How long a run counts as present, for itself and for others.
 #include "real_space.hpp"
 #include <dunlin/crdt/presence.hpp>
+#include <dunlin/lib/space/features/leases.hpp>
 #include <gtest/gtest.h>
 
 namespace leases_tests {

@@ -1,5 +1,6 @@
 // How rights to spend move out of the reserve. The test plays the other member, which must witness a move.
 #include "real_space.hpp"
+#include <dunlin/lib/space/features/rights.hpp>
 #include <gtest/gtest.h>
 
 namespace rights_tests {

@@ -1,6 +1,7 @@
 // When a node takes the steps that close runs, and how it applies a closing. The test takes the steps of the caller.
 #include "real_space.hpp"
 #include <dunlin/crdt/counter.hpp>
+#include <dunlin/lib/space/features/run_closer.hpp>
 #include <gtest/gtest.h>
 
 namespace run_closer_tests {

@@ -1,6 +1,7 @@
 // A space lives and ends by itself, while another space goes on with the same store. Events may also reach it at
 // an awkward moment: while it starts, or while its objects move.
 #include "stored_lamps.hpp"
+#include <dunlin/lib/space/features/ended_pockets.hpp>
 
 namespace dunlin {
 namespace {

@@ -1,6 +1,7 @@
 // What a collection waits for, and which tombstones it frees then. The test plays the peer that is asked.
 #include "real_space.hpp"
 #include <dunlin/crdt/counter.hpp>
+#include <dunlin/lib/space/features/run_closer.hpp>
 #include <gtest/gtest.h>
 
 namespace tombstone_collector_tests {

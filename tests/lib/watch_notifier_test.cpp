@@ -1,6 +1,7 @@
 // When the watches of a space are notified of a change.
 #include "real_space.hpp"
 #include <dunlin/crdt/counter.hpp>
+#include <dunlin/lib/space/features/watch_notifier.hpp>
 #include <gtest/gtest.h>
 
 namespace watch_notifier_tests {

@@ -3,6 +3,7 @@
 #include "history.hpp"
 #include <boost/json/serialize.hpp>
 #include <boost/json/value.hpp>
+#include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 #include <dunlin/lib/space/listing.hpp>
 #include <iostream>
 

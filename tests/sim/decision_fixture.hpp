@@ -4,6 +4,7 @@
 #include <boost/asio/as_tuple.hpp>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/decide/decisions_body.hpp>
+#include <dunlin/lib/decide/node_decisions.hpp>
 #include <dunlin/lib/node/node_body.hpp>
 
 namespace decided {

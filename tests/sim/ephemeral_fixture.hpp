@@ -2,6 +2,7 @@
 #pragma once
 #include "cluster_fixture.hpp"
 #include <boost/describe/class.hpp>
+#include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 
 namespace roaming {
 

@@ -1,6 +1,7 @@
 // A lobby with ephemeral values below maps, and functions that change and read it on a node.
 #pragma once
 #include "cluster_fixture.hpp"
+#include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 
 namespace ephemeral_map_tests {
 

@@ -6,6 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <dunlin/lib/any_objects.hpp>
 #include <dunlin/lib/dynamic.hpp>
+#include <dunlin/lib/space/features/indexes.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system/rare_path.hpp>
 

@@ -2,6 +2,7 @@
 // The caller gets one answer, no file is left behind, and the next run has all data and can do the same work.
 #include "cluster_fixture.hpp"
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/repair/repair.hpp>
 #include <filesystem>
 #include <unistd.h>
 

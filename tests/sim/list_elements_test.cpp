@@ -1,6 +1,7 @@
 // Elements of lists in a cluster: elements that expire, elements with presence, and elements with ephemeral values.
 #include "enemy.hpp"
 #include <dunlin/crdt/list.hpp>
+#include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 
 namespace list_elements_test {
 using namespace clusters;

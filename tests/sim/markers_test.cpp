@@ -2,6 +2,7 @@
 // many closings lie between these changes, or whether they reach an object in memory, in a row or in a whole state.
 #include "cluster_fixture.hpp"
 #include "papers.hpp"
+#include <dunlin/lib/space/features/run_closer.hpp>
 
 namespace markers_test {
 using namespace clusters;

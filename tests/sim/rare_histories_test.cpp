@@ -1,6 +1,7 @@
 // Situations that random histories reach only once in thousands, each built step by step.
 #include "closing_fixture.hpp"
 #include "papers.hpp"
+#include <dunlin/lib/space/features/run_closer.hpp>
 
 namespace rare_histories {
 

@@ -1,6 +1,7 @@
 // Bounded counters in a cluster. Whatever fails, the nodes never spend more than was deposited. A node that wants to
 // spend gets the rights.
 #include "rights_fixture.hpp"
+#include <dunlin/lib/space/features/rights.hpp>
 
 namespace rights_tests {
 

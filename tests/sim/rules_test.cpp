@@ -6,6 +6,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/decide/names.hpp>
 #include <dunlin/lib/rules/names.hpp>
+#include <dunlin/lib/space/features/cleanups.hpp>
 #include <dunlin/net/system/rare_path.hpp>
 #include <random>
 

@@ -1,5 +1,6 @@
 // No link stays deaf and no closing stalls in silence. A node that only a restart can help says so in its probes.
 #include "closing_fixture.hpp"
+#include <dunlin/lib/space/features/run_closer.hpp>
 
 namespace stalls {
 namespace {

@@ -3,6 +3,7 @@
 #include "shard_fixture.hpp"
 #include <dunlin/lib/any_objects.hpp>
 #include <dunlin/lib/dynamic.hpp>
+#include <dunlin/lib/space/features/indexes.hpp>
 
 namespace stored_indexes {
 namespace {

@@ -20,6 +20,7 @@ inline bool may_point_up(std::string const& path, std::string const& target) {
         // A watch is a handle of the program, and objects and spaces keep its records.
         {"watches.cpp", "object.hpp"},
         {"watches.cpp", "space_body.hpp"},
+        {"watches.cpp", "watch_notifier.hpp"},
         {"watch_group.cpp", "object.hpp"},
         {"watch_group.cpp", "pinned.hpp"}};
     return named.contains({path.substr(path.rfind('/') + 1), target.substr(target.rfind('/') + 1)});

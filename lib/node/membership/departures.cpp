@@ -1,5 +1,6 @@
 #include "departures.hpp"
 #include "../../../net/explain.hpp"
+#include "../../space/features/space_waits.hpp"
 #include "../../space/own_objects.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>

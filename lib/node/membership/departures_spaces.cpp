@@ -1,5 +1,6 @@
 // The steps of a removal that run on the executors of the spaces. They ask each space which entries of the removed node
 // it has, and tell it which entries it may still accept.
+#include "../../space/features/rights.hpp"
 #include "departures.hpp"
 
 namespace dunlin {

@@ -1,5 +1,6 @@
 #include "membership.hpp"
 #include "../../../net/system/address.hpp"
+#include "../../space/features/run_closer.hpp"
 #include "../../space/own_objects.hpp"
 #include "../context/settings_check.hpp"
 

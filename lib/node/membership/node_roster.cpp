@@ -1,5 +1,6 @@
 #include "node_roster.hpp"
 #include "../../../net/system/address.hpp"
+#include "../../space/features/space_waits.hpp"
 #include "../../space/own_objects.hpp"
 
 namespace dunlin {

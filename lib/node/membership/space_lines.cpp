@@ -1,4 +1,6 @@
 #include "space_lines.hpp"
+#include "../../space/features/ephemeral_exchange.hpp"
+#include "../../space/features/run_closer.hpp"
 
 namespace dunlin {
 

@@ -1,34 +1,78 @@
 #include "space_features.hpp"
+#include "../../../net/system/prefetch.hpp"
+#include "cleanups.hpp"
+#include "comparison_runner.hpp"
+#include "ended_pockets.hpp"
+#include "ephemeral_exchange.hpp"
+#include "expiry_sweeper.hpp"
+#include "indexes.hpp"
+#include "row_cleaner.hpp"
+#include "run_closer.hpp"
+#include "seed_mender.hpp"
+#include "silent_runs.hpp"
+#include "space_waits.hpp"
+#include "tombstone_collector.hpp"
+#include "watch_notifier.hpp"
 
 namespace dunlin {
 
+struct space_features::all_features {
+    space_waits waits;              // callers that wait for a save, for copies, for the cluster or for room
+    run_closer closer;              // agrees with the other nodes on the runs that have ended
+    dunlin::leases leases;          // which runs are present
+    dunlin::indexes indexes;        // objects in the order of a field
+    expiry_sweeper sweeper;         // reports and erases what has expired
+    silent_runs silence;            // hides the presence of nodes that do not answer
+    ephemeral_exchange ephemerals;  // values that are sent, but not saved
+    move_witnesses witnesses;       // tells when a move of rights counts
+    dunlin::rights rights;          // moves the rights of bounded counters
+    ended_pockets pockets;          // releases the rights that closed runs have left
+    tombstone_collector tombstones; // frees what resets leave in counters
+    row_cleaner cleaner;            // takes erased objects out of the file
+    comparison_runner comparisons;  // checks that peers have the same objects
+    dunlin::cleanups cleanups;      // notes what must follow an erase or a rename
+    seed_mender seeds;              // keeps one copy of a string that became a text
+    watch_notifier watches;         // tells the program of changes
+
+    all_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
+        : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
+          silence(parts, leases, sweeper), ephemerals(parts), witnesses(parts), rights(parts, witnesses),
+          pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts),
+          cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }), seeds(parts),
+          watches(parts, sweeper) {}
+};
+
 space_features::space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
-    : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
-      silence(parts, leases, sweeper), ephemerals(parts), witnesses(parts), rights(parts, witnesses),
-      pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts),
-      cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }), seeds(parts),
-      watches(parts, sweeper) {
+    : all_(std::make_unique<all_features>(parts, declare)), waits(all_->waits), closer(all_->closer),
+      leases(all_->leases), indexes(all_->indexes), ephemerals(all_->ephemerals), rights(all_->rights),
+      pockets(all_->pockets), tombstones(all_->tombstones), comparisons(all_->comparisons), cleanups(all_->cleanups),
+      watches(all_->watches) {
     parts.context.observe_with(*this);
 }
 
+space_features::~space_features() = default;
+
+void space_features::prefetch() const { prefetch_all(*all_); }
+
 /// Calls f for each feature, in the order of their declarations.
 template <class F> void space_features::each(F f) {
-    f(waits);
-    f(closer);
-    f(leases);
-    f(indexes);
-    f(sweeper);
-    f(silence);
-    f(ephemerals);
-    f(witnesses);
-    f(rights);
-    f(pockets);
-    f(tombstones);
-    f(cleaner);
-    f(comparisons);
-    f(cleanups);
-    f(seeds);
-    f(watches);
+    auto& all = *all_;
+    f(all.waits);
+    f(all.closer);
+    f(all.leases);
+    f(all.indexes);
+    f(all.sweeper);
+    f(all.silence);
+    f(all.ephemerals);
+    f(all.witnesses);
+    f(all.rights);
+    f(all.pockets);
+    f(all.tombstones);
+    f(all.cleaner);
+    f(all.comparisons);
+    f(all.cleanups);
+    f(all.seeds);
+    f(all.watches);
     for (auto& weak : attached_)
         if (auto observer = weak.lock()) f(*observer);
 }
@@ -102,7 +146,8 @@ bool space_features::keeps(object& o) {
     return any;
 }
 void space_features::object_evicted(object& o) {
-    sweeper.object_leaving(o); // first, because it may report a change, for which others would keep the address
+    // This is first, because it may report a change, for which others would keep the address.
+    all_->sweeper.object_leaving(o);
     each([&](auto& f) { f.object_evicted(o); });
 }
 void space_features::add_terms(object const& o, row_terms& to) {

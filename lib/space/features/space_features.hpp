@@ -5,52 +5,56 @@
 //
 //   1. Write a final class that derives from space_observer, and overrides the events that it needs. If it uses parts
 //      of the space, its constructor takes the space_parts. watch_notifier.hpp is a short example.
-//   2. Add it below as a member, and name it in each() in space_features.cpp. Without that line, it gets no events.
+//   2. In space_features.cpp, add it to all_features, and name it in each(). Without that line, it gets no events.
+//   3. If other code calls it, add a reference below. That code includes the header of the feature, and reaches it as
+//      body()->features().NAME. Do not include a feature here: most of the tree would be compiled after each edit.
 //
-// A feature may use the features that are declared before it. The public classes, such as `space` in lib/space.cpp,
-// reach it as body()->features().NAME.
+// A feature may use the features that are declared before it.
 // Cost     The calls are not virtual, so an event that a feature does not override costs nothing.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/space/features/: what a space does beyond keeping and replicating objects. Read next: watch_notifier.hpp.
 #pragma once
-#include "cleanups.hpp"
-#include "comparison_runner.hpp"
-#include "ended_pockets.hpp"
-#include "ephemeral_exchange.hpp"
-#include "expiry_sweeper.hpp"
-#include "indexes.hpp"
-#include "row_cleaner.hpp"
-#include "run_closer.hpp"
-#include "seed_mender.hpp"
-#include "silent_runs.hpp"
-#include "space_waits.hpp"
-#include "tombstone_collector.hpp"
-#include "watch_notifier.hpp"
+#include "space_parts.hpp"
 
 namespace dunlin {
 
+class cleanups;
+class comparison_runner;
+class ended_pockets;
+class ephemeral_exchange;
+class indexes;
+class leases;
+class rights;
+class run_closer;
+class space_waits;
+class tombstone_collector;
+class watch_notifier;
+
 class space_features final : public space_observer {
+    struct all_features;
+    std::unique_ptr<all_features> const all_;
+    std::vector<std::weak_ptr<space_observer>> attached_;
+
 public:
     /// `declare` declares a type of dunlin's own.
     space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare);
+    ~space_features();
 
-    space_waits waits;              // callers that wait for a save, for copies, for the cluster or for room
-    run_closer closer;              // agrees with the other nodes on the runs that have ended
-    dunlin::leases leases;          // which runs are present
-    dunlin::indexes indexes;        // objects in the order of a field
-    expiry_sweeper sweeper;         // reports and erases what has expired
-    silent_runs silence;            // hides the presence of nodes that do not answer
-    ephemeral_exchange ephemerals;  // values that are sent, but not saved
-    move_witnesses witnesses;       // tells when a move of rights counts
-    dunlin::rights rights;          // moves the rights of bounded counters
-    ended_pockets pockets;          // releases the rights that closed runs have left
-    tombstone_collector tombstones; // frees what resets leave in counters
-    row_cleaner cleaner;            // takes erased objects out of the file
-    comparison_runner comparisons;  // checks that peers have the same objects
-    dunlin::cleanups cleanups;      // notes what must follow an erase or a rename
-    seed_mender seeds;              // keeps one copy of a string that became a text
-    watch_notifier watches;         // tells the program of changes
+    space_waits& waits;
+    run_closer& closer;
+    dunlin::leases& leases;
+    dunlin::indexes& indexes;
+    ephemeral_exchange& ephemerals;
+    dunlin::rights& rights;
+    ended_pockets& pockets;
+    tombstone_collector& tombstones;
+    comparison_runner& comparisons;
+    dunlin::cleanups& cleanups;
+    watch_notifier& watches;
+
+    /// Has the processor fetch all features.
+    void prefetch() const;
 
     /// Adds an observer from outside of the space, such as the node or a test. It comes after all features, and gets
     /// events for as long as it lives. Do not call this inside of an event.
@@ -97,8 +101,6 @@ public:
     void stopped() override;
 
 private:
-    std::vector<std::weak_ptr<space_observer>> attached_;
-
     template <class F> void each(F f);
 };
 

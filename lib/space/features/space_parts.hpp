@@ -6,6 +6,8 @@
 
 namespace dunlin {
 
+using done_handler = boost::asio::any_completion_handler<void(boost::system::error_code)>;
+
 struct space_parts {
     space_context& context;
     space_file& file;

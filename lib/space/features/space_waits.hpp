@@ -18,8 +18,6 @@
 
 namespace dunlin {
 
-using done_handler = boost::asio::any_completion_handler<void(boost::system::error_code)>;
-
 class space_waits final : public space_observer {
 public:
     using error_code = boost::system::error_code;

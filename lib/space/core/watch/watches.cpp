@@ -1,6 +1,7 @@
 #include "watches.hpp"
 #include "../../../../crdt/json/json_text.hpp"
 #include "../../../call/refusal.hpp"
+#include "../../features/watch_notifier.hpp"
 #include "../../space_body.hpp"
 #include "../object/object.hpp"
 #include "watch_group.hpp"

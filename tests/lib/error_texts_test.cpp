@@ -1,5 +1,5 @@
 // An error keeps its text, however many other errors there are, and never shows the text of another.
-#include "cluster_fixture.hpp"
+#include "../sim/cluster_fixture.hpp"
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/io_context.hpp>
 #include <dunlin/net/explain.hpp>
