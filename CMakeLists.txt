@@ -74,10 +74,18 @@ else()
     $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion;-Wno-shadow;-Wno-deprecated-declarations>)
 endif()
 
-# To speed up a clean build, precompile the third-party headers that nearly every file includes. This is off with a compiler
-# cache, which does not work with them. Without DUNLIN_INSTALL, Asio is also compiled separately, only once. That setting applies
-# to all targets, because all files of one program must agree on it.
-if(DUNLIN_UNITY AND DUNLIN_TESTS AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+include(cmake/batches.cmake)
+
+if(DUNLIN_TESTS AND NOT DUNLIN_INSTALL) # the tests have over a hundred programs, and mold links each in a third of the time
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=mold dunlin_has_mold)
+  add_link_options($<$<BOOL:${dunlin_has_mold}>:-fuse-ld=mold>)
+endif()
+
+# To speed up a clean build, precompile the third-party headers that nearly every file includes. This is off with other compiler
+# launchers than our own, which may not work with them. Without DUNLIN_INSTALL, Asio is also compiled separately, only once. That
+# setting applies to all targets, because all files of one program must agree on it.
+if(DUNLIN_UNITY AND DUNLIN_TESTS AND "${CMAKE_CXX_COMPILER_LAUNCHER}" MATCHES "^(.*/loop/cached\\.sh)?$")
   file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/ahead.cpp
     CONTENT "#ifdef BOOST_ASIO_SEPARATE_COMPILATION\n#include <boost/asio/impl/src.hpp>\n#endif\n")
   add_library(dunlin_ahead OBJECT EXCLUDE_FROM_ALL ${PROJECT_BINARY_DIR}/ahead.cpp)
@@ -97,13 +105,6 @@ function(dunlin_ahead target)
   endif()
 endfunction()
 
-# The files of a unity batch share the work on headers and templates. Users get smaller batches than the tests do, because
-# these need less memory and can use more cores.
-set(batch_size 22)
-if(DUNLIN_TESTS AND NOT DUNLIN_INSTALL)
-  set(batch_size 33)
-endif()
-
 # Defines the library dunlin_NAME from all sources in FOLDER. The remaining arguments are the libraries that it links.
 function(dunlin_layer name folder)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${layers}/${folder}/*.cpp)
@@ -114,16 +115,11 @@ function(dunlin_layer name folder)
   target_include_directories(dunlin_${name} PUBLIC $<BUILD_INTERFACE:${dunlin_include}> $<BUILD_INTERFACE:${dunlin_compat}>
     $<INSTALL_INTERFACE:include>)
   target_compile_features(dunlin_${name} PUBLIC cxx_std_20)
-  set_target_properties(dunlin_${name} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE ${batch_size}
+  set_target_properties(dunlin_${name} PROPERTIES
     DEFINE_SYMBOL "" # so static and shared libraries can be made of the same objects
     OPTIMIZE_DEPENDENCIES ${is_part} # with make, no layer waits until the one below is compiled
     VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} # before 1.0 a minor version may break
     SYSTEM ${is_part}) # the parent project's warnings do not apply to these headers
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU) # g++ treats the files of a unity batch as headers, and they see each other's names
-    set_target_properties(dunlin_${name} PROPERTIES
-      UNITY_BUILD_CODE_BEFORE_INCLUDE
-        "#pragma GCC diagnostic ignored \"-Wsubobject-linkage\"\n#pragma GCC diagnostic ignored \"-Wshadow\"")
-  endif()
   if(BUILD_SHARED_LIBS) # templates in headers use internal symbols, so export all symbols, whatever the parent project sets
     set_target_properties(dunlin_${name} PROPERTIES CXX_VISIBILITY_PRESET default VISIBILITY_INLINES_HIDDEN OFF)
   endif()
@@ -134,7 +130,7 @@ endfunction()
 # sodium, SQLite and zstd are private: no public header names them.
 set(apart gateway)
 set(simulator dunlin_lib)
-if(DUNLIN_TESTS AND NOT DUNLIN_INSTALL) # then the demo starts earlier: it does not need the simulator
+if((DUNLIN_TESTS AND NOT DUNLIN_INSTALL) OR dunlin_for_python) # neither the demo nor the Python package needs the simulator
   set(apart "(gateway|sim)")
   set(simulator dunlin_simulator)
 endif()
@@ -144,6 +140,7 @@ dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE ${sqlite} zstd::zstd)
 set(linked dunlin_lib) # the library that dunlin_program links
 if(NOT simulator STREQUAL dunlin_lib)
   dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE ${sqlite})
+  dunlin_batches(dunlin_simulator)
 endif()
 dunlin_layer(gateway lib/gateway PUBLIC dunlin_lib PRIVATE $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
 set(pages ${layers}/lib/gateway/inspector)
@@ -155,6 +152,20 @@ add_custom_command(OUTPUT ${PROJECT_BINARY_DIR}/inspector_files.cpp
 target_sources(dunlin_gateway PRIVATE ${PROJECT_BINARY_DIR}/inspector_files.cpp)
 add_custom_target(inspector_files DEPENDS ${PROJECT_BINARY_DIR}/inspector_files.cpp)
 add_dependencies(dunlin_gateway inspector_files)
+# A batch has about 30 files. Those on the path of each request come first: see python/optimisation.cmake.
+dunlin_batches(dunlin_crdt "types=crdt/[^/]+$")
+dunlin_batches(dunlin_net)
+dunlin_batches(dunlin_lib
+  "features=lib/space/(features/|[^/]+$)"
+  "core=lib/(space/core|index)/"
+  "space=lib/space/"
+  "store=lib/store/"
+  "calls=lib/(call/|rules/|[^/]+$)"
+  "shards=lib/(shards|service)/"
+  "node=lib/(node/[a-z]+|figures)/"
+  "decisions=lib/(decide|jobs)/"
+  "simulator=lib/sim/")
+dunlin_batches(dunlin_gateway "a_to_o=lib/gateway/[a-o]")
 set_target_properties(dunlin_crdt PROPERTIES EXPORT_NAME crdt)
 set_target_properties(dunlin_net PROPERTIES EXPORT_NAME net)
 set_target_properties(dunlin_lib PROPERTIES EXPORT_NAME dunlin OUTPUT_NAME dunlin)
@@ -187,12 +198,9 @@ if(TARGET CLI11::CLI11)
   else()
     target_compile_definitions(dunlin PRIVATE DUNLIN_WITHOUT_GATEWAY)
   endif()
-  set_target_properties(dunlin dunlin_table PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE ${batch_size})
-  if(DUNLIN_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    target_compile_options(dunlin PRIVATE -Wno-subobject-linkage -Wno-shadow)
-    target_compile_options(dunlin_table PRIVATE -Wno-subobject-linkage -Wno-shadow)
-  endif()
-  set_source_files_properties(cli/dunlin.cpp PROPERTIES COMPILE_DEFINITIONS DUNLIN_RELEASE="${PROJECT_VERSION}")
+  target_compile_definitions(dunlin PRIVATE DUNLIN_RELEASE="${PROJECT_VERSION}")
+  dunlin_batches(dunlin)
+  dunlin_batches(dunlin_table)
   if(is_part AND NOT DUNLIN_INSTALL)
     set_target_properties(dunlin PROPERTIES EXCLUDE_FROM_ALL ON) # `cmake --build build --target dunlin` makes it
   endif()

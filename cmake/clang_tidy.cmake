@@ -8,7 +8,7 @@ function(dunlin_clang_tidy name)
   if(NOT TARGET etcd_client) # nghttp2 is not installed
     list(FILTER files EXCLUDE REGEX "/etcd_client\\.cpp$")
   endif()
-  dunlin_test(long clang_tidy_${name} bash ${PROJECT_SOURCE_DIR}/tests/clang_tidy.sh ${dunlin_include} ${files})
+  dunlin_test(long_tidy clang_tidy_${name} bash ${PROJECT_SOURCE_DIR}/tests/clang_tidy.sh ${dunlin_include} ${files})
 endfunction()
 dunlin_clang_tidy(crdt_net crdt/*.cpp net/*.cpp)
 dunlin_clang_tidy(lib_to_m lib/[a-m]*.cpp)

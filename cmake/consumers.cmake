@@ -1,13 +1,13 @@
 # Every way to install and link dunlin, tried outside of this project: see tests/consumers/.
 function(consumer_test name)
-  add_test(NAME link_${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/consumers)
-  set_tests_properties(link_${name} PROPERTIES TIMEOUT 3600 SKIP_RETURN_CODE 77)
+  dunlin_test(packaging link_${name} ${ARGN})
+  set_tests_properties(link_${name} PROPERTIES TIMEOUT 3600 SKIP_RETURN_CODE 77 WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/consumers)
 endfunction()
 
 function(link_test way)
   consumer_test(${way} bash link.sh ${way})
   set_tests_properties(link_${way} PROPERTIES ENVIRONMENT
-    "CXX=${CMAKE_CXX_COMPILER};CMAKE_GENERATOR=${CMAKE_GENERATOR};CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}")
+    "CXX=${CMAKE_CXX_COMPILER};CMAKE_GENERATOR=${CMAKE_GENERATOR}")
 endfunction()
 
 link_test(requirements)
@@ -20,6 +20,6 @@ foreach(way wheel git without_options missing npm)
 endforeach()
 consumer_test(image python3 -B containers.py image)
 consumer_test(compose python3 -B containers.py compose $<TARGET_FILE:dunlin>)
-# These tests run alone, because each uses all cores, and because ./run reports the time of link_readme.
+# These tests run alone, because each uses all cores.
 set_tests_properties(link_installed link_readme link_wheel link_git link_without_options link_image
   PROPERTIES RUN_SERIAL ON)

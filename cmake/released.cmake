@@ -6,12 +6,13 @@
 dunlin_files(programs tests/released/*/*.cpp)
 dunlin_test_program(extended released_tests tests/released/released_test.cpp)
 dunlin_gtest_program(upgrade_tests tests/released/upgrade_test.cpp)
+dunlin_list_test(program upgrade_tests tests/released/upgrade_test.cpp)
 
 # The upgrades of a release are divided into parts that run side by side, also while the next release is compiled.
 function(dunlin_upgrades release)
   string(MAKE_C_IDENTIFIER release_${release} name)
   foreach(part RANGE 3)
-    dunlin_test(long upgrades_${release}_${part} upgrade_tests --gtest_filter=formats.*:*/${name})
+    dunlin_test(upgrades upgrades_${release}_${part} upgrade_tests --gtest_filter=formats.*:*/${name})
     set_tests_properties(upgrades_${release}_${part} PROPERTIES SKIP_REGULAR_EXPRESSION "\\[  SKIPPED \\]"
       ENVIRONMENT "GTEST_TOTAL_SHARDS=4;GTEST_SHARD_INDEX=${part}")
   endforeach()

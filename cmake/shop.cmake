@@ -3,12 +3,10 @@ dunlin_program(shop examples/shop/shop.cpp)
 target_link_libraries(shop PRIVATE dunlin_gateway OpenSSL::Crypto)
 add_dependencies(extended shop)
 
-dunlin_test(long shop_with_faults python3 -B ${PROJECT_SOURCE_DIR}/tests/shop/shop_test.py $<TARGET_FILE:shop>)
+dunlin_test(long_processes shop_with_faults python3 -B ${PROJECT_SOURCE_DIR}/tests/shop/shop_test.py $<TARGET_FILE:shop>)
 set_tests_properties(shop_with_faults PROPERTIES RUN_SERIAL ON) # it depends on timing
-add_dependencies(long shop)
 
-dunlin_test(long operating_the_shop python3 -B ${PROJECT_SOURCE_DIR}/tests/shop/operating_test.py $<TARGET_FILE:shop>
+dunlin_test(long_processes operating_the_shop python3 -B ${PROJECT_SOURCE_DIR}/tests/shop/operating_test.py $<TARGET_FILE:shop>
   $<TARGET_FILE:dunlin>)
-dunlin_test(long deploy_files bash ${PROJECT_SOURCE_DIR}/tests/shop/deploy.sh $<TARGET_FILE:dunlin>)
+dunlin_test(long_processes deploy_files bash ${PROJECT_SOURCE_DIR}/tests/shop/deploy.sh $<TARGET_FILE:dunlin>)
 set_tests_properties(deploy_files PROPERTIES SKIP_RETURN_CODE 77)
-add_dependencies(long dunlin)

@@ -12,7 +12,6 @@ target_link_libraries(floor_node PRIVATE ${sqlite})
 dunlin_program(request_dunlin benchmarks/request/on_dunlin.cpp)
 dunlin_program(request_sqlite benchmarks/request/on_sqlite.cpp)
 target_link_libraries(request_sqlite PRIVATE ${sqlite})
-add_dependencies(long stack_service shards_node floor_node spaces_node decisions_node request_dunlin request_sqlite)
 
 # Only these competitors need hiredis. Without it, the test of the stack compares the other two sides.
 find_path(hiredis_INCLUDE_DIR hiredis/async.h)
@@ -25,10 +24,9 @@ if(hiredis_INCLUDE_DIR AND hiredis_LIBRARY)
   foreach(program stack_redis_service request_redis)
     target_include_directories(${program} SYSTEM PRIVATE ${hiredis_INCLUDE_DIR})
     target_link_libraries(${program} PRIVATE ${hiredis_LIBRARY})
-    add_dependencies(long ${program})
   endforeach()
-  dunlin_test(long bench_request /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/request/request.py --only cpp
-    --programs $<TARGET_FILE_DIR:request_dunlin> --folder ${PROJECT_BINARY_DIR} --rounds 1 --scale 0.05)
+  dunlin_test(long_benchmarks bench_request /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/request/request.py --only cpp
+    --programs $<TARGET_FILE_DIR:request_dunlin> --folder ${PROJECT_BINARY_DIR} --rounds 1 --scale 0.05 NEEDS request_sqlite request_redis)
   set_tests_properties(bench_request PROPERTIES SKIP_RETURN_CODE 2)
   set(redis_side --redis-service $<TARGET_FILE:stack_redis_service>)
 endif()
@@ -41,19 +39,19 @@ if(nghttp2_INCLUDE_DIR AND nghttp2_LIBRARY)
   dunlin_program(etcd_client benchmarks/cluster/etcd_client.cpp)
   target_include_directories(etcd_client SYSTEM PRIVATE ${nghttp2_INCLUDE_DIR})
   target_link_libraries(etcd_client PRIVATE ${nghttp2_LIBRARY})
-  add_dependencies(long etcd_client)
+  set(etcd_side NEEDS etcd_client)
 endif()
 set(ahead tests_ahead)
 
-dunlin_test(long bench_stack /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/stack/bench.py
+dunlin_test(long_benchmarks bench_stack /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/stack/bench.py
   $<TARGET_FILE:stack_service> ${redis_side} --seconds 1 --rounds 1)
-dunlin_test(long bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes shards floor rankings idle spaces
+dunlin_test(long_benchmarks bench_cluster /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/cluster.py writes shards floor rankings idle spaces
   --shards-node $<TARGET_FILE:shards_node> --floor-node $<TARGET_FILE:floor_node> --holders 6
   --service $<TARGET_FILE:stack_service> --spaces-node $<TARGET_FILE:spaces_node> --folder ${PROJECT_BINARY_DIR}
   --rows 3:200,3:max --seconds 1 --rounds 1 --nodes 5 --spaces 20 --wait 1 --window 1)
 set(short_decisions /usr/bin/python3 -B ${PROJECT_SOURCE_DIR}/benchmarks/cluster/decisions.py --folder ${PROJECT_BINARY_DIR}
   --programs $<TARGET_FILE_DIR:decisions_node> --rounds 1 --callers 10 --names 30 --window 1 --jobs 30)
-dunlin_test(long bench_claims ${short_decisions} claims)
-dunlin_test(long bench_failover ${short_decisions} failover)
-dunlin_test(long bench_owners_and_jobs ${short_decisions} takeover idle jobs)
+dunlin_test(long_benchmarks bench_claims ${short_decisions} claims ${etcd_side})
+dunlin_test(long_benchmarks bench_failover ${short_decisions} failover ${etcd_side})
+dunlin_test(long_benchmarks bench_owners_and_jobs ${short_decisions} takeover idle jobs)
 set_tests_properties(bench_stack bench_cluster bench_claims bench_failover bench_owners_and_jobs PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 2)

@@ -23,20 +23,24 @@
 #   benchmarks/{request,stack,cluster}/          stack_service, decisions_node and others: see cmake/stack.cmake
 #   benchmarks/peers/                            nothing: `./run bench peers` starts it with Node.js
 #
-# Any other source file in these folders is linked into each program of its folder.
+# Any other source file in these folders is linked into each program of its folder. The tests of the first line may also be
+# in subfolders, by subject.
 #
 # CTest runs the tests. The label of a test decides when it runs (see CMakePresets.json and ./run):
 #   quick      in the quick build, before each commit
 #   extended   in the quick build, in .ci/run: what takes much longer to compile than to run, like the programs of the manual
-#   long       in the quick build: suites named heavy_*, and programs that run for a long time
+#   long_PART  in the quick build, as that part of the long tests (tests/run.sh): suites named heavy_*, and slow programs
+#   upgrades   in the quick build, in .ci/run: clusters with nodes of earlier releases
+#   packaging  installations, which make their own builds
 #   sanitized  only under ASan: tests that look for invalid memory accesses
-# Each label has a target of the same name, which builds its tests. The GoogleTest programs of the first two labels also
-# run under ASan; the target `test_programs` builds them. Examples and snippets do not, because the test programs call the same functions.
+# Each label has a target of the same name, which builds its tests. The GoogleTest programs of quick, extended and long_points
+# also run under ASan; the target `test_programs` builds them. Examples and snippets do not, because the test programs call the same functions.
 enable_testing()
 include(GoogleTest)
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
-foreach(label quick extended long sanitized test_programs)
+foreach(label quick extended upgrades packaging sanitized test_programs
+    long_simulator long_suites long_points long_processes long_benchmarks long_tidy long_includes)
   add_custom_target(${label})
 endforeach()
 
@@ -45,62 +49,49 @@ function(dunlin_files out)
   set(${out} ${found} PARENT_SCOPE)
 endfunction()
 
-# dunlin_test(LABEL NAME TARGET ARGUMENTS...): one test that passes if the program ends with status 0.
-function(dunlin_test label name target)
-  add_test(NAME ${name} COMMAND ${target} ${ARGN})
+# Adds a line to tests.txt: see cmake/chosen.cmake.
+function(dunlin_list_test)
+  list(JOIN ARGN " " line)
+  set_property(GLOBAL APPEND_STRING PROPERTY dunlin_tests "${line}\n")
+endfunction()
+
+# dunlin_test(LABEL NAME PROGRAM ARGUMENTS... [NEEDS TARGETS...]): one test that passes if the program ends with status 0.
+# It needs these targets, and those whose files the command names.
+function(dunlin_test label name program)
+  cmake_parse_arguments(test "" "" NEEDS ${ARGN})
+  add_test(NAME ${name} COMMAND ${program} ${test_UNPARSED_ARGUMENTS})
   set_tests_properties(${name} PROPERTIES LABELS ${label})
-  if(TARGET ${target})
-    add_dependencies(${label} ${target})
+  string(REGEX MATCHALL "TARGET_FILE[A-Z_]*:[^>]+" needs "${ARGN}")
+  list(TRANSFORM needs REPLACE ".+:" "")
+  list(APPEND needs ${test_NEEDS})
+  string(REPLACE "${PROJECT_SOURCE_DIR}/" "" files "${ARGN}")
+  if(TARGET ${program})
+    list(APPEND needs ${program})
+    get_target_property(files ${program} SOURCES)
   endif()
+  list(FILTER files INCLUDE REGEX "^(tests|js|examples|benchmarks)/")
+  if(label MATCHES "^long_(tidy|includes)$") # these only read the files of other tests
+    set(files)
+  endif()
+  if(needs)
+    add_dependencies(${label} ${needs})
+  endif()
+  dunlin_list_test(command ${name} ${label} ${needs} ${files})
 endfunction()
 
 # dunlin_prints(LABEL NAME EXPECTED TARGET): like dunlin_test, but the output must also match the file EXPECTED, if it exists.
 function(dunlin_prints label name expected target)
   dunlin_test(${label} ${name} bash ${PROJECT_SOURCE_DIR}/tests/prints.sh ${expected} $<TARGET_FILE:${target}>)
-  add_dependencies(${label} ${target})
 endfunction()
 
-# In a batch, files look like headers and see each other's names. The preset dev compiles each file alone and keeps the warnings
-# about this.
-set(batch_flags)
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  set(batch_flags -Wno-subobject-linkage -Wno-shadow)
-endif()
-
-# With DUNLIN_UNITY, the sources of the target are compiled in batches. They must not define the same name.
-function(dunlin_batches target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${DUNLIN_UNITY} UNITY_BUILD_BATCH_SIZE ${batch_size})
-  if(DUNLIN_UNITY)
-    target_compile_options(${target} PRIVATE ${batch_flags})
-  endif()
-endfunction()
-
-# dunlin_test_batches(OUT NAME SOURCES...): SOURCES, with generated batches of at most 32 files in place of the *_test.cpp.
-# tests/one_unit.sh says which names must differ. The files in `alone` would affect the others.
-set(alone tests/crdt/print_test.cpp tests/crdt/struct_test.cpp)
-function(dunlin_test_batches out name)
-  set(tests ${ARGN})
-  list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
-  list(REMOVE_ITEM tests ${alone})
-  set(sources ${ARGN})
-  list(REMOVE_ITEM sources ${tests})
-  list(LENGTH tests count)
-  math(EXPR batches "(${count} + 31) / 32")
-  math(EXPR size "(${count} + ${batches} - 1) / ${batches}")
-  math(EXPR last "${count} - 1")
-  foreach(first RANGE 0 ${last} ${size})
-    list(SUBLIST tests ${first} ${size} files)
-    set(batch ${PROJECT_BINARY_DIR}/${name}_${first}.cpp)
-    add_custom_command(OUTPUT ${batch} COMMAND bash tests/one_unit.sh ${files} > ${batch}
-      DEPENDS tests/one_unit.sh ${files} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)
-    set_source_files_properties(${batch} PROPERTIES COMPILE_OPTIONS "${batch_flags}" SKIP_UNITY_BUILD_INCLUSION ON)
-    list(APPEND sources ${batch})
-  endforeach()
-  set(${out} ${sources} PARENT_SCOPE)
-endfunction()
+# The batches of the test programs, with up to about 40 files each. The files in `alone` would affect the others.
+set(batched_programs crdt_tests net_tests lib_tests sim_tests examples_tests gateway_tests)
+set(crdt_tests_batches "alone=/(print|struct)_test" "a_to_l=tests/crdt/[a-l]")
+set(lib_tests_batches "a_to_i=tests/lib/[a-i]" "j_to_r=tests/lib/[j-r]")
+set(sim_tests_batches "a_to_e=tests/sim/[a-e]" "f_to_o=tests/sim/[f-o]" "p_to_se=tests/sim/([p-r]|s[a-e])")
 
 add_library(source_dir OBJECT EXCLUDE_FROM_ALL tests/source_dir.cpp)
-target_compile_definitions(source_dir PRIVATE DUNLIN_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+target_compile_definitions(source_dir PRIVATE DUNLIN_SOURCE_DIR="${PROJECT_SOURCE_DIR}" DUNLIN_BUILD_DIR="${PROJECT_BINARY_DIR}")
 
 function(dunlin_gtest_program name)
   dunlin_program(${name} ${ARGN} $<TARGET_OBJECTS:source_dir>)
@@ -132,11 +123,10 @@ function(dunlin_test_program label name)
   if(DUNLIN_TEST_OBJECTS AND name IN_LIST large_programs)
     dunlin_relinked_program(${name})
   else()
-    set(sources ${ARGN})
-    if(DUNLIN_UNITY AND (name IN_LIST large_programs OR name STREQUAL crdt_tests))
-      dunlin_test_batches(sources ${name} ${ARGN})
+    dunlin_gtest_program(${name} ${ARGN})
+    if(name IN_LIST batched_programs)
+      dunlin_batches(${name} TESTS ${${name}_batches})
     endif()
-    dunlin_gtest_program(${name} ${sources})
     set(parts ${ARGN})
     list(FILTER parts INCLUDE REGEX "TARGET_OBJECTS")
     file(GENERATE OUTPUT ${name}.objects CONTENT "$<TARGET_OBJECTS:${name}>;${parts}")
@@ -144,14 +134,25 @@ function(dunlin_test_program label name)
   gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX ${name}/ TEST_FILTER "-heavy_*:*/heavy_*" PROPERTIES LABELS ${label})
   add_dependencies(${label} ${name})
   add_dependencies(test_programs ${name})
-  foreach(file ${ARGN})
-    if(file MATCHES "_test\\.cpp$")
-      file(STRINGS ${file} heavy REGEX "^(TEST|TYPED_TEST|INSTANTIATE_)[A-Z_]*\\(heavy_" LIMIT_COUNT 1)
-      if(heavy)
-        gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX ${name}/ TEST_FILTER "heavy_*:*/heavy_*" PROPERTIES LABELS long)
-        add_dependencies(long ${name})
-        break()
-      endif()
+  set(tests ${ARGN})
+  list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
+  set_target_properties(${name} PROPERTIES dunlin_tests "${tests}")
+  if(name IN_LIST batched_programs)
+    dunlin_list_test(batched ${name} ${tests})
+  else()
+    dunlin_list_test(program ${name} ${tests})
+  endif()
+
+  set(part long_suites)
+  if(name STREQUAL sim_tests)
+    set(part long_simulator)
+  endif()
+  foreach(file ${tests})
+    file(STRINGS ${file} heavy REGEX "^(TEST|TYPED_TEST|INSTANTIATE_)[A-Z_]*\\(heavy_" LIMIT_COUNT 1)
+    if(heavy)
+      gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST TEST_PREFIX ${name}/ TEST_FILTER "heavy_*:*/heavy_*" PROPERTIES LABELS ${part})
+      add_dependencies(${part} ${name})
+      break()
     endif()
   endforeach()
 endfunction()
@@ -171,7 +172,7 @@ endif()
 
 # The files of a folder that are neither tests nor main programs are compiled once, and shared by its programs.
 foreach(folder crdt net lib sim)
-  dunlin_files(tests tests/${folder}/*_test.cpp)
+  dunlin_files(tests tests/${folder}/*_test.cpp tests/${folder}/*/*_test.cpp)
   dunlin_files(parts tests/${folder}/*.cpp)
   list(FILTER parts EXCLUDE REGEX "_(test|main)\\.cpp$")
   if(parts)
@@ -190,6 +191,8 @@ dunlin_test_program(quick cli_tests ${tests} $<TARGET_OBJECTS:dunlin_table>)
 # tidy_tests reads the whole tree once for all of its tests, so CTest runs it as a single test.
 dunlin_gtest_program(tidy_tests tests/tidy_test.cpp tests/tidy_rules_test.cpp)
 dunlin_test(quick tidy tidy_tests)
+dunlin_test(extended working_loop python3 -B ${PROJECT_SOURCE_DIR}/tests/loop/loop_test.py)
+set_tests_properties(working_loop PROPERTIES SKIP_RETURN_CODE 77)
 dunlin_test(quick mutants_are_listed bash ${PROJECT_SOURCE_DIR}/tests/mutants.sh --check)
 
 dunlin_files(sim tests/sim/*_main.cpp)
@@ -203,7 +206,7 @@ target_link_libraries(dunlin_faults PRIVATE dunlin_warnings ${CMAKE_DL_LIBS})
 add_dependencies(dunlin_crash dunlin_faults)
 # Tests with real processes, one for each kind of failure. They depend on timing, so no other test runs at the same time.
 foreach(kind rounds faults networks)
-  dunlin_test(long crash_${kind} dunlin_crash --only ${kind})
+  dunlin_test(long_processes crash_${kind} dunlin_crash --only ${kind})
   set_tests_properties(crash_${kind} PROPERTIES RUN_SERIAL ON SKIP_REGULAR_EXPRESSION "skipped networks")
 endforeach()
 
@@ -211,13 +214,15 @@ endforeach()
 # every co_await passes through a point (tests/points/point.hpp). A header is copied only if FILES lists it.
 function(dunlin_points target copies)
   set(folders)
+  file(RELATIVE_PATH to_layers ${PROJECT_BINARY_DIR} ${layers}) # relative paths let clones share the compiler cache
+  file(RELATIVE_PATH to_copies ${PROJECT_BINARY_DIR} ${copies})
   foreach(file ${ARGN})
     get_filename_component(folder ${copies}/${file} DIRECTORY)
     file(MAKE_DIRECTORY ${folder})
     add_custom_command(OUTPUT ${copies}/${file} ${copies}/${file}.list
       COMMAND ${CMAKE_COMMAND} -E rm -f ${copies}/${file}.list
       COMMAND ${CMAKE_COMMAND} -E touch ${copies}/${file}.list
-      COMMAND awk -v path=${file} -v source=${layers}/${file} -v list=${copies}/${file}.list
+      COMMAND awk -v path=${file} -v source=${to_layers}/${file} -v list=${copies}/${file}.list
         -f ${PROJECT_SOURCE_DIR}/tests/points/instrument.awk ${layers}/${file} > ${copies}/${file}
       DEPENDS ${layers}/${file} ${PROJECT_SOURCE_DIR}/tests/points/instrument.awk VERBATIM)
     get_filename_component(folder ${layers}/${file} DIRECTORY)
@@ -230,7 +235,7 @@ function(dunlin_points target copies)
     target_compile_options(${target} PRIVATE -Wno-subobject-linkage) # because of #line, g++ treats the sources as headers
   endif()
   target_compile_options(${target} PRIVATE "SHELL:-iquote ${PROJECT_SOURCE_DIR}/tests/points" ${folders})
-  target_compile_definitions(${target} PRIVATE DUNLIN_POINTS_DIR="${copies}" DUNLIN_LAYERS_DIR="${layers}")
+  target_compile_definitions(${target} PRIVATE DUNLIN_POINTS_DIR="${to_copies}" DUNLIN_LAYERS_DIR="${to_layers}")
 endfunction()
 
 # The instrumented objects come before the libraries on the link line, so they replace the original definitions.
@@ -238,29 +243,25 @@ dunlin_files(points tests/points/*_test.cpp)
 set(instrumented net/link/greeting.cpp net/link/link.cpp net/mesh/mesh.cpp net/link/tcp.cpp net/mesh/tool.cpp lib/sim/network.cpp
   lib/rights_wait.cpp)
 dunlin_gtest_program(points_tests ${points})
-if("${CMAKE_CXX_FLAGS_DEBUG}" MATCHES sanitize) # a separate object for each original, so that the linker can leave it out
-  foreach(file ${instrumented})
-    set_source_files_properties(${layers}/${file} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-  endforeach()
-else() # this build does not run the tests; the linker takes the first definition
-  target_link_options(points_tests PRIVATE -Wl,--allow-multiple-definition)
-endif()
+target_link_options(points_tests PRIVATE -Wl,--allow-multiple-definition) # the linker takes the first definition
 dunlin_points(points_tests ${PROJECT_BINARY_DIR}/points ${instrumented} net/mesh/mesh_links.hpp net/system/task_group.hpp)
 dunlin_test(sanitized points points_tests)
 set_tests_properties(points PROPERTIES COST 1000) # it runs for minutes, so it starts first
 
-dunlin_test(long each_file_compiles_alone
-  bash ${PROJECT_SOURCE_DIR}/tests/each_file_alone.sh ${dunlin_include} crdt net lib cli)
-set_tests_properties(each_file_compiles_alone PROPERTIES COST 1000 TIMEOUT 3600)
+# `./run test` compiles sources and tests outside of their batches.
+foreach(folder crdt net lib cli tests/crdt tests/net tests/lib tests/sim tests/gateway)
+  string(MAKE_C_IDENTIFIER each_file_compiles_alone_in_${folder} name)
+  dunlin_test(long_includes ${name} bash ${PROJECT_SOURCE_DIR}/tests/each_file_alone.sh ${dunlin_include} ${folder})
+endforeach()
 
 dunlin_files(histories tests/histories/*_main.cpp)
 dunlin_program(histories ${histories})
-add_dependencies(long dunlin_sim histories)
+add_dependencies(long_simulator dunlin_sim histories)
 
 dunlin_files(conformance tests/conformance/*.cpp)
 dunlin_program(conformance ${conformance})
-dunlin_test(long conformance conformance)
-dunlin_test(long conformance_judges_variants bash ${PROJECT_SOURCE_DIR}/tests/conformance/judge.sh $<TARGET_FILE:conformance>)
+dunlin_test(long_suites conformance conformance)
+dunlin_test(long_suites conformance_judges_variants bash ${PROJECT_SOURCE_DIR}/tests/conformance/judge.sh $<TARGET_FILE:conformance>)
 set_tests_properties(conformance conformance_judges_variants PROPERTIES SKIP_RETURN_CODE 2) # status 2: the conformance data is missing
 
 dunlin_files(fuzzers tests/fuzz/*_fuzz.cpp)
@@ -287,7 +288,7 @@ target_sources(fuzz_table PRIVATE $<TARGET_OBJECTS:dunlin_table>)
 # Only `./run bench` builds these. In the long tests, clang-tidy finds out whether they compile.
 foreach(folder crdt net lib)
   dunlin_files(benches benchmarks/${folder}/*.cpp)
-  dunlin_program(${folder}_bench ${benches})
+  dunlin_program(${folder}_bench ${benches} $<TARGET_OBJECTS:source_dir>)
   target_link_libraries(${folder}_bench PRIVATE benchmark::benchmark_main)
   # Otherwise the place that the linker gives to a short loop can double its time.
   target_compile_options(${folder}_bench PRIVATE -falign-functions=64)
@@ -304,8 +305,8 @@ target_link_libraries(lobby PRIVATE dunlin_gateway)
 dunlin_program(demo ${demo} $<TARGET_OBJECTS:source_dir>)
 set(ahead tests_ahead)
 set(linked ${simulator})
-dunlin_test(long demo demo)
-add_dependencies(long lobby)
+add_dependencies(long_suites demo lobby dunlin note chat) # suites start them
+dunlin_test(long_processes demo demo NEEDS lobby)
 set_tests_properties(demo PROPERTIES RUN_SERIAL ON)
 
 dunlin_files(tests examples/*_test.cpp)
@@ -317,7 +318,7 @@ foreach(file ${examples})
   dunlin_program(${name} ${file})
   add_dependencies(extended ${name})
 endforeach()
-dunlin_test(long leaderboard_of_a_million leaderboard)
+dunlin_test(long_suites leaderboard_of_a_million leaderboard)
 
 include(cmake/snippets.cmake)
 include(cmake/manual.cmake)
@@ -333,3 +334,4 @@ include(cmake/recipes.cmake)
 include(cmake/compile_errors.cmake)
 include(cmake/clang_tidy.cmake)
 include(cmake/consumers.cmake)
+include(cmake/chosen.cmake)

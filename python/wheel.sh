@@ -39,7 +39,7 @@ build_wheel() { # PYTHON
 
     say "Building the wheel in build/wheel. The first time, this takes about eight minutes on two cores."
     # Without CXX, each Python would name its own compiler, and the library would be compiled again.
-    CXX=${CXX:-$(g++ -dumpmachine)-g++} CMAKE_CXX_COMPILER_LAUNCHER=${DUNLIN_LAUNCHER:-} CMAKE_BUILD_PARALLEL_LEVEL=$jobs \
+    CXX=${CXX:-$(g++ -dumpmachine)-g++} CMAKE_CXX_COMPILER_LAUNCHER=$launcher CMAKE_BUILD_PARALLEL_LEVEL=$jobs \
         "$tools/bin/pip" wheel -q --disable-pip-version-check --no-build-isolation --wheel-dir "$plain" \
         --config-settings=build-dir=build/wheel/objects --config-settings=cmake.define.DUNLIN_LICENSES="$plain/licenses" .
     rm -f build/dist/dunlin-*-"$tag"-*.whl

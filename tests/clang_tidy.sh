@@ -11,8 +11,22 @@ shift
 command -v clang-tidy-19 >/dev/null || { echo "Please install clang-tidy-19."; exit 1; }
 folder=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-clang-tidy-XXXXXX")
 trap 'rm -rf "$folder"' EXIT
-bash "$top/tests/one_unit.sh" "$@" >"$folder/all.cpp"
+. "$top/tests/loop/cache.sh"
+# All paths are relative to the clone, so that clones share their results.
+include=$(realpath --relative-base="$top" "$include")
+mapfile -t files < <(realpath --relative-base="$top" "$@")
+cd "$top"
+flags=(-std=c++20 -Wall -iquote . -I"$include" -I"$include/../compat") # compat/ has the headers under their old paths
+bash tests/one_unit.sh "${files[@]}" >"$folder/all.cpp"
 
-clang-tidy-19 --quiet "$filter" --config-file="$top/.clang-tidy" "$folder/all.cpp" -- -std=c++20 -Wall -I"$include" \
-    -I"$include/../compat" 2>&1 | # compat/ has the headers under their old paths
-    sed -E '/ generated\.$|^Error while processing/d'
+inputs() {
+    echo "$filter" && cat .clang-tidy tests/clang_tidy.sh && stat -L -c '%s %Y' "$(command -v clang-tidy-19)" &&
+        clang++-19 "${flags[@]}" -E -P -frewrite-includes -x c++ - <"$folder/all.cpp" 2>/dev/null # all text, with its comments
+}
+
+finds_nothing() {
+    clang-tidy-19 --quiet "$filter" --config-file=.clang-tidy "$folder/all.cpp" -- "${flags[@]}" 2>&1 |
+        sed -E '/ generated\.$|^Error while processing/d'
+}
+
+unless_passed inputs finds_nothing

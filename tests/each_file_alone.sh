@@ -10,10 +10,10 @@ compile=(clang++-19 -w -std=c++20 -DBOOST_ASIO_SEPARATE_COMPILATION '-DDUNLIN_RE
 folder=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-alone-XXXXXX")
 trap 'rm -rf "$folder"' EXIT
 status=0
-headers=(lib/node/node_body.hpp lib/node/context/node_context.hpp lib/space/space_body.hpp lib/space/context/space_context.hpp
-    lib/call/waiting.hpp net/system/seams.hpp crdt/type/type_ops.hpp)
+headers=(tests/sim/cluster_fixture.hpp tests/lib/real_space.hpp lib/node/node_body.hpp lib/node/context/node_context.hpp
+    lib/space/space_body.hpp lib/space/context/space_context.hpp lib/dunlin.hpp lib/call/waiting.hpp net/system/seams.hpp crdt/type/type_ops.hpp)
 
-for file in $(find "${@:2}" -name '*.cpp' | sort); do
+for file in $(find "${@:2}" -name '*.cpp' ! -path '*/compile_errors/*' ! -path '*/points/*' | sort); do
     included=$("${compile[@]}" -nostdinc -MG -MM "$file")
     ahead=()
     for header in "${headers[@]}"; do

@@ -9,19 +9,19 @@ new_files() { # REGEX
     { git diff --name-only --find-renames --diff-filter=A $release && git ls-files --others --exclude-standard; } | grep -E "$1" || true
 }
 
-# Most of the time goes into the headers of Boost. So the files of a library, or else of a folder, are read as one unit.
-# A program is read alone.
+# Most of the time goes into the headers of Boost. So the files are read in few units, the largest first.
 units_of() { # FILES...
     local file
     for file; do
-        if grep -q '^int main(' "$file"; then
-            echo "$file $file"
-        elif [[ $file =~ ^(crdt|net|lib/gateway|lib/space|lib)/ ]]; then
+        if [[ $file =~ ^(lib/gateway|lib/space|lib|cli|python|tests/(crdt|fuzz|gateway|lib|sim)|tests)/ ]]; then
             echo "${BASH_REMATCH[1]} $file"
+        elif [[ $file =~ ^(crdt|net)/ ]]; then
+            echo "crdt_and_net $file"
         else
-            echo "$(dirname "$file") $file"
+            echo "programs $file"
         fi
-    done | awk '{ unit[$1] = unit[$1] " " $2 } END { for (name in unit) print unit[name] }'
+    done | awk '{ unit[$1] = unit[$1] " " $2; ++size[$1] } END { for (name in unit) print size[name] unit[name] }' |
+        sort -rn | cut -d ' ' -f 2-
 }
 
 tidy_finds_nothing() { # FILES...
@@ -80,11 +80,25 @@ lint_javascript() {
     check tsc build/js/node_modules/.bin/tsc --project js --outDir build/js/types
 }
 
+lint_workflows() {
+    if ! command -v actionlint >/dev/null && [ ! -x build/tools/actionlint ]; then
+        if [ -n "${DUNLIN_NO_INSTALL:-}" ] || ! command -v go >/dev/null; then
+            skipped=$((skipped + 1))
+            name_skips <<<'the workflows: install actionlint, or Go, which can build it'
+            return
+        fi
+        GOBIN=$top/build/tools go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+    fi
+    PATH=$top/build/tools:$PATH check actionlint actionlint .github/workflows/*.yml
+}
+
 if git cat-file -e "$release^{commit}" 2>/dev/null; then
     lint_cpp
     lint_python
     lint_javascript
 else
-    summary+=("skipped the linters: without commit $release, it is unknown which files are new. Run: git fetch --unshallow")
+    skipped=1
+    name_skips <<<"the linters: without commit $release, it is unknown which files are new. Run: git fetch --unshallow"
 fi
+lint_workflows
 result

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# one_unit.sh FILES...: prints a source that includes all the files.
+# one_unit.sh FILES...: prints a source that includes all the files. It has their paths as they are given, so the compiler
+# needs -iquote with the present folder.
 #
 # A compiler spends most of its time on headers and their templates. With this source it does so only once. It has three parts:
 #
@@ -20,7 +21,6 @@ stays_outside() { # FILE
 
 headers= inside= outside= number=0
 for file; do
-    file=$(cd "$(dirname "$file")" && pwd -P)/${file##*/}
     number=$((number + 1))
     # The headers of the sanitizers are needed only under ASan, and clang may be installed without them.
     headers+=$(sed -n "/^#include <sanitizer/d; /^#include/{s|\"|&${file%/*}/|;p;}" "$file")$'\n'

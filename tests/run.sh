@@ -9,18 +9,23 @@ trap 'rm -rf "$TMPDIR"' EXIT
 # built BUILD TARGETS...: a build that fails counts as one failure. CTest does not know the tests of a program that is not there.
 built() { prepare "$@" || fail "Some targets of build/$1 could not be built."; }
 
+# run_ctest LOG BUILD ARGUMENTS...: runs CTest, and counts its tests.
+run_ctest() {
+    local log=$logs/$1.log wrapper=()
+    # ThreadSanitizer of g++ 12 needs the addresses of a kernel with fewer random bits.
+    if [ "$2" = tsan ] && setarch -R true 2>/dev/null; then wrapper=(setarch -R); fi
+    ${wrapper[@]+"${wrapper[@]}"} ctest --output-on-failure "${@:3}" 2>&1 </dev/null | tee "$log" | without_passed || true
+    count "$log" "build/$2/Testing/Temporary/LastTest.log"
+}
+
 # tested TEST-PRESET BUILD TARGETS...: the tests of one preset, see CMakePresets.json.
 tested() {
-    local tests=$1 log=$logs/$1.log launcher=() at_once=$jobs
-    shift
-    built "$@"
-    # ThreadSanitizer of g++ 12 needs the addresses of a kernel with fewer random bits.
-    if [ "$1" = tsan ] && setarch -R true 2>/dev/null; then launcher=(setarch -R); fi
+    local at_once=$jobs
+    built "${@:2}"
     # Many quick tests wait for the system, and none depends on timing.
-    if [[ $tests = quick || $tests = extended || $tests = asan_layers ]]; then at_once=$((jobs + jobs / 2)); fi
-    if [ "$tests" = upgrades ]; then at_once=12; fi # see cmake/released.cmake
-    ${launcher[@]+"${launcher[@]}"} ctest --preset "$tests" -j "$at_once" 2>&1 </dev/null | tee "$log" | without_passed || true
-    count "$log" "build/$1/Testing/Temporary/LastTest.log"
+    if [[ $1 = quick || $1 = extended || $1 = asan_layers ]]; then at_once=$((jobs + jobs / 2)); fi
+    if [ "$1" = upgrades ]; then at_once=16; fi # see cmake/released.cmake
+    run_ctest "$1" "$2" --preset "$1" -j "$at_once"
 }
 
 # A line for each hundred tests that passed; everything else as it is.
@@ -32,33 +37,68 @@ without_passed() {
 
 # count SUMMARY OUTPUT: adds what CTest says at its end. Tests that say what they skipped are named.
 count() {
-    local bad all skipped
+    local bad all left_out
     read -r bad all < <(sed -nE 's/.* ([0-9]+) tests? failed out of ([0-9]+)$/\1 \2/p' "$1") || { bad=1 all=1; say "CTest did not end."; }
-    skipped=$(grep -cE '^\s+[0-9]+ - .* \((Skipped|Disabled)\)$' "$1" || true)
-    grep -hE '^skipped ' "$2" || true
+    left_out=$(grep -cE '^\s+[0-9]+ - .* \((Skipped|Disabled)\)$' "$1" || true)
+    name_skips < <(sed -nE '/: Skipped$/{n;p;d}; /^skipped /p' "$2")
     name_failures < <(sed -nE '/^The following tests FAILED:/,$ s/^\s+[0-9]+ - //p' "$1")
-    failed=$((failed + bad))
-    passed=$((passed + all - bad - skipped))
+    passed=$((passed + all - bad - left_out)) failed=$((failed + bad)) skipped=$((skipped + left_out))
 }
 
-timed() { # WHAT COMMAND...
-    local start=$SECONDS
-    "${@:2}"
-    summary+=("$(printf '%3d min %02d s  %s' $(((SECONDS - start) / 60)) $(((SECONDS - start) % 60)) "$1")")
+run_pytest() { # LOG ARGUMENTS...
+    local log=$logs/$1.log status=0 good bad left_out
+    DUNLIN_PROGRAMS=$top/build/quick build/python/bin/python -B -m pytest -q -rfEs -p no:cacheprovider "${@:2}" | tee "$log" || status=$?
+    good=$(tail -n 1 "$log" | grep -oE '[0-9]+ passed' | cut -d ' ' -f 1) || good=0
+    left_out=$(tail -n 1 "$log" | grep -oE '[0-9]+ skipped' | cut -d ' ' -f 1) || left_out=0
+    bad=$(grep -cE '^(FAILED|ERROR) [^ ]' "$log" || true)
+    if [[ $bad = 0 ]] && ((status != 0 || good + left_out == 0)); then fail 'pytest did not end.'; fi
+    name_skips < <(sed -nE 's/^SKIPPED \[[0-9]+\] //p' "$log")
+    name_failures < <(sed -nE 's/^(FAILED|ERROR) ([^ ])/\2/p' "$log")
+    passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left_out))
 }
 
-asan_layers_tests() {
-    built quick quick extended # it has the objects of the large test programs
-    tested asan_layers asan_layers test_programs
+# ---- the long tests. A part takes at most 20 minutes on two cores, after those before it; split one that takes longer.
+
+long_parts=(simulator suites points processes benchmarks hosts tidy includes fuzz_inputs asan_layers tsan)
+
+# Without these, tests are skipped, and say so.
+install_for() { # PART
+    command -v apt-get >/dev/null || return 0
+    case $1 in
+    suites | hosts) ensure_tools && install_missing absent chromium ;;
+    processes) install_missing absent iproute2 ;;
+    benchmarks) install_stack && install_cluster && install_decisions && ensure_etcd ;;
+    tidy | includes) install_missing absent clang-tidy-19 libhiredis-dev libnghttp2-dev ;;
+    esac
 }
 
-long_tests() {
-    (ensure_clang clang-tidy-19 clang-tidy-19) || true # without it, the tests that need it fail
-    (ensure_tools) || true                             # without them, the tests that need them are skipped
-    if command -v apt-get >/dev/null; then (install_missing absent chromium) || true; fi
-    timed 'many seeds, real processes, clang-tidy' tested long quick quick extended long
-    part ./run tests hosts
-    timed 'every way to install and link' tested links quick dunlin
-    timed 'the quick tests, under ASan and UBSan' asan_layers_tests
-    timed 'fuzz inputs and suspension points, under ASan and UBSan' tested sanitized asan_layers sanitized
+long_part() { # PART
+    (install_for "$1") || true
+    case $1 in
+    hosts) . tests/python/run.sh ;;
+    fuzz_inputs)
+        built quick test_programs # the next build takes the objects of the large test programs from it
+        tested sanitized asan_layers sanitized
+        ;;
+    asan_layers)
+        built quick test_programs
+        tested asan_layers asan_layers test_programs
+        ;;
+    tsan) tested tsan tsan net_tests lib_tests dunlin ;;
+    *)
+        built quick "long_$1"
+        run_ctest "$1" quick --preset long -L "^long_$1\$" -j "$jobs"
+        ;;
+    esac
+}
+
+long_tests() { # [--again] [PART...]
+    local name
+    . tests/loop/resume.sh
+    if [ "${1:-}" = --again ]; then rm -rf build/passed && shift; fi
+    if [ $# = 0 ]; then set -- "${long_parts[@]}"; fi
+    for name; do
+        [[ " ${long_parts[*]} " = *" $name "* ]] || die "The long tests have no part '$name'. They have: ${long_parts[*]}"
+    done
+    for name; do remembered_part "$name" ./run tests "$name"; done
 }

@@ -6,3 +6,8 @@ std::string const& source_dir() {
     static std::string const dir = DUNLIN_SOURCE_DIR;
     return dir;
 }
+
+std::string const& build_dir() {
+    static std::string const dir = DUNLIN_BUILD_DIR;
+    return dir;
+}

@@ -3,3 +3,5 @@
 #include <string>
 
 std::string const& source_dir();
+/// The folder of the build that has made this program.
+std::string const& build_dir();

@@ -94,7 +94,7 @@ TEST(table, reads_dates_in_many_spellings) {
 }
 
 TEST(table, reads_local_times_unless_the_clocks_were_changed) {
-    if (!cli::is_zone("Europe/Berlin")) GTEST_SKIP() << "this machine has no time zones";
+    if (!cli::is_zone("Europe/Berlin")) GTEST_SKIP() << "this machine has no time zones: install tzdata";
     auto const berlin = spelled({0, 0, "Europe/Berlin"});
     EXPECT_EQ(shown("key,born\n1,2026-07-01 12:00\n2,2026-01-01 12:00", berlin),
               "1=2026-07-01T10:00:00Z;2=2026-01-01T11:00:00Z;");

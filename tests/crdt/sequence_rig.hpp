@@ -1,5 +1,6 @@
 // Sequence rig: replicas of one sequence that send each other deltas, and functions that read conformance data.
 #pragma once
+#include "../source_dir.hpp"
 #include <boost/json.hpp>
 #include <cstdio>
 #include <cstdlib>
@@ -142,7 +143,7 @@ inline bool reload(replica<>& r) {
 /// The folder with results that other implementations have computed (docs/verification.md).
 inline std::filesystem::path material() {
     if (auto named = std::getenv("DUNLIN_CONFORMANCE")) return std::filesystem::path(named) / "text";
-    return std::filesystem::path(__FILE__).parent_path() / "../../../shared/conformance/text";
+    return std::filesystem::path(source_dir()) / "../shared/conformance/text";
 }
 /// The content of a file, or nothing if it is missing. Unpacks .gz with gzip.
 inline std::string material(std::string const& name) {

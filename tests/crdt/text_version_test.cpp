@@ -168,7 +168,7 @@ TEST(text, takes_a_piece_of_itself) {
 /// The tests of the Unicode Character Database, where they are installed (Debian: package unicode-data).
 TEST(text, visible_characters_are_those_of_unicode) {
     std::ifstream in("/usr/share/unicode/auxiliary/GraphemeBreakTest.txt");
-    if (!in) GTEST_SKIP() << "no unicode-data";
+    if (!in) GTEST_SKIP() << "install the package unicode-data";
     std::size_t lines = 0;
     for (std::string line; std::getline(in, line);) {
         std::istringstream words(line.substr(0, line.find('#')));

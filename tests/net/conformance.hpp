@@ -1,5 +1,6 @@
 // Reads test vectors from a folder outside the project. If a file is missing, the test is skipped and names the file.
 #pragma once
+#include "../source_dir.hpp"
 #include <boost/json.hpp>
 #include <cstdlib>
 #include <dunlin/net/system/crypto.hpp>
@@ -13,7 +14,7 @@ namespace dunlin::conformance {
 
 inline std::filesystem::path folder() {
     if (auto named = std::getenv("DUNLIN_CONFORMANCE")) return named;
-    return std::filesystem::path(__FILE__).parent_path() / "../../../shared/conformance";
+    return std::filesystem::path(source_dir()) / "../shared/conformance";
 }
 
 inline std::optional<boost::json::value> read(std::string const& name) {

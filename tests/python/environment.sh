@@ -6,14 +6,23 @@ install_test_packages() {
     if cmp -s $wanted "$environment/installed"; then return 0; fi
     if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install $wanted in a virtual environment build/python"; fi
     ensure_python python3
+    if ! python3 -c 'import test.list_tests' 2>/dev/null && command -v apt-get >/dev/null; then # some tests are skipped without it
+        (install_missing absent "$(python3 -c 'import sys; print("libpython%d.%d-testsuite" % sys.version_info[:2])')") || true
+    fi
     python3 -m venv --clear "$environment"
     "$environment/bin/pip" install -q --disable-pip-version-check -r $wanted
     cp $wanted "$environment/installed"
 }
 
+install_hosts() {
+    if command -v apt-get >/dev/null; then install_missing absent redis-tools; fi
+    "$environment/bin/pip" install -q --disable-pip-version-check ${DUNLIN_NO_INSTALL:+--no-index} -r tests/python/hosts/requirements.txt
+}
+
 install_package() {
     local quick=(--no-build-isolation --config-settings=build-dir="$environment/build"
-        --config-settings=cmake.define.DUNLIN_BUILD="$top/build/quick")
+        --config-settings=cmake.define.DUNLIN_BUILD="$top/build/quick"
+        --config-settings=cmake.define.CMAKE_CXX_COMPILER_LAUNCHER="$launcher")
     if [ "$1" = whole ]; then quick=(); fi
     CMAKE_BUILD_PARALLEL_LEVEL=$jobs "$environment/bin/pip" install -q --disable-pip-version-check ${quick[@]+"${quick[@]}"} .
 }

@@ -2,20 +2,6 @@
 # The package links the libraries of build/quick. With the argument `whole`, pip compiles them, as it does for users.
 . tests/python/environment.sh
 
-install_hosts() {
-    if command -v apt-get >/dev/null; then install_missing absent redis-tools; fi
-    "$environment/bin/pip" install -q --disable-pip-version-check ${DUNLIN_NO_INSTALL:+--no-index} -r tests/python/hosts/requirements.txt
-}
-
-run_pytest() { # NAME ARGUMENTS...
-    local log=$logs/$1.log good bad
-    DUNLIN_PROGRAMS=$top/build/quick "$environment/bin/python" -B -m pytest -q -p no:cacheprovider "${@:2}" | tee "$log" || true
-    good=$(tail -n 1 "$log" | grep -oE '[0-9]+ passed' | cut -d ' ' -f 1) || fail 'pytest did not end.'
-    bad=$(grep -cE '^(FAILED|ERROR) [^ ]' "$log" || true)
-    name_failures < <(sed -nE 's/^(FAILED|ERROR) ([^ ])/\2/p' "$log")
-    passed=$((passed + ${good:-0})) failed=$((failed + bad))
-}
-
 built quick dunlin python_peer
 install_test_packages
 check 'pip install' install_package "${2:-}"
@@ -28,4 +14,4 @@ if [ "$1" = hosts ]; then
     return
 fi
 check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin python/_dunlin_command examples/python/pages.py examples/python/conduit/*.py
-run_pytest python tests/python --ignore tests/python/hosts
+run_pytest python tests/python --ignore tests/python/hosts --numprocesses "$jobs" --dist loadfile

@@ -13,7 +13,7 @@ from dunlin._forms import ValueForm
 from dunlin._keys import Keys
 from dunlin._values import Codec, Watched
 
-MISSING = "this Python has no test suite; Debian has it in libpython3.11-testsuite"
+MISSING = "this Python has no test suite; on Debian, install libpython3.11-testsuite"
 lists, mappings, sets = (
     pytest.importorskip(f"test.{name}", reason=MISSING) for name in ("list_tests", "mapping_tests", "test_set")
 )

@@ -322,7 +322,7 @@ class Doubled:
 
 @dataclass(frozen=True)
 class Stamped:
-    stamp: object = dataclasses.field(init=False, default_factory=object)
+    stamp: object = dataclasses.field(init=False, default_factory=object, repr=False)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,26 @@
+# For `./run test`: tests/loop/choose.py reads tests.txt, and names in DUNLIN_CHOSEN the sources that it needs.
+# The program chosen_NAME is like the test program NAME, but has only these sources.
+set(DUNLIN_CHOSEN "" CACHE STRING "The sources of the programs chosen_*")
+mark_as_advanced(DUNLIN_CHOSEN)
+
+foreach(program ${batched_programs})
+  get_target_property(tests ${program} dunlin_tests)
+  set(sources)
+  foreach(file ${DUNLIN_CHOSEN})
+    if(file IN_LIST tests)
+      list(APPEND sources ${file})
+    endif()
+  endforeach()
+  if(sources)
+    dunlin_gtest_program(chosen_${program} ${sources})
+    get_target_property(libraries ${program} LINK_LIBRARIES)
+    target_link_libraries(chosen_${program} PRIVATE ${libraries})
+    string(REPLACE _tests _parts parts ${program})
+    if(parts IN_LIST DUNLIN_CHOSEN)
+      target_sources(chosen_${program} PRIVATE $<TARGET_OBJECTS:${parts}>)
+    endif()
+  endif()
+endforeach()
+
+get_property(lines GLOBAL PROPERTY dunlin_tests)
+file(WRITE ${PROJECT_BINARY_DIR}/tests.txt "${lines}")
