@@ -18,6 +18,8 @@ struct format {
     bool has_texts() const { return number != "1"; }
     /// Decisions, jobs, shards and backups.
     bool has_services() const { return has_texts() && release != "0.2"; }
+    /// Unique fields, cascades and stored indexes.
+    bool has_rules() const { return has_services() && release != "0.3"; }
     friend void PrintTo(format const& f, std::ostream* out) { *out << "format " << f.number << " of " << f.commit; }
 };
 
@@ -92,7 +94,7 @@ protected:
         auto command = "bash '" + (sources() / "build.sh").string() + "' " + commit + " '" + source.string() + "' '" +
                        place.string() + "' >'" + log.string() + "' 2>&1";
         int status = std::system(command.c_str());
-        if (WEXITSTATUS(status) == 77) GTEST_SKIP() << "the history of this clone does not have the commit " << commit;
+        if (WEXITSTATUS(status) == 77) GTEST_SKIP() << "no commit " << commit << ". Run: git fetch --unshallow";
         ASSERT_EQ(status, 0) << text_of(log);
         old_ = place / "node", today_ = built() / "released" / release / "node";
         // Each test has its own key, because a port that one has given up may go to another that runs beside it.
@@ -433,7 +435,8 @@ TEST_P(upgrade_with_services, each_decision_has_one_winner) {
 
     auto const tool = built() / "dunlin";
     auto const at = members_[0].port.address();
-    EXPECT_NE(run(tool, "decisions " + at).find(R"("trusts_files":false)"), std::string::npos);
+    auto const* as_founded = GetParam().release == "0.3" ? R"("trusts_files":false)" : R"("trusts_files":true)";
+    EXPECT_NE(run(tool, "decisions " + at).find(as_founded), std::string::npos);
     run(tool, "decisions trust " + at + " on");
     decide("trusting");
     for (auto& m : members_) m.runs->quit();
@@ -537,6 +540,57 @@ TEST_P(upgrade_with_services, both_tools_work_with_both_nodes) {
 }
 
 INSTANTIATE_TEST_SUITE_P(all, upgrade_with_services, testing::ValuesIn(formats_where(&format::has_services)),
+                         name_of_release);
+
+/// The questions are those of 0.4/node.cpp.
+class upgrade_with_rules : public upgrade_with_services {
+protected:
+    void expect_at_all(std::string const& question, std::string const& wanted) {
+        for (auto& m : members_) expect_soon(m, question, wanted);
+    }
+    /// All nodes want one address at once. Returns the key of the winner.
+    std::string race_for(std::string const& email) {
+        for (auto& m : members_) m.runs->say("sign " + email + m.name + " " + email);
+        std::vector<std::string> winners;
+        for (auto& m : members_) {
+            auto const said = m.runs->line();
+            if (said == "saved")
+                winners.push_back(email + m.name);
+            else
+                EXPECT_EQ(said, "dunlin.node.taken") << m.name;
+        }
+        EXPECT_EQ(winners.size(), 1u);
+        return winners.at(0);
+    }
+};
+
+TEST_P(upgrade_with_rules, unique_values_cascades_and_indexes_hold_in_both_directions) {
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    EXPECT_EQ(members_[0].runs->ask("claim voters chosen"), "chosen");
+    auto const keeper = race_for("kept");
+    expect_at_all("author kept", keeper + " en");
+    EXPECT_EQ(members_[0].runs->ask("publish kept " + keeper + " 9.5"), "saved");
+    expect_at_all("stories all", "<kept=9.5>");
+    for (std::size_t round = 0; round < 4 && !HasFailure(); ++round) { // the last round is a rollback
+        auto const node = [&](std::size_t k) -> member& { return members_[(round + k) % 3]; };
+        auto const name = "r" + std::to_string(round);
+        restart(node(0), round < 3 ? today_ : old_);
+        EXPECT_NE(run(built() / "dunlin", "indexes " + node(0).port.address()).find("tags,price"), std::string::npos);
+        expect_at_all("sign late kept", "dunlin.node.taken");
+
+        auto const key = race_for(name);
+        expect_at_all("author " + name, key + " en");
+        EXPECT_EQ(node(0).runs->ask("rename " + key + " reused"), "saved");
+        EXPECT_EQ(node(1).runs->ask("publish " + name + " " + key + " 10"), "saved");
+        expect_at_all("author reused", key + " en");
+        expect_at_all("stories all", "<kept=9.5 " + name + "=10>");
+        EXPECT_EQ(node(2).runs->ask("sign second" + name + " " + name), "saved");
+        EXPECT_EQ(node(2).runs->ask("leave " + key), "saved");
+        expect_at_all("stories all", "<kept=9.5>");
+    }
+}
+
+INSTANTIATE_TEST_SUITE_P(all, upgrade_with_rules, testing::ValuesIn(formats_where(&format::has_rules)),
                          name_of_release);
 
 } // namespace
