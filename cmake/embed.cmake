@@ -1,6 +1,6 @@
 # Writes C++ that holds the files of the inspector: cmake -DOUT=FILE.cpp -DFOLDER=... -DCLIENT=js/src -P embed.cmake
 file(GLOB files RELATIVE ${FOLDER} ${FOLDER}/*)
-set(text "// Made by cmake/embed.cmake.\n#include \"${FOLDER}/../inspector.hpp\"\n\nnamespace dunlin::web {\n\n")
+set(text "// Made by cmake/embed.cmake.\n#include <dunlin/lib/gateway/inspector.hpp>\n\nnamespace dunlin::web {\n\n")
 string(PREPEND text "#pragma GCC diagnostic ignored \"-Woverlength-strings\"\n")
 string(APPEND text "std::vector<inspector_file> const inspector_files{\n")
 foreach(name IN LISTS files)
