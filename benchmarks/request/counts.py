@@ -32,7 +32,8 @@ class CountedSide(servers.Side):
     def start(self, name: str, command: list[str], *, env: dict[str, str]) -> servers.Server:
         counter = ["valgrind", "--tool=callgrind", "--instr-atstart=no", "--compress-strings=no", "--fair-sched=yes",
                    f"--callgrind-out-file={self.folder}/counts.%p"]
-        settings = {**env, "DUNLIN_SAVE_DELAY": "10000", "DUNLIN_PUSH_DELAY": "0", "PYTHONHASHSEED": "0"}
+        settings = {**env, "DUNLIN_SAVE_DELAY": "10000", "DUNLIN_PUSH_DELAY": "0", "PYTHONHASHSEED": "0",
+                    "REQUEST_IS_COUNTED": "1"}
         return super().start(name, [*counter, "--trace-children=yes", *command], env=settings)
 
     def tell(self, *command: str) -> None:

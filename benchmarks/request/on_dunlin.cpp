@@ -6,6 +6,8 @@
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/read_until.hpp>
 #include <dunlin/dunlin.hpp>
+#include <dunlin/net/link/tcp.hpp>
+#include <dunlin/net/system.hpp>
 
 namespace request_bench {
 namespace asio = boost::asio;
@@ -76,13 +78,31 @@ asio::awaitable<void> serve_node(dunlin::node& node, bool is_first) {
         std::cout << sum << std::endl;
     }
 }
+
+/// For counts.py. Under callgrind, a time slice of open() would end after a few calls, and sooner on a slower machine.
+struct coarse_clock final : dunlin::clock {
+    dunlin::machine_clock real;
+
+    std::chrono::milliseconds wall_now() const override { return real.wall_now(); }
+    std::chrono::nanoseconds steady_now() const override {
+        auto const now = real.steady_now();
+        return now - now % std::chrono::milliseconds(100);
+    }
+    std::unique_ptr<dunlin::timer> make_timer(dunlin::any_io_executor on) override { return real.make_timer(on); }
+};
 } // namespace request_bench
 
 int main() {
     return request_bench::status_of([] {
+        request_bench::coarse_clock clock;
+        dunlin::machine_chance chance;
+        dunlin::tcp_transport transport;
         boost::asio::io_context io{1};
         auto const settings = dunlin::options::from_env();
-        dunlin::node node{io.get_executor(), settings};
+        dunlin::surroundings const counted{{clock, chance, transport}, {}, {}, {}, {}};
+        auto node = std::getenv("REQUEST_IS_COUNTED") // NOLINT(concurrency-mt-unsafe)
+                        ? dunlin::node(io.get_executor(), settings, counted)
+                        : dunlin::node(io.get_executor(), settings);
         boost::asio::co_spawn(io, request_bench::serve_node(node, settings.join().empty()),
                               [](std::exception_ptr const& e) { std::rethrow_exception(e); });
         io.run();
