@@ -3,7 +3,7 @@
 namespace dunlin {
 
 std::uint64_t entry_log::append(dot at, std::uint64_t stamp, std::uint64_t prior, bytes_view body) {
-    tail_.push_back({at, stamp, prior, body});
+    tail_.emplace_back(at, stamp, prior, body);
     tail_bytes_ += cost(tail_.back());
     unsaved_bytes_ += cost(tail_.back());
     return next_position() - 1;
