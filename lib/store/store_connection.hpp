@@ -8,6 +8,7 @@
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include "../../net/system/parent_only.hpp"
+#include "lasting_lock.hpp"
 #include "sqlite.hpp"
 #include "store_format.hpp"
 #include <cstdint>
@@ -73,6 +74,7 @@ inline bool is_whole(object_row const& row, store_statement::use& q) { return sa
 
 /// A base of store_connection, so that the database is closed after its statements were finalized.
 struct store_handle {
+    lasting_lock lock;
     sqlite3* db = nullptr;
     store_handle() = default;
     store_handle(store_handle const&) = delete;

@@ -152,6 +152,8 @@ boost::system::error_code store_file::open(store_options const& options, bool re
         error = meaning(rc);
     if (!error) error = set_up();
     if (!error) error = read_positions();
+    if (!error && options.vfs.empty() && !connection_->lock.take(sqlite3_db_filename(connection_->db, "main")))
+        error = store_errc::locked;
     indexes_ = std::make_unique<store_indexes>(*this);
     if (int const rc = error || !reads_indexes ? SQLITE_OK : checked(indexes_->open())) error = meaning(rc);
     if (!error) {

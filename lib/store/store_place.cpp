@@ -87,7 +87,10 @@ void store_file::note_place() {
     wal_status_ = {.changed_ns = untimed};
     auto name = options_.vfs.empty() ? sqlite3_db_filename(connection_->db, "main") : nullptr;
     name_ = name ? name : "";
-    if (!name_.empty()) find_place(name_, file_status_);
+    if (!name_.empty()) {
+        find_place(name_, file_status_);
+        find_place(name_ + "-wal", wal_status_); // it may be deleted before the first commit
+    }
     note_content();
 }
 
