@@ -122,10 +122,15 @@ std::vector<command> const& commands() {
         {"verify", "ADDRESS, DATAFILE or BACKUP", "compares a node with its peers, or checks a file for damage", 1, 1,
          [](call const& c) {
              if (c.has("--cluster")) return verify_cluster(c);
-             return c.words[0] == "-" || is_file(c.words[0]) ? verify_file(c) : verify(c.words[0], c.key);
-         }, {{"--cluster", nullptr, "compares each node with its peers, and so covers all shards"}},
-         "A running node also checks its indexes, and builds a damaged one again. The exit status is 3 if the nodes\n"
-         "differ or an index was damaged, and 1 if a file is damaged. BACKUP may be - for standard input.",
+             bool const frees = c.has("--free-values");
+             if (c.words[0] != "-" && !is_file(c.words[0])) return verify(c.words[0], c.key, frees);
+             if (frees) throw wrong_arguments{"--free-values needs a running node"};
+             return verify_file(c);
+         }, {{"--cluster", nullptr, "compares each node with its peers, and so covers all shards"},
+             {"--free-values", nullptr, "frees the unique values whose objects are gone"}},
+         "A running node also looks for duplicates and orphans, checks its indexes, and builds a damaged one again.\n"
+         "The exit status is 3 if it finds one of these or the nodes differ, and 1 if a file is damaged.\n"
+         "BACKUP may be - for standard input.",
          reads_files | shows_one_node},
         {"restore", "BACKUP FILE", "makes a data file of a backup", 2, 2, restore,
          {{"--member", nullptr, "for a new member of the cluster that the backup is from"},

@@ -117,7 +117,7 @@ int restore(call const& c);
 int export_objects(call const& c);
 int import_objects(call const& c);
 /// Checks or writes lines of an export. Returns how many objects it has created, or throws.
-std::uint64_t import_exported(call const& c, std::string const& file, bool writes);
+std::uint64_t import_exported(call const& c, std::string const& file, char const* how);
 // serve.cpp
 int serve(call const& c);
 // completion.cpp

@@ -2,6 +2,7 @@
 // then it writes them.
 #include "copy.hpp"
 #include "fields.hpp"
+#include "table/cells.hpp"
 #include "table/dates.hpp"
 #include "table/rows.hpp"
 #include <boost/json.hpp>
@@ -132,8 +133,8 @@ public:
 
     importer(call const& c, file_hints hints) : node_(c.connect()), hints_(std::move(hints)) {}
 
-    void run(std::string const& file, bool writes) {
-        auto const* const how = writes ? "write" : "check";
+    void run(std::string const& file, char const* how) {
+        bool const writes = how != std::string_view("check") && how != std::string_view("try");
         counts = {{"created", 0}, {"skipped", 0}, {"empty", 0}};
         std::ifstream in(file, std::ios::binary);
         auto const size = double(std::filesystem::file_size(file));
@@ -149,7 +150,8 @@ public:
             if (!writes) {
                 require_once("", "the key '" + r.key + "'");
                 for (auto const& f : fields_of(r.space, r.type))
-                    if (auto const* const v = f.is_unique ? r.value.if_contains(f.name) : nullptr; v && !v->is_null())
+                    if (auto const* const v = f.is_unique ? r.value.if_contains(f.name) : nullptr;
+                        v && !v->is_null() && *v != stored_null())
                         require_once(f.name, "the unique value " + dunlin::json_text(*v));
             }
             auto values = dunlin::json_text(std::move(r.value));
@@ -178,13 +180,13 @@ public:
 };
 } // namespace
 
-std::uint64_t import_exported(call const& c, std::string const& file, bool writes) {
+std::uint64_t import_exported(call const& c, std::string const& file, char const* how) {
     file_hints hints;
     hints.format = "jsonl";
     hints.space = "main";
     hints.escapes = "export";
     importer reader(c, std::move(hints));
-    reader.run(file, writes);
+    reader.run(file, how);
     return reader.counts["created"];
 }
 
@@ -202,7 +204,7 @@ int import_objects(call const& c) {
     bool const is_dry = c.has("--dry-run");
     for (bool const writes : {false, true}) {
         try {
-            if (!writes || !is_dry) reader.run(copy, writes);
+            if (!writes || !is_dry) reader.run(copy, writes ? "write" : "check");
         } catch (std::runtime_error const& e) {
             auto const* const of_link = dynamic_cast<boost::system::system_error const*>(&e);
             std::cerr
@@ -218,7 +220,7 @@ int import_objects(call const& c) {
         return print_json(json::object{
             {"created", n["created"]}, {"skipped", n["skipped"]}, {"empty", n["empty"]}, {"dry_run", is_dry}});
     std::cout << (is_dry ? "Would create " : "Created ") << n["created"] << " objects. " << n["skipped"]
-              << " exist already, and " << n["empty"] << " rows have no value.\n";
+              << " exist already, and " << n["empty"] << " have expired.\n";
     return 0;
 }
 

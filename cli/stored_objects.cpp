@@ -25,18 +25,21 @@ void keep_lasting(dunlin::struct_shapes const& shapes, std::string_view kind, js
     }
 }
 
-/// The copy has no program, so all its fields are undeclared.
-json::value value_of(dunlin::object const& o, field_shape const& f, dunlin::struct_shapes const& shapes) {
-    json::value value;
-    if (f.kind == "C" || f.kind == "B") value = 0;
-    if (f.kind == "F" || f.kind == "D") value = false;
+bool is_shape_of(field_shape const& f, dunlin::undeclared_fields::item const& field) {
+    auto const& kind = field.type->kind();
+    return dunlin::plain_kind(kind) == f.kind &&
+           (f.name == dunlin::json_name(*field.name) || f.name == dunlin::json_name(*field.name + ":" + kind));
+}
+
+/// Nothing if the field was never written. The copy has no program, so all its fields are undeclared.
+std::optional<json::value> value_of(dunlin::object const& o, field_shape const& f,
+                                    dunlin::struct_shapes const& shapes) {
+    std::optional<json::value> value;
     if (!o.undeclared) return value;
     for (auto const& field : *o.undeclared) {
-        auto const& kind = field.type->kind();
-        if (dunlin::plain_kind(kind) != f.kind || !field.type->live(field.value)) continue;
-        if (f.name != dunlin::json_name(*field.name) && f.name != dunlin::json_name(*field.name + ":" + kind)) continue;
-        field.type->to_json(field.value, value);
-        keep_lasting(shapes, f.kind, value);
+        if (!is_shape_of(f, field) || !field.type->live(field.value)) continue;
+        field.type->to_json(field.value, value.emplace());
+        keep_lasting(shapes, f.kind, *value);
     }
     return value;
 }
@@ -47,7 +50,7 @@ std::string earlier_name(field_shape const& f, char was) { return f.name + ":R" 
 void convert(dunlin::object const& o, field_shape const& f, json::object& values) {
     auto const old = dunlin::earlier_value_in(*o.undeclared, f.name, f.kind, f.was);
     for (auto const was : f.was)
-        if (!old || old->first != was) values[earlier_name(f, was)] = nullptr;
+        if (!old || old->first != was) values.erase(earlier_name(f, was));
     if (!old) return;
     auto const converted =
         f.converts_to ? dunlin::usual_conversion(old->first, f.converts_to, "")(old->second) : std::nullopt;
@@ -55,7 +58,7 @@ void convert(dunlin::object const& o, field_shape const& f, json::object& values
     if (converted) dunlin::value_to_json(f.converts_to, *converted, shown);
     auto& value = values[f.name];
     if (f.kind != "C") {
-        value = std::move(shown);
+        converted ? void(value = std::move(shown)) : void(values.erase(f.name));
     } else if (converted) { // a counter wraps
         value = std::int64_t(std::uint64_t(value.to_number<std::int64_t>()) +
                              std::uint64_t(shown.to_number<std::int64_t>()));
@@ -65,12 +68,75 @@ void convert(dunlin::object const& o, field_shape const& f, json::object& values
 json::object values_of(dunlin::object const& o, std::vector<field_shape> const& fields,
                        dunlin::struct_shapes const& shapes) {
     json::object all, shown;
-    for (auto const& f : fields) all[f.name] = value_of(o, f, shapes);
+    for (auto const& f : fields) {
+        if (f.kind == "C" || f.kind == "B") all[f.name] = 0;
+        if (f.kind == "F" || f.kind == "D") all[f.name] = false;
+        if (auto value = value_of(o, f, shapes)) all[f.name] = std::move(*value);
+    }
     for (auto const& f : fields)
         if (!f.was.empty() && o.undeclared) convert(o, f, all);
     for (auto const& f : fields)
-        if (auto& one = all[f.name]; !one.is_null()) shown[f.name] = with_date(f, std::move(one));
+        if (auto* const one = all.if_contains(f.name); one && (!one->is_null() || f.kind == "Ra"))
+            shown[f.name] = with_date(f, std::move(*one));
     return shown;
+}
+
+/// The same text for values that programs read alike. It is empty for one that reads like a field that was never
+/// written. That never holds for a single value, because a program may have any default for it.
+std::string comparable(dunlin::struct_shapes const& shapes, std::string_view kind, json::value const& v) {
+    if (std::string_view("RXN").find(kind[0]) != std::string_view::npos && (!v.is_null() || kind == "Ra"))
+        return dunlin::json_text(v);
+    auto const child = dunlin::child_kind(kind);
+    std::vector<std::string> parts;
+    if (auto const of_struct = shapes.find(dunlin::struct_name(kind)); of_struct != shapes.end() && v.is_object()) {
+        for (auto const& m : v.get_object()) {
+            auto const f = std::ranges::find(of_struct->second, std::string_view(m.key()), &field_shape::name);
+            auto const one =
+                comparable(shapes, f == of_struct->second.end() ? "R" : std::string_view(f->kind), m.value());
+            if (!one.empty()) parts.push_back(std::string(m.key()) + ":" + one);
+        }
+    } else if (v.is_object() && !child.empty()) {
+        for (auto const& m : v.get_object())
+            parts.push_back(dunlin::json_text(json::string(m.key())) + ":" + comparable(shapes, child, m.value()));
+    } else if (v.is_array()) {
+        for (auto const& one : v.get_array())
+            parts.push_back(child.empty() ? dunlin::json_text(one) : comparable(shapes, child, one));
+    } else {
+        return v.is_null() || v == 0 || v == false || v == "" ? "" : dunlin::json_text(v);
+    }
+    if (kind[0] != 'L') std::ranges::sort(parts);
+    std::string text;
+    for (auto const& one : parts) text += "(" + one + ")";
+    return text;
+}
+
+/// It begins at the stored fields, and not at the export, so that it also notices what an export leaves out. Only a
+/// field that had another type is compared after its conversion.
+std::map<std::string, std::string> comparable_fields(dunlin::object const& o, dunlin::struct_shapes const& shapes,
+                                                     json::object const& exported) {
+    auto const& fields = shapes.at(o.type->name);
+    std::map<std::string, std::string> all;
+    if (!o.undeclared) return all;
+    for (auto const& field : *o.undeclared) {
+        auto const kind = dunlin::plain_kind(field.type->kind());
+        if (!field.type->live(field.value) || dunlin::is_own_field(*field.name) || !dunlin::is_lasting(kind)) continue;
+        json::value value;
+        field.type->to_json(field.value, value);
+        keep_lasting(shapes, kind, value);
+        auto const f = std::ranges::find_if(fields, [&](field_shape const& one) { return is_shape_of(one, field); });
+        all[f == fields.end() ? *field.name + ":" + field.type->kind() : f->name] = comparable(shapes, kind, value);
+    }
+    for (auto const& f : fields) {
+        if (f.was.empty()) continue;
+        for (auto const was : f.was)
+            if (!exported.contains(earlier_name(f, was))) all.erase(earlier_name(f, was));
+        if (!dunlin::earlier_value_in(*o.undeclared, f.name, f.kind, f.was)) continue;
+        json::object converted{{f.name, value_of(o, f, shapes).value_or(0)}};
+        convert(o, f, converted);
+        all[f.name] = converted.contains(f.name) ? comparable(shapes, f.kind, converted[f.name]) : "";
+    }
+    std::erase_if(all, [](auto const& one) { return one.second.empty(); });
+    return all;
 }
 
 class object_reader {
@@ -107,7 +173,8 @@ class object_reader {
         if (from_.begin_type) from_.begin_type(fields);
         node.each_object(in, &type, [&](dunlin::object const& o) {
             if (!o.shows()) return;
-            stored_object found{in.name(), space, name, o.key, values_of(o, fields, shapes)};
+            stored_object found{in.name(), space, name, o.key, values_of(o, fields, shapes), o.has_lives()};
+            if (from_.compares) found.comparable = comparable_fields(o, shapes, found.value);
             take_(found);
         });
     }

@@ -18,12 +18,16 @@ struct object_source {
     connection* program = nullptr;
     /// Called before the objects of each type in each space. It may choose other fields.
     std::function<void(std::vector<dunlin::field_shape>&)> begin_type{};
+    bool compares = false;
 };
 
 struct stored_object {
     std::string const &space, &name; // of its space: the real one, and that from name_of
     std::string const &type, &key;
     boost::json::object value;
+    bool has_lives;
+    /// With `compares`: a text for each field that has a value. Objects with equal texts read alike.
+    std::map<std::string, std::string> comparable{};
 };
 
 void read_objects(object_source const& from, std::function<void(stored_object&)> const& take);

@@ -11,26 +11,19 @@ namespace cli {
 namespace {
 namespace json = boost::json;
 
-/// The same text for equal values, in whatever order their fields are, and whichever empty fields a space knows.
-std::string comparable(json::value const& v) {
-    std::string text;
-    if (auto const* const members = v.if_object()) {
-        std::map<std::string_view, std::string> sorted;
-        for (auto const& m : *members)
-            if (auto one = comparable(m.value()); !one.empty()) sorted.emplace(m.key(), std::move(one));
-        for (auto const& [name, one] : sorted) text += dunlin::json_text(json::string(name)) + ":" + one + ",";
-    } else if (auto const* const list = v.if_array()) {
-        for (auto const& one : *list) text += comparable(one) + ",";
-    } else {
-        return v.is_null() || v == 0 || v == false || v == "" ? "" : dunlin::json_text(v);
+dunlin::octets<16> hash_of_values(stored_object const& o) {
+    dunlin::encoder all;
+    for (auto const& [field, text] : o.comparable) {
+        all.bytes(field);
+        all.bytes(text);
     }
-    return text.empty() ? text : "(" + text + ")";
+    return dunlin::hash128(all.view());
 }
 
 class transferrer {
     struct known_object {
         dunlin::octets<16> hash;
-        bool is_in_source = false;
+        bool has_lives = false, is_in_source = false;
     };
     using object_name = std::pair<std::string, std::string>; // type and key
 
@@ -38,10 +31,12 @@ class transferrer {
     transfer_order order_;
     connection node_ = call_.connect();
     private_folder const folder_;
-    std::string const rows_ = folder_.file("rows");
+    std::string const rows_ = folder_.file("rows"), changed_ = folder_.file("changed"),
+                      pruned_ = folder_.file("pruned");
     std::map<object_name, known_object> target_;
-    std::vector<object_name> to_erase_;
+    std::vector<object_name> to_erase_, to_prune_;
     std::uint64_t to_create_ = 0;
+    bool changes_in_place_ = false;
     transfer_result result_;
 
     /// Takes out what --ignore names. Returns false if that is the whole type.
@@ -49,6 +44,7 @@ class transferrer {
         for (auto [it, end] = call_.options.equal_range("--ignore"); it != end; ++it) {
             if (it->second == o.type) return false;
             o.value.erase(it->second);
+            o.comparable.erase(it->second);
         }
         return true;
     }
@@ -58,11 +54,15 @@ class transferrer {
         auto const all = node_.json({"sharded"}).as_object();
         auto const* const sharded = all.if_contains(order_.to);
         auto const count = sharded ? sharded->at("shards").to_number<std::uint32_t>() : 0;
-        read_objects({parts_of_cluster(node_.address(), call_.key, order_.to), only_space(order_.to, order_.to),
-                      order_.from.type, &node_},
+        read_objects({parts_of_cluster(node_.address(), call_.key, order_.to),
+                      only_space(order_.to, order_.to),
+                      order_.from.type,
+                      &node_,
+                      {},
+                      true},
                      [&](stored_object& o) {
                          if (keeps(o) && (!count || !is_in_wrong_shard(o.space, o.key, order_.to, count)))
-                             target_[{o.type, o.key}] = {dunlin::hash128(comparable(o.value))};
+                             target_[{o.type, o.key}] = {hash_of_values(o), o.has_lives};
                      });
     }
 
@@ -73,43 +73,63 @@ class transferrer {
             result_.examples.push_back(name.first + " '" + name.second + "' " + is);
     }
 
-    /// An object without any value cannot be created, so it is not missed.
-    void compare(stored_object& o, std::ostream& rows) {
+    void compare(stored_object& o, std::ostream& rows, std::ostream& changed) {
         object_name const name{o.type, o.key};
-        auto const text = comparable(o.value);
-        auto const hash = dunlin::hash128(text);
+        auto const hash = hash_of_values(o);
         auto const [it, is_missing] = target_.try_emplace(name, known_object{hash});
         auto& known = it->second;
         bool const differs = known.hash != hash, is_first = !std::exchange(known.is_in_source, true);
         result_.objects += is_first;
-        if (is_missing && !text.empty()) note(result_.missing, name, "is missing");
+        if (is_missing) note(result_.missing, name, "is missing");
         if (differs) note(result_.different, name, "has other values");
         if (!is_missing && !(differs && order_.replaces && is_first)) return;
-        if (differs) to_erase_.push_back(name);
-        rows << exported_line(order_.to, o);
+        // An erase would take the children along. Other objects are erased, because older nodes can do only that.
+        if (differs && !known.has_lives) to_erase_.push_back(name);
+        changes_in_place_ = changes_in_place_ || known.has_lives;
+        (known.has_lives ? changed : rows) << exported_line(order_.to, o);
         ++to_create_;
     }
 
     void compare() {
         result_ = {.created = result_.created, .erased = result_.erased, .examples = {}};
         to_erase_.clear();
+        to_prune_.clear();
         to_create_ = 0;
         read_target();
-        std::ofstream rows(rows_, std::ios::binary);
+        std::ofstream rows(rows_, std::ios::binary), changed(changed_, std::ios::binary),
+            pruned(pruned_, std::ios::binary);
         read_objects(order_.from, [&](stored_object& o) {
-            if (keeps(o) && (!order_.takes || order_.takes(o))) compare(o, rows);
+            if (keeps(o) && (!order_.takes || order_.takes(o))) compare(o, rows, changed);
         });
-        if (!rows.flush()) throw std::runtime_error("there is no room for the objects in TMPDIR");
         for (auto const& [name, known] : target_) {
             result_.only_in_target += !known.is_in_source;
-            if (!known.is_in_source && order_.prunes) to_erase_.push_back(name);
+            if (known.is_in_source || !order_.prunes) continue;
+            to_prune_.push_back(name);
+            stored_object empty{order_.to, order_.to, name.first, name.second, {}, known.has_lives};
+            if (known.has_lives) pruned << exported_line(order_.to, empty);
+        }
+        if (!rows.flush() || !changed.flush() || !pruned.flush())
+            throw std::runtime_error("there is no room for the objects in TMPDIR");
+    }
+
+    void erase(std::vector<object_name> const& all) {
+        progress shown;
+        for (std::size_t done = 0; auto const& [type, key] : all) {
+            shown.show("erasing", double(done++) / double(all.size()));
+            node_.json({"erase", order_.to, type, key});
         }
     }
 
-    /// Nothing is erased before all new rows have passed the check.
-    void apply() {
+    /// Then each unique value of the source can be made free.
+    bool mirrors() const { return order_.replaces && order_.prunes; }
+
+    void check() {
+        if (changes_in_place_ && node_.ask({"rules"}).failed)
+            throw std::runtime_error("this node has an older release, in which --replace would erase the children of "
+                                     "the objects; update all nodes first. Nothing was changed");
         try {
-            if (to_create_) import_exported(call_, rows_, false);
+            import_exported(call_, rows_, mirrors() || order_.is_within_target ? "try" : "check");
+            import_exported(call_, changed_, "try");
         } catch (std::runtime_error const& e) {
             throw std::runtime_error(
                 "'" + order_.to +
@@ -117,24 +137,36 @@ class transferrer {
                 "declare it again, or leave it out with --ignore. The cause is " +
                 e.what());
         }
-        progress shown;
-        for (std::size_t done = 0; auto const& [type, key] : to_erase_) {
-            shown.show("erasing", double(done++) / double(to_erase_.size()));
-            node_.json({"erase", order_.to, type, key});
-            result_.erased += !target_.at({type, key}).is_in_source;
+    }
+
+    /// Pruning comes last, because a stale copy may still be the child of a pruned object.
+    void apply() {
+        try {
+            erase(to_erase_);
+            if (mirrors())
+                for (auto const& file : {pruned_, changed_}) import_exported(call_, file, "release");
+            result_.created += import_exported(call_, rows_, "write");
+            result_.created += import_exported(call_, changed_, "replace");
+            erase(to_prune_);
+            result_.erased += to_prune_.size();
+        } catch (std::exception const&) {
+            std::cerr << "dunlin: '" << shown_text(order_.to)
+                      << "' may lack objects or values until you have repeated the command\n";
+            throw;
         }
-        if (to_create_) result_.created += import_exported(call_, rows_, true);
     }
 
 public:
     transferrer(call const& c, transfer_order order) : call_(c), order_(std::move(order)) {
         order_.from.program = &node_;
+        order_.from.compares = true;
     }
 
     transfer_result run() {
         compare();
         std::cerr << "Read " << result_.objects << " objects; " << to_create_ << " are to be written.\n";
-        if (!to_create_ && to_erase_.empty()) return result_;
+        if (!to_create_ && to_prune_.empty()) return result_;
+        check();
         apply();
         std::cerr << "Wrote " << result_.created << " objects. Comparing the result.\n";
         compare();

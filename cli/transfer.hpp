@@ -14,8 +14,9 @@ struct transfer_order {
     object_source from; // its name_of gives the name of the target
     std::string to;
     std::function<bool(stored_object const&)> takes{}; // null: all objects of the source
-    bool replaces = false;                             // an object that has other values is created again
+    bool replaces = false;                             // an object that has other values gets those of the source
     bool prunes = false;                               // one that the source lacks is erased
+    bool is_within_target = false; // the objects of the source have their unique values there already
 };
 
 struct transfer_result {

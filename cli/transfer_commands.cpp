@@ -94,7 +94,8 @@ transfer_result adopt_from(call const& c, cluster_node const& from, std::uint32_
         return true;
     };
     std::cerr << "Node " << from.id.substr(0, 8) << " at " << shown_text(from.address) << ":\n";
-    auto result = transfer(c, {{part_of_node(from.address, c.key), name_of}, name, takes, c.has("--replace")});
+    auto result =
+        transfer(c, {{part_of_node(from.address, c.key), name_of}, name, takes, c.has("--replace"), false, true});
     if (result.missing || (result.different && !c.has("--discard"))) return result;
     connection node(from.address, c.key);
     for (auto const& [shard, type, key] : misplaced) node.json({"erase", shard, type, key});

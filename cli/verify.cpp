@@ -59,16 +59,24 @@ bool add_indexes(boost::json::value const& checked, boost::json::value& report) 
     return !checked.at("damaged").as_array().empty();
 }
 
+/// Returns true if objects break a rule. A value without an object harms nobody, because the next caller takes it.
+bool add_rules(boost::json::value const& checked, boost::json::value& report) {
+    if (checked.is_null()) return false;
+    report.as_object()["rules"] = checked;
+    return field_number(checked, "duplicates") + field_number(checked, "orphans") > 0;
+}
+
 } // namespace
 
-int verify(std::string const& address, key_source const& key) {
+int verify(std::string const& address, key_source const& key, bool frees_values) {
     using namespace std::chrono_literals;
     int status = 1;
     unsigned polls = 0;
-    boost::json::value indexes;
+    boost::json::value indexes, rules;
     {
         connection node(address, key);
         indexes = check_indexes(node);
+        rules = check_rules(node, frees_values);
     }
     ask_on(address, key, {"verify", "begin"}, [&](dunlin::tool_reply answer) -> std::vector<std::string> {
         if (answer.failed && answer.text == dunlin::unknown_question)
@@ -82,7 +90,8 @@ int verify(std::string const& address, key_source const& key) {
         if (is_running) return std::this_thread::sleep_for(100ms), std::vector<std::string>{"verify", "report"};
         status = show_summary(report);
         if (add_indexes(indexes, report)) status = 3;
-        if (!indexes.is_null()) answer.text = boost::json::serialize(report);
+        if (add_rules(rules, report)) status = 3;
+        if (!indexes.is_null() || !rules.is_null()) answer.text = boost::json::serialize(report);
         if (print(answer, address) && status == 0) status = 1;
         return {};
     });
@@ -116,6 +125,7 @@ int verify_cluster(call const& c) {
                   << " objects compared\n";
         auto const status = show_summary(report);
         differs = add_indexes(check_indexes(*node), report) || differs || status == 3;
+        differs = add_rules(check_rules(*node, c.has("--free-values")), report) || differs;
         is_complete = is_complete && status != 1;
         report.as_object()["address"] = node->address();
         reports.push_back(std::move(report));

@@ -126,12 +126,13 @@ counter& counter::operator-=(std::int64_t n) {
 void counter::reset() {
     touch();
     erased_ = 1;
+    is_kept_ = 0;
     total_ = 0;
     if (wide_) body_->pending = 0;
 }
 
 void counter::settle_turn() {
-    erased_ = 0;
+    erased_ = is_kept_ = 0;
     recount();
     settle();
 }

@@ -111,6 +111,7 @@ private:
     std::uint32_t many_ : 1 = 0;       // the slots are in body_, and one_ is not used
     std::uint32_t wide_ : 1 = 0;       // sums may overflow 64 bits, so additions use the 128-bit body_->pending
     std::uint32_t erased_ : 1 = 0;     // the counter was reset in this turn
+    std::uint32_t is_kept_ : 1 = 0;    // this turn writes its sum even if that is 0
     std::uint32_t marked_ : 1 = 0;     // no slot was cancelled since the last tombstone_walk
     std::uint32_t self_ : 19 = nobody; // this node's writer, once known
     std::int64_t total_ = 0;           // the result of value(); saturated

@@ -18,12 +18,12 @@ public:
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
 
     bool live(void const* v) const override {
-        bool any = at(v).pending() != 0;
+        bool any = at(v).pending() != 0 || at(v).is_kept_;
         if (!at(v).erased_) at(v).each([&](counter::slot const& s) { any |= !s.cancelled(); });
         return any;
     }
     bool vacant(void const* v) const override {
-        bool any = at(v).total_ != at(v).borrowed();
+        bool any = at(v).total_ != at(v).borrowed() || at(v).is_kept_;
         at(v).each([&](counter::slot const&) { any = true; });
         return !any;
     }
@@ -31,13 +31,14 @@ public:
     bool flush(void* v, delta_writer& f) const override {
         auto& c = at(v);
         auto added = c.pending();
+        bool const adds = added || c.is_kept_;
         std::vector<counter::slot> cancelled;
         if (c.erased_)
             c.each([&](counter::slot const& s) {
-                if (!s.cancelled() && (!added || s.at.slot() != f.self())) cancelled.push_back(s);
+                if (!s.cancelled() && (!adds || s.at.slot() != f.self())) cancelled.push_back(s);
             });
         c.own(f.self());
-        if (!added && cancelled.empty()) {
+        if (!adds && cancelled.empty()) {
             c.settle_turn();
             return false;
         }
@@ -49,9 +50,9 @@ public:
             return f.more = true;
         }
         auto mine = c.find(f.self());
-        bool fresh = added && (!mine.at || mine.cancelled() || c.erased_);
-        f.out.u(cancelled.size() * 4 + fresh * 2 + (added != 0));
-        if (added) {
+        bool fresh = adds && (!mine.at || mine.cancelled() || c.erased_);
+        f.out.u(cancelled.size() * 4 + fresh * 2 + adds);
+        if (adds) {
             mine = fresh ? counter::slot{f.at, f.at.number(), std::int64_t(added), 0, 0} : mine;
             if (!fresh) {
                 mine.at = f.at;
@@ -70,6 +71,12 @@ public:
         return bytes;
     }
     void rollback(void* v) const override { at(v).settle_turn(); }
+    redo_step redo(void const* v) const override {
+        return [resets = at(v).is_reset(), added = std::int64_t(at(v).pending())](void* to) {
+            if (resets) at(to).reset();
+            at(to) += added;
+        };
+    }
     void erase(void* v) const override { at(v).reset(); }
     void collect(void const*, removal&) const override {}
 
@@ -220,7 +227,8 @@ public:
     void apply(applying& a) const override {
         if (a.choose("a counter", {"add", "reset"}) == 0) {
             auto n = a.integer();
-            at(a.reach()) += n;
+            auto& c = at(a.reach()) += n;
+            if (a.keeps_zero()) c.is_kept_ = 1;
         } else {
             a.no_argument();
             at(a.reach()).reset();

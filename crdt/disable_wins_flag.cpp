@@ -59,6 +59,12 @@ public:
         return 32 + 16 * (at(v).enables_.size() + at(v).disables_.size());
     }
     void rollback(void* v) const override { settle(at(v), false); }
+    redo_step redo(void const* v) const override {
+        return [how = at(v).change_](void* to) {
+            at(to).report();
+            at(to).change_ = how;
+        };
+    }
     void erase(void* v) const override { at(v).reset(); }
     void collect(void const* v, removal& r) const override {
         each(at(v), [&](dot d) { r.add(d); });

@@ -45,6 +45,12 @@ public:
     }
     std::size_t weigh(void const* v) const override { return 32 + 16 * at(v).dots_.size(); }
     void rollback(void* v) const override { settle(at(v), false); }
+    redo_step redo(void const* v) const override {
+        return [how = at(v).change_](void* to) {
+            at(to).report();
+            at(to).change_ = how;
+        };
+    }
     void erase(void* v) const override { at(v).disable(); }
     void collect(void const* v, removal& r) const override { at(v).dots_.collect(r); }
 

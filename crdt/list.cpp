@@ -4,6 +4,7 @@
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <charconv>
+#include <set>
 
 namespace dunlin {
 
@@ -177,6 +178,52 @@ public:
         if (in(v)) at(v).elements_->rollback();
         free_if_vacant(v);
         at(v).settle();
+    }
+    /// An element after a turn.
+    struct wanted_element {
+        list_cursor name;
+        std::string value{};
+        redo_step change{}; // null if its field is unchanged
+    };
+    redo_step redo(void const* v) const override {
+        auto const& x = *static_cast<list_body const*>(v);
+        std::vector<wanted_element> all;
+        for (std::size_t k = 0; k < x.size(); ++k) {
+            auto& one = all.emplace_back(wanted_element{x.cursor(k)});
+            if (!child_) one.value = x.bytes(k);
+            auto const* const field = child_ ? x.child(k) : nullptr;
+            if (!field || !static_cast<header const*>(field)[-1].dirty) continue;
+            one.change = child_->redo(field);
+            if (!one.change) return {};
+        }
+        return [this, all = std::move(all), after = x.seen()](void* to) { arrange(at(to), all, after); };
+    }
+    /// The elements that stay keep their names, so that the concurrent changes of other nodes find them.
+    void arrange(list_body& x, std::vector<wanted_element> const& all, list_body::version const& after) const {
+        auto const edits = x.seen().edits_to(after);
+        std::set<list_cursor::name> added;
+        for (auto const& one : all) added.insert(one.name.element());
+        for (auto k = x.size(); k--;)
+            if (!added.erase(x.cursor(k).element())) x.erase(k);
+        for (auto const& edit : edits) {
+            auto place = edit.at ? x.position(all[edit.at - 1].name).value_or(0) + 1 : 0; // behind one that has stayed
+            for (auto const& one : std::span(all).subspan(edit.at, edit.inserted)) {
+                if (added.contains(one.name.element())) {
+                    auto const cell = child_ ? sequence::cell() : sequence::cell(bytes_view(one.value));
+                    x.insert_cells(place, {&cell, 1}, kind_, child_);
+                } else {
+                    auto const from = x.position(one.name).value_or(place);
+                    place -= from < place;
+                    x.move(from, place);
+                }
+                ++place;
+            }
+        }
+        for (std::size_t k = 0; auto const& one : all) {
+            if (!child_ && x.bytes(k) != one.value) x.set_bytes(k, one.value);
+            if (one.change) one.change(x.make_child(k));
+            ++k;
+        }
     }
     void erase(void* v) const override { at(v).clear(); }
     // Adds no dots to the removal, because the list's own delta names the erased elements.

@@ -49,6 +49,22 @@ bool map_ops::flush(void* v, delta_writer& f) const {
     return settle(x, true);
 }
 
+redo_step map_ops::redo(void const* v) const {
+    auto const* const r = at(v).rows_.get();
+    std::vector<std::pair<std::string, redo_step>> changes; // by the path of the element
+    for (std::size_t k = 0; r && k < r->changes.size(); ++k) {
+        auto const p = r->changes[k];
+        if (r->was_only_looked_at(p)) continue;
+        encoder path;
+        path.bytes(r->table_[p].key.view());
+        if (!changes.emplace_back(path.take(), child_.redo(r->value(p))).second) return {};
+    }
+    return [this, clears = r && r->cleared, changes = std::move(changes)](void* to) {
+        if (clears) at(to).clear();
+        for (auto const& [path, change] : changes) change(at(to).reach_path(child_, path));
+    };
+}
+
 void map_ops::rollback(void* v) const {
     auto& x = at(v);
     if (x.rows_) {

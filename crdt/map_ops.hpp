@@ -62,6 +62,7 @@ public:
     bool flush(void* v, delta_writer& f) const override;
     void rollback(void* v) const override;
     std::size_t weigh(void const* v) const override;
+    redo_step redo(void const* v) const override;
     void erase(void* v) const override { at(v).clear(); }
     void collect(void const* v, removal& gone) const override;
 

@@ -156,6 +156,19 @@ public:
         }
         return bytes + (r->forgotten ? removal_bytes(*this, v) : 0);
     }
+    redo_step redo(void const* v) const override {
+        auto const* const r = at(v).rows_.get();
+        std::vector<std::pair<std::string, bool>> changes; // the element, and whether it is inserted
+        for (std::size_t k = 0; r && k < r->changed.size(); ++k) {
+            auto const& key = r->elements[r->changed[k]].key;
+            changes.emplace_back(key.view(), key.mark() != body::removed);
+        }
+        return [this, erases = r && r->forgotten, changes = std::move(changes)](void* to) {
+            if (erases) erase(to);
+            for (auto const& [element, inserts] : changes)
+                inserts ? at(to).insert_bytes(element) : at(to).erase_bytes(element);
+        };
+    }
     void erase(void* v) const override { at(v).reset(); }
     void collect(void const* v, removal& r) const override {
         if (auto all = settled(at(v)))

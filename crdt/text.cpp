@@ -202,6 +202,22 @@ public:
         free_if_vacant(v);
         at(v).settle();
     }
+    redo_step redo(void const* v) const override {
+        return [after = static_cast<text const*>(v)->seen(), content = static_cast<text const*>(v)->str()](void* to) {
+            auto& x = *static_cast<text*>(to);
+            std::size_t position = 0, offset = 0;
+            auto const offset_of = [&](std::size_t wanted) { // the edits come from left to right
+                for (; position < wanted; ++position)
+                    for (++offset; (std::uint8_t(content[offset]) & 0xC0) == 0x80;) ++offset;
+                return offset;
+            };
+            for (auto const& edit : x.seen().edits_to(after)) {
+                auto const from = offset_of(edit.at);
+                x.replace(edit.at, edit.erased,
+                          std::string_view(content).substr(from, offset_of(edit.at + edit.inserted) - from));
+            }
+        };
+    }
     void erase(void* v) const override { at(v).clear(); }
     /// Adds no dots to the removal: when a text is erased, its own delta names the erased characters.
     void collect(void const*, removal&) const override {}

@@ -3,6 +3,7 @@
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "rules.hpp"
+#include "space/core/index/index_shape.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
@@ -171,6 +172,18 @@ static awaitable<std::vector<dynamic_ref>> with_form(dynamic_type type, awaitabl
     co_return with_form(type, std::move(objects));
 }
 
+static awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading) {
+    auto objects = co_await std::move(loading);
+    std::erase_if(objects, [&](pinned const& one) {
+        return !one.is_frozen() || (!plan.shape.fields.empty() && !is_selected(object_in(one), plan.shape, plan.range));
+    });
+    co_return objects;
+}
+
+awaitable<std::vector<dynamic_ref>> dynamic_query::load(std::vector<std::string> keys) const {
+    return with_form(type_, only_selected(plan_, rules::load(in_, type_, std::move(keys))));
+}
+
 std::vector<dynamic_ref> dynamic_objects::local_many(dynamic_type type, std::span<std::string const> keys) const {
     return with_form(type, space_.find_all(type, keys));
 }
@@ -208,13 +221,6 @@ dynamic_watch dynamic_objects::watch(dynamic_ref const& object, object_watch::wh
     if (!object.path_.empty() || object.form().members.empty()) throw_bad_call("only a whole object can be watched");
     return {object.space_, std::make_unique<object_watch>(object.own_space(), object.object_, object.held_type(), w),
             object.form()};
-}
-
-receipt dynamic_objects::seal_all() const {
-    auto const& body = space_.body();
-    body->seal();
-    auto const last = body->known().applied()[body->self()];
-    return {body, last ? dot(body->self(), last) : dot()};
 }
 
 receipt dynamic_objects::atomic::commit() {

@@ -90,6 +90,9 @@ public:
         return wait_for<void(boost::system::error_code, opened_objects)>(std::forward<Token>(token),
                                                                          body_or_all().next_objects(place));
     }
+    /// Snapshots of the objects with these keys, as far as they still meet the conditions. Await it on executor().
+    awaitable<std::vector<dynamic_ref>> load(std::vector<std::string> keys) const;
+    any_io_executor executor() const { return in_.executor(); }
     /// Of all objects of the type, whatever this query selects.
     key_query keys() const { return {in_, type_}; }
 
@@ -135,8 +138,8 @@ public:
     dynamic_query all(dynamic_type type) const { return {space_, type}; }
     dynamic_watch watch(dynamic_type type, object_watch::when w = object_watch::when::applied) const;
     static dynamic_watch watch(dynamic_ref const& object, object_watch::when w = object_watch::when::applied);
-    /// Like space::seal(), but the receipt covers all changes of this run. So it suits callers that take turns.
-    receipt seal_all() const;
+    /// The same as space::seal().
+    receipt seal_all() const { return space_.seal(); }
 
     /// An atomic for callers that cannot pass a function. It is undone if it is destroyed without commit(). Nothing
     /// else may run on the executor meanwhile, and it must end on the thread on which it began.

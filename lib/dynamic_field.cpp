@@ -68,7 +68,7 @@ std::string const& dynamic_value::bytes_of_kind(char kind) const {
 
 void const* dynamic_field::find() const {
     if (space_ && space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
-    auto const* v = static_cast<char const*>(user_struct(held().fields().may_end()));
+    auto const* v = static_cast<char const*>(fields(held().fields().may_end()));
     for (auto const& s : path_) {
         if (auto const* const key = std::get_if<std::string>(&s.element)) {
             v = static_cast<char const*>((reinterpret_cast<map_body const*>(v + s.offset)->*&map_door::look)(*key));
@@ -88,7 +88,7 @@ void const* dynamic_field::look() const {
 }
 
 void* dynamic_field::reach() const {
-    auto* v = static_cast<char*>(user_struct(held().fields().may_end()));
+    auto* v = static_cast<char*>(fields(held().fields().may_end()));
     for (auto const& s : path_) {
         if (auto const* const key = std::get_if<std::string>(&s.element)) {
             encoder path;
@@ -216,14 +216,21 @@ static char put_single_value(field_form const& form, void const* field, encoder&
     return form.value_kind;
 }
 
+void dynamic_field::require_own_default() const {
+    if (form().has_default) require_tied_object();
+}
+
 dynamic_value dynamic_field::get() const {
     encoder out;
     auto const kind = put_single_value(form(), look(), out);
+    require_own_default();
     return {kind, out.take()};
 }
 
 char dynamic_field::put_value_of(field_form::member const& m, encoder& out) const {
-    return put_single_value(*m.form, look(*m.form->ops, &m), out);
+    auto const* const field = look(*m.form->ops, &m);
+    if (tie_.had_values && m.form->has_default && !m.form->ops->live(field)) require_tied_object();
+    return put_single_value(*m.form, field, out);
 }
 
 bool dynamic_field::set(dynamic_value const& v) const {

@@ -53,7 +53,10 @@ public:
     dynamic_field(pinned object, field_form const& form) : pinned(std::move(object)), form_(&form) {}
 
     /// These are about the whole object, see pinned.hpp.
-    using pinned::is_frozen, pinned::json, pinned::key, pinned::synced;
+    using pinned::is_frozen, pinned::json, pinned::key, pinned::life, pinned::synced;
+    dynamic_field tied(std::optional<std::uint64_t> to_life = {}) const {
+        return {pinned(*this).tied(to_life), form()};
+    }
     /// The same field in a snapshot of its object.
     dynamic_field frozen() const;
     explicit operator bool() const { return object_; }
@@ -92,7 +95,9 @@ public:
     // ---- one value
     /// The value of a counter, a flag, a latest, a maximum or a minimum.
     dynamic_value get() const;
-    /// The same for a member of this struct, but faster. It adds the bytes to `out`, and returns their kind.
+    /// Throws not_found if get() would show a default only because its object is gone: see pinned::tied().
+    void require_own_default() const;
+    /// Like get() for a member of this struct, but faster. It adds the bytes to `out`, and returns their kind.
     char put_value_of(field_form::member const& m, encoder& out) const;
     /// Sets a flag or a latest. A maximum or minimum takes the value only if it is better. Returns whether it did.
     bool set(dynamic_value const& v) const;

@@ -267,7 +267,9 @@ private:
             access.is_time = of.name == "time";
             auto ops = empty ? make_register_ops(access, register_view(letter), *empty)
                              : make_register_ops(access, register_view(letter));
-            return field_form{name, store_.keep(std::move(ops)), access.kind};
+            field_form made{name, store_.keep(std::move(ops)), access.kind};
+            made.has_default = empty.has_value();
+            return made;
         });
     }
     field_form const& a_set() {

@@ -32,6 +32,7 @@ struct field_form {
     std::vector<member> members{};     // of a struct, in their order
     void const* blank = nullptr;       // a field of this type that was never written; null for a struct
     bool is_guarded = false;           // see crdt/type/field_rules.hpp
+    bool has_default = false;
 
     /// Throws bad_call if there is no such member.
     member const& at(std::string_view member_name) const;

@@ -1,4 +1,5 @@
 #include "pinned.hpp"
+#include "../crdt/erase_wins.hpp"
 #include "../crdt/json/json_text.hpp"
 #include "call/any_waiter.hpp"
 #include "space/core/object/snapshots.hpp"
@@ -33,7 +34,7 @@ void copy_fields(struct_ops const& type, void const* from, void* to) {
     }
 }
 
-pinned::pinned(pinned const& other) : space_(other.space_), object_(other.object_) {
+pinned::pinned(pinned const& other) : space_(other.space_), object_(other.object_), tie_(other.tie_) {
     if (object_) space_ ? space_->objects().pin(*object_) : void(++object_->pins);
 }
 pinned::~pinned() {
@@ -41,12 +42,60 @@ pinned::~pinned() {
 }
 
 std::string const& pinned::key() const { return held().key; }
-bool pinned::exists() const { return held().shows() || !space_; }
+bool pinned::exists() const { return (held().shows() && !is_replaced()) || !space_; }
 object_type* pinned::held_type() const { return held().type; }
-void* pinned::user_struct(bool has_expiry) const {
+
+pinned pinned::tied(std::optional<std::uint64_t> to_life) && {
+    auto const& o = held();
+    auto const has_value = [&](struct_ops::member const& m) {
+        return std::string_view("RXN").find(m.type->kind()[0]) != std::string_view::npos &&
+               m.type->live(static_cast<char const*>(o.value()) + m.offset);
+    };
+    tie_ = {to_life.value_or(o.life()), true, std::ranges::any_of(o.made_by->members(), has_value)};
+    return std::move(*this);
+}
+
+std::optional<std::uint64_t> pinned::life() const {
+    if (is_frozen()) return held().life();
+    return tie_.is_tied ? std::optional(tie_.life) : std::nullopt;
+}
+
+/// A life that a concurrent creation hides has not ended, so its refs go on with the life that is shown.
+bool pinned::is_replaced() const {
+    return tie_.is_tied && space_ && !object_->made_by->find_life(object_->value(), tie_.life);
+}
+
+void pinned::require_tied_object() const {
+    if (!tie_.had_values || exists()) return;
+    // The program may empty an object, and fill it again in the same turn.
+    bool const is_being_changed = object_->in_turn && !(object_->head().dirty & header::erased) && !is_replaced();
+    if (!is_being_changed) throw_not_found(object_->type->name, object_->key);
+}
+
+/// An empty object without a life, so the space refuses each change of it.
+static object& stand_in_for(object const& gone) {
+    auto& one = gone.type->stand_in;
+    if (!one) one.reset(object::make(gone.host, *gone.type, gone.key), object::destroy);
+    one->key = gone.key;
+    return *one;
+}
+
+/// The running turn would drop a change of such an object.
+static bool is_ending(object const& o) {
+    auto const* const life = o.made_by->life_in(o.value());
+    return o.in_turn ? life && life->is_ending() : o.is_over();
+}
+
+void* pinned::fields(bool has_expiry) const {
     auto& o = held();
+    if (o.type->has_lives && (is_replaced() || is_ending(o))) return stand_in_for(o).value();
     if (has_expiry || o.undeclared) o.prepare();
     return o.value();
+}
+
+void* pinned::user_struct(bool has_expiry) const {
+    if (tie_.had_values && held().made_by->has_defaults()) require_tied_object();
+    return fields(has_expiry);
 }
 
 std::shared_ptr<space_body> const& pinned::own_space() const {
@@ -61,15 +110,15 @@ pinned pinned::frozen() const {
     if (space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
     o.prepare();
     if (o.in_turn) space_->seal();
-    if (!o.shows()) throw_not_found(o.type->name, o.key);
+    if (!exists()) throw_not_found(o.type->name, o.key);
     return {nullptr, read_snapshot(*o.made_by, o.key, snapshot_bytes(o), o.now_ms())};
 }
 
 bool pinned::synced() const { return is_frozen() || not_empty(space_, "ref")->synced(); }
-std::string pinned::json() const { return object_json(held()); }
+std::string pinned::json() const { return object_json(is_replaced() ? stand_in_for(held()) : held()); }
 void pinned::erase() const {
     auto& o = held();
-    own_space()->turns().erase(o);
+    if (!is_replaced()) own_space()->turns().erase(o);
 }
 std::int64_t pinned::stranded(bounded_counter const& c) const {
     auto& o = held();
@@ -80,7 +129,8 @@ void pinned::copy_to(struct_ops const& type, void* to) const {
     auto& o = held();
     if (o.undeclared) o.prepare();
     if (space_) space_->seal();
-    if (!o.is_over()) copy_fields(type, o.value(), to);
+    if (type.has_defaults()) require_tied_object();
+    if (!o.is_over() && !is_replaced()) copy_fields(type, o.value(), to);
 }
 
 call_start<receipt> pinned::spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const {

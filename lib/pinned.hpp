@@ -18,16 +18,24 @@ class pinned {
 protected:
     std::shared_ptr<space_body> space_;
     object* object_ = nullptr;
+    /// See tied().
+    struct tie {
+        std::uint64_t life = 0;
+        bool is_tied = false;
+        bool had_values = false; // without any single value, it has shown its defaults all along
+    } tie_;
 
 public:
     pinned() = default;
     /// Takes over one pin that the caller holds.
     pinned(std::shared_ptr<space_body> space, object* o) noexcept : space_(std::move(space)), object_(o) {}
     pinned(pinned const& other);
-    pinned(pinned&& other) noexcept : space_(std::move(other.space_)), object_(std::exchange(other.object_, nullptr)) {}
+    pinned(pinned&& other) noexcept
+        : space_(std::move(other.space_)), object_(std::exchange(other.object_, nullptr)), tie_(other.tie_) {}
     pinned& operator=(pinned other) noexcept {
         std::swap(space_, other.space_);
         std::swap(object_, other.object_);
+        tie_ = other.tie_;
         return *this;
     }
     ~pinned();
@@ -49,6 +57,12 @@ public:
     /// not_found if the object does not exist. Inside an atomic, it throws bad_call if that has changed the object.
     pinned frozen() const;
     bool is_frozen() const { return object_ && !space_; }
+    friend object const& object_in(pinned const& one) { return one.held(); }
+    /// For get() and create(): stands for the object that exists now, and not for its key. With erase_wins, it never
+    /// reaches a later object of that key. Once the object is gone, reading a default throws not_found.
+    pinned tied(std::optional<std::uint64_t> to_life = {}) &&;
+    /// The life (crdt/erase_wins.hpp) that a tied object or a snapshot stands for. Nothing for one from open().
+    std::optional<std::uint64_t> life() const;
 
 protected:
     /// Throws bad_call if this ref is empty.
@@ -57,6 +71,12 @@ protected:
     std::shared_ptr<space_body> const& own_space() const;
     /// The user's struct. If the object has expired, it is emptied first. `has_expiry`: the struct holds an expiry.
     void* user_struct(bool has_expiry) const;
+    /// The same, but it does not look for defaults.
+    void* fields(bool has_expiry) const;
+    /// Throws not_found if it is tied, and its object is gone.
+    void require_tied_object() const;
+    /// True if it is tied, and its key has a later object.
+    bool is_replaced() const;
     object_type* held_type() const;
     call_start<receipt> spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const;
     /// Seals the running turn, then copies the object's struct to `to`. Copies nothing if the object has expired.

@@ -85,6 +85,10 @@ sharding::index_name query_body::name() const {
     return name_ ? *name_ : sharding::index_name::of(*type_, indexes::shape_of(*index_), plan_.origin);
 }
 
+bool query_body::selects(object const& o) const {
+    return is_selected(o, index_ ? indexes::shape_of(*index_) : plan_.shape, range());
+}
+
 std::optional<index_page> query_body::local() const {
     return index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
 }

@@ -160,13 +160,15 @@ public:
     call_start<std::size_t> counting() const;
     call_start<std::optional<std::size_t>> ranking_of(std::string key) const;
     call_start<std::optional<index_page>> next(std::shared_ptr<reported_page> const& last) const;
+    /// True if the object meets the conditions now.
+    bool selects(object const& o) const;
+    sharding::index_name name() const;
     /// Without fields, it iterates over all objects.
     std::shared_ptr<iteration_place> begin_iteration() const;
     call_start<opened_objects> next_objects(std::shared_ptr<iteration_place> const& place) const;
 
 private:
     space_body& body() const { return *scope_.in().body(); }
-    sharding::index_name name() const;
     /// With `last`, it waits for other rows.
     void read(std::shared_ptr<index_page> last, page_handler handler) const;
     void read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const;

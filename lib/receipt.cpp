@@ -20,11 +20,9 @@ boost::system::error_code nothing_to_wait_for() {
 bool receipt::is_saved() const { return !at_ || not_empty(space_, "receipt")->log().is_saved(at_); }
 bool receipt::durable() const { return made_ && space_ && space_->file().exists(); }
 
-/// A receipt has no entry if an earlier receipt has taken its changes. The last entry of this run covers them too.
 std::string receipt::token() const {
     auto& space = *not_empty(space_, "receipt");
-    auto at = at_;
-    if (!at && made_ && space.self() != writers::none) at = dot(space.self(), space.known()[space.self()].number);
+    auto const at = !at_ && made_ ? space.last_own_entry() : at_;
     return at.number() ? change_token{space.table().id(at.slot()), at.number()}.text(space.name()) : std::string();
 }
 

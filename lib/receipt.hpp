@@ -4,8 +4,9 @@
 //   co_await r.copies(3, 500ms)     waits for three disks, this one included. The changes then survive the loss of two
 //                                   of these nodes
 //
-// If nothing was changed, these calls return at once. If an atomic was undone, its receipt converts to false. Waiting
-// on such a receipt fails with bad_call. If a deadline passes, the changes stay.
+// A receipt also covers all earlier changes that its node has made in the space since its start. If there are none,
+// these calls return at once. If an atomic was undone, its receipt converts to false. Waiting on such a receipt fails
+// with bad_call. If a deadline passes, the changes stay.
 #pragma once
 #include "../crdt/causal/dot.hpp"
 #include "../crdt/time_span.hpp"

@@ -2,6 +2,7 @@
 //
 // A ref pins its object: the object stays in memory while the ref exists. key<T> names an object without pinning it.
 // After erase() a ref shows an empty object. The next write through it creates the object again, unless an erase wins.
+// For a ref from get() or create(), see pinned::tied().
 // A ref may outlive its node, but you must not write through it then.
 // Errors   Every use of an empty ref throws bad_call. Test a ref that comes from local() with `if`.
 // Threads  Use a ref on the executor of its space.
@@ -34,6 +35,7 @@ public:
     T& operator*() const { return *operator->(); }
     /// These functions do not depend on T. They are described in pinned.hpp.
     using pinned::erase, pinned::exists, pinned::json, pinned::key, pinned::stranded, pinned::synced;
+    using pinned::life;
     /// Spends n > 0 from a bounded counter of this object. If this node holds too few rights to spend, it asks its
     /// peers for more.
     ///   a receipt           n was spent; co_await saved() or copies() of the receipt, as after any change

@@ -17,9 +17,17 @@ namespace rules {
 
 using filler = std::function<void(pinned const&)>;
 
-awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill);
-pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill);
-awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change);
+struct write_options {
+    /// False for dunlin itself and its bindings. Their functions can simply run again, and they warn in their own way.
+    bool is_of_program = true;
+    /// For an update: it fails with not_found if this life has ended, see pinned::life().
+    std::optional<std::uint64_t> life{};
+};
+
+awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill, write_options how = {});
+pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill,
+                  write_options how = {});
+awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change, write_options how = {});
 /// In a sharded space, these two return snapshots. `value` has the bytes of the field with this name.
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
@@ -31,8 +39,11 @@ struct change {
     std::function<void()> make; // runs in an atomic
     bool creates = false;
     bool is_import = false; // a reference may name a missing object, and a guarded field may be empty
+    write_options how{.is_of_program = false};
 };
 awaitable<receipt> write(space in, change what);
+/// Lets an object exist that the running turn has left empty.
+void keep_if_empty(space_body& in, object& o);
 /// True if only write() can make a change in an object of this type that concerns such a field.
 bool is_guarded(struct_ops const& type, std::string_view field);
 
@@ -45,10 +56,14 @@ void add_names(std::size_t row, struct_ops const& type, void const* fields, std:
 /// The first that an object has.
 awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& type, std::vector<wanted_name> all);
 
-/// Waits until the linked peers have all entries of the space, for at most a second.
-awaitable<void> spread(space in);
+/// Waits until the linked peers have all entries of the space, for at most a second. False if some lack them.
+awaitable<bool> spread(space in);
 /// The node calls this when the space has notes (lib/space/features/cleanups.hpp).
 void begin_cleanup(space const& in);
+/// For a purge: waits until no note is left, for at most half a minute.
+awaitable<void> await_cleanup(space in);
+/// The type of the erased object of a note that was made before this time. Empty if there is none.
+awaitable<std::string> oldest_unfinished(space in, std::int64_t before_ms);
 
 template <class T, class F> filler filler_of(F f) {
     return [kept = std::make_shared<F>(std::move(f))](pinned const& object) { (*kept)(*ref<T>(pinned(object))); };
@@ -83,7 +98,7 @@ template <class T, class F> awaitable<receipt> space::update(ref<T> const& objec
         (*kept)(*live);
     };
     if (local<T>(object.key()) != object) throw_bad_call("update() takes an object of its own space, and no snapshot");
-    return rules::write(*this, {public_name<T>(), object.key(), make});
+    return rules::write(*this, {public_name<T>(), object.key(), make, false, false, {.life = object.life()}});
 }
 template <class T> awaitable<ref<T>> space::get(std::string key) const {
     return rules::as_ref<T>(rules::get(*this, struct_of<T>(), std::move(key)));

@@ -16,10 +16,8 @@ any_io_executor space::executor() const { return body()->executor(); }
 bool space::synced() const { return body()->synced(); }
 
 receipt space::seal() const {
-    // The caller's changes may be in an entry that was sealed earlier. So the receipt covers all our entries since the
-    // last receipt.
     body()->seal();
-    return {body_, body_->waits().take_receipt(body_->known().applied()[body_->self()])};
+    return {body_, body_->last_own_entry()};
 }
 
 space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b) : body_(b) { body_->turns().begin_atomic(); }
@@ -28,7 +26,8 @@ space::atomic_scope::~atomic_scope() {
 }
 dot space::atomic_scope::commit() {
     open_ = false;
-    return body_->waits().take_receipt(body_->turns().commit_atomic());
+    body_->turns().commit_atomic();
+    return body_->last_own_entry();
 }
 
 void space::declare(struct_ops const& type) const { body()->type_of(type); }
@@ -48,6 +47,8 @@ std::vector<pinned> space::find_all(struct_ops const& type, std::span<std::strin
     return all;
 }
 pinned space::load_now(struct_ops const& type, std::string const& key) const {
+    if (!body()->synced())
+        if (auto const lack = body_->waits().lack_of_data()) throw boost::system::system_error(lack);
     return {body_, &body()->objects().open_now(body()->type_of(type), key)};
 }
 std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_watch::when w) const {
@@ -88,20 +89,24 @@ call_start<pinned> space::opening::start() const {
         auto wait = usual && node ? node->context.sync_deadline() : std::max(deadline, std::chrono::nanoseconds(0));
         auto clock = node ? &node->context.seams.clock : nullptr; // the space keeps the clock alive
         auto asked = clock ? clock->steady_now() : std::chrono::nanoseconds(0);
-        s.when_started(
-            [body = s.body_, &t, key, h, usual, most = wait, clock, asked](boost::system::error_code failed) {
-                if (failed) return std::move(*h)(failed, pinned());
-                auto left = clock ? left_of(most, clock->steady_now() - asked) : most;
-                boost::asio::post(body->executor(), [body, &t, key, h, usual, left] {
-                    auto open = [body, &t, key, h](boost::system::error_code) {
-                        body->open(t, key, [body, h](boost::system::error_code ec, object* o) {
-                            std::move (*h)(ec, pinned(body, o));
-                        });
-                    };
-                    if (body->synced()) return open({});
-                    usual ? body->waits().for_first_sync(left, open) : body->waits().for_sync(left, open);
-                });
+        s.when_started([body = s.body_, &t, key, h, usual, most = wait, clock,
+                        asked](boost::system::error_code failed) {
+            if (failed) return std::move(*h)(failed, pinned());
+            auto left = clock ? left_of(most, clock->steady_now() - asked) : most;
+            boost::asio::post(body->executor(), [body, &t, key, h, usual, left, most] {
+                // A deadline of 0 asks for what this node has, as local() does.
+                bool const needs_data = usual || most.count() > 0;
+                auto open = [body, &t, key, h, needs_data](boost::system::error_code) {
+                    if (auto const lack = body->waits().lack_of_data(); lack && needs_data && !body->context().ended())
+                        return std::move(*h)(lack, pinned());
+                    body->open(t, key, [body, h](boost::system::error_code ec, object* o) {
+                        std::move (*h)(ec, pinned(body, o));
+                    });
+                };
+                if (body->synced()) return open({});
+                usual ? body->waits().for_data(left, open) : body->waits().for_sync(left, open);
             });
+        });
     };
 }
 
@@ -210,8 +215,9 @@ void space::when_synced(std::function<void(boost::system::error_code)> then) con
     when_started([body = body(), wait, then = std::move(then)](boost::system::error_code failed) {
         if (failed) return then(failed);
         if (body->synced()) return then({});
-        body->waits().for_first_sync(wait, [then, weak = std::weak_ptr(body)](boost::system::error_code) {
+        body->waits().for_data(wait, [then, weak = std::weak_ptr(body)](boost::system::error_code ec) {
             auto const alive = weak.lock();
+            if (alive && alive->gossip().lacks_first_state()) return then(ec);
             then(alive && alive->is_shut_out() ? alive->context().ended() : boost::system::error_code());
         });
     });

@@ -79,8 +79,8 @@ public:
 
     ///@{
     /// Makes an object, and calls fill(T&) in one atomic. Without a key, it makes a UUID. Throws `taken` if the key or
-    /// a unique value is in use, and not_found if the target of a cascade is missing. If the type has such fields,
-    /// `fill` may run several times, and must set them to the same values each time.
+    /// a unique value is in use, and not_found if the target of a cascade is missing. `fill` runs again only if
+    /// an object that it has changed gets another change while the call waits (docs/rules.md).
     template <class T, class F> awaitable<ref<T>> create(F fill) const;
     template <class T, class F> awaitable<ref<T>> create(std::string key, F fill) const;
     ///@}
@@ -138,8 +138,7 @@ public:
         return spend_in_atomic(body(), deadline,
                                [s = *this, kept = std::make_shared<F>(std::move(f))] { return s.atomic(*kept); });
     }
-    /// Ends the running turn. Returns a receipt for all changes of this node since the space's last receipt. Call it
-    /// before you wait for anything: meanwhile, another coroutine may get the receipt for your changes.
+    /// Ends the running turn. Returns a receipt for all changes that this node has made in the space so far.
     receipt seal() const;
     /// Waits until this node has the changes for which some node has made `token` (receipt::token). An empty token
     /// stands for no change. Fails with timed_out after `deadline` (at most a day), and at once with bad_token if the
@@ -185,6 +184,7 @@ public:
     std::shared_ptr<space_body> const& body() const { return not_empty(body_, "space or node"); }
 
     /// Calls `then` when the node has started and the space is synced with the cluster, or sync_deadline has passed.
+    /// A node that is receiving its first data waits for them, or fails with timed_out.
     void when_synced(std::function<void(boost::system::error_code)> then) const;
 
 private:

@@ -314,7 +314,10 @@ json::value value_of_cell(cell const& c, field_shape const& f, spelling const& o
     return value_of_json(kind ? single_value(text, kind, of_column) : several_values(text, f, of_column), f, inside);
 }
 
+json::value stored_null() { return json::object{{"$either", json::array(2)}}; } // nodes of all releases read this
+
 json::value value_of_json(json::value v, field_shape const& f, spelling const& of_column) {
+    if (v.is_null() && f.kind == "Ra") return stored_null();
     read_inner(v, f, of_column);
     return v;
 }

@@ -35,4 +35,7 @@ boost::json::value value_of_cell(cell const& c, dunlin::field_shape const& field
 /// The same for a value from read_document().
 boost::json::value value_of_json(boost::json::value v, dunlin::field_shape const& field, spelling const& of_column);
 
+/// Stands for an optional that was set to no value. A plain null leaves its field unwritten, and so at its default.
+boost::json::value stored_null();
+
 } // namespace cli

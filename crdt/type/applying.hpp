@@ -65,6 +65,7 @@ public:
     /// The index of the operation's name in `names`. `type` is for the error message, such as "a counter".
     std::size_t choose(char const* type, std::initializer_list<char const*> names) const;
     boost::json::value const& argument() const { return what_.argument; }
+    bool keeps_zero() const { return what_.keeps_zero; }
     void no_argument() const;
     std::int64_t integer() const;
     bool yes_or_no() const;

@@ -26,6 +26,7 @@ struct operation {
     std::vector<std::string> path;
     std::string name;
     boost::json::value argument{}; // null if the operation has no argument
+    bool keeps_zero = false;       // for an import: adding 0 to a counter lets it exist
 };
 
 constexpr std::size_t operations_max = 1000, path_names_max = 64;

@@ -303,4 +303,12 @@ std::unique_ptr<type_ops const> make_register_ops(value_access const& access, re
     return std::make_unique<register_ops>(access, view, std::move(default_value));
 }
 
+redo_step register_ops::redo(void const* v) const {
+    return [this, how = at(v).change_, value = says(at(v)) ? bytes(v) : std::string()](void* to) {
+        if (how == change::none) return;
+        how == change::erased ? erase(to) : write(to, value);
+        at(to).change_ = how;
+    };
+}
+
 } // namespace dunlin

@@ -98,6 +98,7 @@ public:
         settle(at(v), false);
         if (at(v).beside()) at(v).beside()->least_stamp = 0;
     }
+    redo_step redo(void const* v) const override;
     void erase(void* v) const override { access_.reset(v); }
     void collect(void const* v, removal& r) const override;
 
@@ -110,6 +111,7 @@ public:
     void encode(void const* v, state_writer& s) const override;
     void decode(void* v, state_reader& l) const override;
 
+    bool has_default() const override { return !may_end() && default_value(); }
     bool is_time() const override { return access_.is_time; }
     void to_json(void const* v, boost::json::value& out) const override;
     void apply(applying& a) const override;

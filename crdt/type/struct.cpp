@@ -43,6 +43,7 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
         converts_to_text_ = converts_to_text_ || (had_another_type && m.type->kind() == "A");
     }
     is_plain_ = !may_end_ && !converts_ && !has_lives();
+    has_defaults_ = std::ranges::any_of(members_, [](member const& m) { return m.type->has_default(); });
     check_rules();
     std::uint32_t marks = 0; // the bits in header::dirty of the members that are not purely ephemeral
     for (auto& m : members_) {
@@ -345,6 +346,19 @@ void struct_ops::rollback(void* v) const {
     auto x = erased || h.dirty & header::undeclared_left ? unknown(v) : nullptr;
     if (x) x->rollback();
     h.dirty = 0;
+}
+
+redo_step struct_ops::redo(void const* v) const {
+    auto const dirty = head(v).dirty;
+    std::vector<std::pair<std::size_t, redo_step>> changes; // by the offset of the member
+    for (auto const& m : members_)
+        if (m.id && dirty & header::bit(m.number) &&
+            !changes.emplace_back(m.offset, m.type->redo(at(v, m.offset))).second)
+            return {};
+    return [this, dirty, changes = std::move(changes)](void* to) {
+        if (dirty & header::erased) erase(to);
+        for (auto const& [offset, change] : changes) change(at(to, offset));
+    };
 }
 
 void struct_ops::erase(void* v) const {

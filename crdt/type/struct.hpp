@@ -45,6 +45,8 @@ public:
 
     std::string const& name() const { return name_; }
     std::vector<member> const& members() const { return members_; } // sorted by id
+    /// True if a member reads as something else than zero while it is empty.
+    bool has_defaults() const { return has_defaults_; }
     /// The member at this offset.
     member const& at_offset(std::size_t offset) const;
     unsigned number_at(std::size_t offset) const { return at_offset(offset).number; }
@@ -71,6 +73,8 @@ public:
     bool flush(void* v, delta_writer& f) const override;
     std::size_t weigh(void const* v) const override;
     void rollback(void* v) const override;
+    /// It leaves out lives, and changes of undeclared fields.
+    redo_step redo(void const* v) const override;
     void erase(void* v) const override;
     bool may_erase(void const* v) const override;
     void collect(void const* v, removal& r) const override;
@@ -151,7 +155,7 @@ private:
     void (*destroy_)(void*);
     std::vector<member> members_;
     bool may_end_, may_forget_;
-    bool converts_ = false, converts_to_text_ = false;
+    bool has_defaults_ = false, converts_ = false, converts_to_text_ = false;
     bool is_plain_ = true; // no declared member is a deadline or a life, or has an earlier type
     std::uint32_t ephemeral_marks_ = 0;
     std::uint64_t ephemeral_members_ = 0;

@@ -89,6 +89,9 @@ struct showing {
     std::int64_t told_ms;
 };
 
+/// Makes a change again that was rolled back. It takes the value, which must be as it was before the change.
+using redo_step = std::function<void(void*)>;
+
 class type_ops {
 public:
     virtual ~type_ops() = default;
@@ -99,6 +102,9 @@ public:
 
     /// True if the program has declared the value as a time point. Its kind is that of any other whole number.
     virtual bool is_time() const { return false; }
+
+    /// True for a register that reads as something else than zero while it is empty.
+    virtual bool has_default() const { return false; }
 
     ephemerals_in ephemerals() const { return ephemerals_in_; }
     /// True for a struct that has only ephemerals. Ephemerals alone do not make a struct exist.
@@ -145,6 +151,8 @@ public:
     virtual std::size_t weigh(void const* v) const = 0;
     /// Undoes this turn's change, except for the values of registers: the undo log restores these.
     virtual void rollback(void* v) const = 0;
+    /// Records this turn's change. Null if the type cannot repeat its changes.
+    virtual redo_step redo(void const*) const { return {}; }
     /// Erases the value, as a change of the running turn. Only the writes that this node has seen are removed.
     virtual void erase(void* v) const = 0;
     /// False if the value must not be erased, because it has a bounded counter whose rights other nodes may spend.

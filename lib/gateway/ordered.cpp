@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../call/change_token.hpp"
+#include "../index/term_source.hpp"
 #include "../service/operations.hpp"
 #include "../service/query_words.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -183,12 +184,13 @@ std::string ordered_list::link_behind(allowed_page const& page, std::size_t rows
     return link_ + "&after=" + cursor_of_row(last, field_);
 }
 
-/// An object is null if the client may not read it, or if it was erased meanwhile. A large page ends early.
+/// An object is null if the client may not read it, or if the query no longer selects it. A large page ends early.
 awaitable<std::string> ordered_list::json_of(allowed_page page, std::size_t total) const {
     constexpr std::size_t bytes_max = 4 << 20;
     if (!page.is_exact) throw boost::system::system_error(node_errc::object_unknown);
     auto const& rows = page.rows;
     auto next = page.has_more ? link_behind(page, rows.size()) : "";
+    auto const conditions = with_objects_ ? sharding::index_query{what_.name(), what_.range()}.bytes() : "";
     std::string out = "{\"rows\":[";
     for (auto& row : rows) {
         if (out.size() > bytes_max && with_objects_) {
@@ -203,8 +205,8 @@ awaitable<std::string> ordered_list::json_of(allowed_page page, std::size_t tota
             bool is_allowed = true;
             if (only_) is_allowed = co_await only_->allows_reading(row.key);
             std::string object = "null";
-            service::object_request const one{type_->name(), row.key};
-            if (is_allowed) object = co_await service::get(in_, one);
+            service::selected_request const one{row.key, conditions};
+            if (is_allowed) object = co_await service::get_selected(in_, one);
             out.append(",\"object\":").append(object);
         }
         out += '}';
@@ -221,7 +223,7 @@ awaitable<std::string> ordered_list::json_of(index_page page) const {
 
 row_source ordered_list::source() const { return std::bind_front(read_by_value, what_); }
 
-/// A scan and counts by value cannot leave out hidden objects. So they are for those who may see all.
+/// A scan and counts by value read many objects for a small answer. So they need a permission of their own.
 awaitable<void> ordered_list::read(response& a) const {
     bool is_allowed = true;
     if (only_ && (gives_ == result::counts || what_.plan().origin == row_origin::scan))
@@ -231,8 +233,36 @@ awaitable<void> ordered_list::read(response& a) const {
     co_await std::move(reading);
 }
 
+/// The counts of an index include hidden objects, so this counts the rows.
+awaitable<void> ordered_list::count_allowed(response& a) const {
+    constexpr std::size_t batch_rows = 20'000, checked_max = 200'000;
+    auto rows = what_;
+    rows.range().result = index_result::rows;
+    std::map<std::string, std::size_t> counts;
+    std::optional<index_row> after;
+    for (std::size_t checked = 0;;) {
+        auto const batch = co_await read_by_value(rows, after, batch_rows);
+        if (!batch.is_exact) throw boost::system::system_error(node_errc::object_unknown);
+        for (auto const& row : batch.rows) {
+            bool const is_allowed = co_await only_->allows_reading(row.key);
+            if (is_allowed) ++counts[row.value];
+        }
+        if (!batch.has_more) break;
+        checked += batch.rows.size();
+        if (checked >= checked_max) co_return a.problem(400, "There are too many rows to check. Add a condition.");
+        after = batch.rows.back();
+    }
+    std::vector<index_row> counted;
+    counted.reserve(counts.size());
+    for (auto const& [value, count] : counts) counted.push_back(counted_row(value, count));
+    frequent_values best(what_.range());
+    best.add(std::move(counted));
+    a.body = R"({"counts":)" + service::counts_json(what_.plan(), best.finish()) + "}\n";
+}
+
 awaitable<void> ordered_list::read_count(response& a) const {
     using boost::system::error_code;
+    if (gives_ == result::counts && only_) co_return co_await count_allowed(a);
     if (gives_ == result::counts) {
         auto const page = co_await wait_for<void(error_code, index_page)>(asio::use_awaitable, what_.reading_exactly());
         a.body = R"({"counts":)" + service::counts_json(what_.plan(), page) + "}\n";

@@ -44,6 +44,7 @@ class ordered_list {
                  std::shared_ptr<permit> only);
     void take_page(target& t);
     std::string link_behind(allowed_page const& page, std::size_t rows) const;
+    awaitable<void> count_allowed(response& a) const;
     awaitable<void> read_count(response& a) const;
     awaitable<void> read_rows(response& a) const;
     awaitable<std::string> json_of(allowed_page page, std::size_t total) const;

@@ -1,4 +1,5 @@
 #include "permit.hpp"
+#include "../../crdt/bytes/digits.hpp"
 #include "../call/awaited.hpp"
 #include "../call/run_on.hpp"
 #include "../decide/space_values.hpp"
@@ -54,6 +55,14 @@ awaitable<bool> permit::allows_key(std::string key) const {
 
 awaitable<bool> permit::allows_reading(std::string key) const {
     return ask({what.space, what.type, std::move(key), access::read, {}, what.has_token});
+}
+
+awaitable<bool> permit::allows_inspecting_all() const {
+    bool const is_allowed = co_await allows(access::inspect);
+    if (!is_allowed) co_return false;
+    auto const drawn = co_await secrets();
+    access const any{what.space, what.type, to_hex(view_of(drawn.nonce)), access::inspect, {}, what.has_token};
+    co_return co_await ask(any);
 }
 
 awaitable<bool> permit::allows_name(std::string const& name) const {

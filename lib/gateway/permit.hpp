@@ -53,6 +53,8 @@ public:
     awaitable<bool> allows(access::action_type action) const;
     awaitable<bool> allows_key(std::string key) const;
     awaitable<bool> allows_reading(std::string key) const;
+    /// Asks for `inspect` with the empty key, and with a random one. A rule for single users refuses the second.
+    awaitable<bool> allows_inspecting_all() const;
     /// For the list of the spaces, or of the types of a space: asks for the list that is behind one of its names.
     awaitable<bool> allows_name(std::string const& name) const;
     awaitable<listing_secrets> secrets() const;

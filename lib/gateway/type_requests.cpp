@@ -1,8 +1,10 @@
 #include "type_requests.hpp"
+#include "../../crdt/json/json_text.hpp"
 #include "../service/operations.hpp"
 #include "../space/listing.hpp"
 #include "allowed_rows.hpp"
 #include <boost/asio/use_awaitable.hpp>
+#include <boost/json/parse.hpp>
 
 namespace dunlin::web {
 
@@ -132,6 +134,17 @@ awaitable<void> show_fields(query_scope const& in, target& t, permit const*, res
     a.body = R"({"fields":)" + json + "}\n";
 }
 
+awaitable<std::string> without_hidden_keys(std::string usage, permit const& only) {
+    auto step = boost::json::parse(usage);
+    auto& largest = step.at("largest").as_array();
+    auto const all = std::exchange(largest, boost::json::array());
+    for (auto const& one : all) {
+        bool const is_allowed = co_await only.allows_key(std::string(one.at("key").as_string()));
+        if (is_allowed) largest.push_back(one);
+    }
+    co_return json_text(step);
+}
+
 awaitable<void> show_usage(query_scope const& in, target& t, permit const* only, response& a) {
     service::usage_request r{std::string(t[2])};
     t.take("usage");
@@ -140,9 +153,10 @@ awaitable<void> show_usage(query_scope const& in, target& t, permit const* only,
     t.finish(describing_parameters);
     if (t.why()) co_return a.problem(t.why());
     bool is_allowed = true;
-    if (only) is_allowed = co_await only->allows(access::inspect); // the usage names keys of all users
+    if (only) is_allowed = co_await only->allows_inspecting_all(); // the sums include the objects of all users
     if (!is_allowed) throw permit::refusal();
     a.body = co_await service::usage(in, r);
+    if (only) a.body = co_await without_hidden_keys(std::move(a.body), *only);
     a.body += '\n';
 }
 } // namespace

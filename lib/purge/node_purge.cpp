@@ -2,6 +2,7 @@
 #include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
 #include "../any_objects.hpp"
+#include "../rules.hpp"
 #include "../space/own_objects.hpp"
 #include <boost/json/object.hpp>
 #include <sstream>
@@ -71,6 +72,12 @@ awaitable<void> blank_replies(any_objects in) {
             blank_reply(*in.space().body(), reply);
         }
     }
+}
+
+/// Kept replies have values of erased objects, and the notes of erases have their keys.
+awaitable<void> remove_traces(space in) {
+    co_await rules::await_cleanup(in);
+    co_await blank_replies(any_objects(in));
 }
 
 [[noreturn]] void fail_purge(std::string const& why) {
@@ -207,6 +214,26 @@ awaitable<void> node_purge::require_round(std::uint64_t round) {
     if (all && round_of(*all).number() != round) throw purge_obstacle{{}, std::chrono::milliseconds(0)};
 }
 
+awaitable<std::vector<std::string>> node_purge::unfinished_erases() {
+    auto const find = [node = node_.context.body, before = blanked_at_ms_](std::shared_ptr<space_body> const& s,
+                                                                           auto const& done) {
+        boost::asio::co_spawn(
+            s->executor(), rules::oldest_unfinished(space(s, node), before),
+            [done](std::exception_ptr const& e, std::string type) { done(e ? std::nullopt : std::optional(type)); });
+    };
+    auto const found = co_await node_.spaces.ask<std::optional<std::string>>(find);
+    std::vector<std::string> remains;
+    for (auto const& [name, type] : found) {
+        if (!type) throw purge_obstacle{"it could not read the notes of erases", std::chrono::seconds(1)};
+        if (!type->empty())
+            remains.push_back("the keys of erased objects of the type '" + printable(*type) +
+                              "' remain until their children are erased and their unique values are freed; run a "
+                              "program that declares the types of the children, or erase all objects of these types, "
+                              "and purge again");
+    }
+    co_return remains;
+}
+
 awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
     auto const stage = step % purge_round::stages;
     require_saving(node_);
@@ -222,8 +249,9 @@ awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
         if (!is_level) throw purge_obstacle{"it lacks changes that other members have", std::chrono::milliseconds(200)};
     }
     if (stage == purge_round::blanked) {
+        blanked_at_ms_ = node_.context.seams.clock.wall_now().count();
         auto const blank = [node = node_.context.body](std::shared_ptr<space_body> const& s, auto const& done) {
-            boost::asio::co_spawn(s->executor(), blank_replies(any_objects(space(s, node))), done);
+            boost::asio::co_spawn(s->executor(), remove_traces(space(s, node)), done);
         };
         auto const errors = co_await node_.spaces.ask<std::exception_ptr>(blank);
         for (auto const& [name, e] : errors)
@@ -232,7 +260,9 @@ awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
     std::function<void(purge_entry&)> fill_in;
     if (stage == purge_round::purged) {
         auto const check_wanted = [this, step] { return require_round(step / purge_round::stages); };
-        auto const remains = co_await purge_file(node_, usual_collection_retries, check_wanted);
+        auto remains = co_await unfinished_erases();
+        auto const in_file = co_await purge_file(node_, usual_collection_retries, check_wanted);
+        remains.insert(remains.end(), in_file.begin(), in_file.end());
         fill_in = [text = remains_text(remains)](purge_entry& e) { e.remains = text; };
     } else {
         auto const latest = co_await node_.spaces.each(latest_entries_of);

@@ -38,6 +38,7 @@ private:
 
     node_parts const node_;
     bool is_working_ = false, is_woken_ = false;
+    std::int64_t blanked_at_ms_ = never_ms; // later erases are not part of the round; unknown after a restart
 
     std::string name_of(node_id const& n) const { return "node " + node_.members.name_of(n); }
     std::string why_impossible(cluster_view const& members) const;
@@ -48,6 +49,7 @@ private:
     awaitable<void> work();
     awaitable<void> pause(std::chrono::nanoseconds time, std::uint64_t round);
     awaitable<void> require_round(std::uint64_t round);
+    awaitable<std::vector<std::string>> unfinished_erases();
     awaitable<void> take_step(std::uint64_t step, records all);
 };
 

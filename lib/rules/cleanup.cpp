@@ -11,6 +11,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../decide/names.hpp"
 #include "../service/in_space.hpp"
+#include "../shards/placement.hpp"
 #include "../space/features/cleanups.hpp"
 #include "references.hpp"
 #include <boost/asio/co_spawn.hpp>
@@ -35,7 +36,10 @@ awaitable<std::optional<note_content>> read_note(space in, std::string key) {
     auto const& fields = *static_cast<cleanup_note const*>(o->value());
     note_content made{key, fields.type.value(), {fields.key.value(), {}}, {}, fields.made_ms};
     for (auto const life : fields.lives) made.target.lives.push_back(life);
-    for (auto const [field, hash] : fields.names) made.names.emplace(field, hash.value());
+    for (auto const* const names : {&fields.names, &fields.plain_names})
+        for (auto const [field, hash] : *names) made.names[std::string(field)].push_back(hash.value());
+    for (auto const& member : fields.away) made.target.away.emplace_back(member);
+    made.target.is_by_caller = fields.is_by_caller.value();
     co_return made;
 }
 
@@ -44,27 +48,89 @@ awaitable<key_page> notes_after(space in, std::string after) {
     co_return co_await service::in_space::keys(in, next);
 }
 
-/// Returns false if children may be left, because this program does not declare their type.
+/// The unsharded space in which children of this space's objects may be.
+awaitable<space> space_of_children(space in) {
+    auto const scopes = co_await scopes_of_target(in, std::string());
+    co_return scopes.front().in();
+}
+
+awaitable<bool> has_objects(space in, std::vector<std::string> types) {
+    auto const beside = co_await space_of_children(in);
+    for (auto const& type : types) {
+        service::keys_request const first{type, {}, {}};
+        auto const page = co_await run_at(in, beside.executor(), service::in_space::keys(beside, first));
+        if (!page.keys.empty()) co_return true;
+    }
+    co_return false;
+}
+
+/// True if the object was only a copy that `dunlin copy` or `shards adopt` has left behind, or has made ahead.
+/// Nothing tells which of two places the program uses. So the children stay until their target is gone from both.
+awaitable<bool> lives_elsewhere(space in, query_scope here, note_content note) {
+    auto const& key = note.target.key;
+    if (auto const& shards = here.shards())
+        if (in.name() != sharding::space_of_shard(shards->name, sharding::shard_of(*shards, key))) co_return true;
+    auto const scopes = co_await scopes_of_target(in, note.type);
+    if (note.target.exists) co_return false;
+    for (auto const& scope : scopes) {
+        if (name_of(scope) == name_of(here)) continue;
+        holding const any{.key = key};
+        co_await standing_of(in, scope, note.type, any, std::string(), std::string(), true); // its holder catches up
+        auto const life = co_await find_life(in, scope, note.type, key);
+        if (life) co_return true;
+    }
+    co_return false;
+}
+
+/// Takes the lives out that go on. A large turn has several entries, and a crash may have lost the one with the erase.
+void compare_with(space_body& in, object const& o, ended_target& target) {
+    in.turns().try_seal();
+    std::erase_if(target.lives, [&](std::uint64_t life) {
+        auto const* const fields = o.made_by->find_life(o.value(), life);
+        return fields && o.made_by->live(fields);
+    });
+    target.exists = o.shows();
+}
+
+/// Returns false if some must stay for now.
+awaitable<bool> erase_followers(space in, held_object o, scoped_field children, ended_target target) {
+    auto const left = co_await erase_children(in, children, target);
+    if (left.has_lagged || left.lives.empty() || target.exists) co_return !left.has_lagged;
+    // Such a life is newer than this node knows, or was lost, and the erased object was its restored copy.
+    bool const is_level = co_await level_with_all(in, 3s);
+    if (!is_level) co_return false;
+    target.lives.assign(left.lives.begin(), left.lives.end());
+    target.away.clear();
+    compare_with(*in.body(), *o, target);
+    co_await save_all(in);
+    auto const rest = co_await erase_children(in, children, target);
+    co_return !rest.has_lagged;
+}
+
+/// Returns false if children may be left: this program does not declare their type, or a node could not catch up.
 awaitable<bool> cascade(space in, note_content note) {
     if (note.target.lives.empty()) co_return true;
     auto const children = co_await followers_of(in, note.type);
-    if (children.known.empty()) co_return children.is_complete;
+    bool are_left = false;
+    if (!children.undeclared.empty()) are_left = co_await has_objects(in, children.undeclared);
+    if (children.known.empty()) co_return !are_left;
     auto const here = co_await scope_of(in);
-    auto const of_targets = co_await scope_of_target(in, note.type);
-    note.target.space = name_of(here);
-    if (name_of(of_targets) != note.target.space) co_return true; // the type has moved to shards, and this was left
     auto const o = co_await held_object::open(in, note.type, note.target.key);
-    in.body()->turns().try_seal();
-    // A large turn has several entries, and a crash may have lost the one with the erase.
-    std::erase_if(note.target.lives, [&](std::uint64_t life) {
-        auto const* const fields = o->made_by->find_life(o->value(), life);
-        return fields && o->made_by->live(fields);
-    });
-    note.target.exists = o->shows();
+    note.target.space = name_of(here);
+    compare_with(*in.body(), *o, note.target);
+    bool may_have_moved = false; // a newer program then does the work
+    if (in.name() == "main") may_have_moved = co_await is_sharded_by_others(in, note.type);
+    if (may_have_moved) co_return false;
+    bool const was_copy = co_await lives_elsewhere(in, here, note);
+    if (was_copy) co_return true;
     auto const is_elsewhere = [&](scoped_field const& one) { return name_of(one.in) != in.name(); };
     if (std::ranges::any_of(children.known, is_elsewhere)) co_await save_all(in); // the erase must outlast its effects
-    for (auto const& one : children.known) co_await erase_children(in, one, note.target);
-    co_return children.is_complete;
+    for (auto const& one : children.known) {
+        bool const are_gone = co_await erase_followers(in, o, one, note.target);
+        if (!are_gone) in.body()->features().cleanups.repeat_later();
+        are_left = are_left || !are_gone;
+    }
+    co_return !are_left;
 }
 
 awaitable<void> cascade_all(space in, std::vector<std::string> keys) {
@@ -74,23 +140,18 @@ awaitable<void> cascade_all(space in, std::vector<std::string> keys) {
     }
 }
 
-/// The unsharded space in which children of this space's objects may be.
-awaitable<space> space_of_children(space in) {
-    auto const scope = co_await scope_of_target(in, std::string());
-    co_return scope.in();
-}
-
 /// Returns false if some of the notes must stay.
 awaitable<bool> finish(space in, std::vector<note_content> notes) {
     auto& body = *in.body();
     auto const scope = co_await scope_of(in);
     std::vector<name_claim> names;
     for (auto const& note : notes)
-        for (auto const& one : note.names) {
-            name_claim claim(in, scope, note.type, one.first, one.second, body.context().now() + 1min);
-            bool const is_free = co_await claim.is_left_by(note.target.key);
-            if (is_free) names.push_back(std::move(claim));
-        }
+        for (auto const& one : note.names)
+            for (auto const& hash : one.second) {
+                name_claim claim(in, scope, note.type, one.first, hash, body.context().now() + 1min);
+                bool const is_free = co_await claim.is_left_by(note.target.key);
+                if (is_free) names.push_back(std::move(claim));
+            }
     auto const beside = co_await space_of_children(in);
     bool is_level = co_await level_with_all(in);
     if (is_level && beside.name() != in.name())
@@ -175,6 +236,7 @@ awaitable<void> do_work(space in, cleanups::work work) {
         work.has_more = page.has_more;
         if (page.has_more) after = page.keys.back();
     }
+    in.body()->features().cleanups.cascaded();
     for (auto const* const type : work.types)
         for (auto const& m : type->members())
             if (m.rules && m.rules->is_unique) co_await report_duplicates(in, *type, m);
@@ -190,7 +252,7 @@ awaitable<void> clean_up(space in) {
         } catch (std::exception const& e) {
             auto const* const coded = dynamic_cast<boost::system::system_error const*>(&e);
             if (body.context().ended() || (coded && coded->code() == node_errc::stopped)) co_return;
-            body.features().cleanups.finish_later();
+            body.features().cleanups.repeat_later();
             node_alarm late("children of erased objects, or their names, are left: " + service::text_of(e),
                             severity::warning, "cleanup", 60s);
             late.kind = alarm_kind::job;
@@ -198,6 +260,27 @@ awaitable<void> clean_up(space in) {
         }
 }
 } // namespace
+
+awaitable<std::string> oldest_unfinished(space in, std::int64_t before_ms) {
+    if (!in.body()->types().registry.kinds().knows(public_name<cleanup_note>())) co_return std::string();
+    in.body()->type_of(struct_of<cleanup_note>(), true);
+    auto const page = co_await notes_after(in, std::string()); // the keys are in the order of their making
+    for (auto const& key : page.keys) {
+        auto const note = co_await read_note(in, key);
+        if (note && note->made_ms < before_ms) co_return note->type;
+    }
+    co_return std::string();
+}
+
+/// The children that a note erases leave notes too, so it also waits for new ones.
+awaitable<void> await_cleanup(space in) {
+    for (int seconds = 0; seconds < 30; ++seconds) {
+        auto const type = co_await oldest_unfinished(in, never_ms);
+        if (type.empty()) co_return;
+        in.body()->features().cleanups.hurry();
+        co_await pause(in, 1s);
+    }
+}
 
 void begin_cleanup(space const& in) {
     boost::asio::co_spawn(in.executor(), clean_up(in), [](std::exception_ptr const& defect) {

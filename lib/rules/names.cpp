@@ -37,14 +37,22 @@ void const* fields_of(object const& o, std::uint64_t life) {
     return fields && o.made_by->live(fields) ? fields : nullptr;
 }
 
-standing standing_in(space_body& body, object const& o, holding_question const& q) {
+/// A newer program may have written the field as an optional, and only that.
+bool has_name(void const* fields, struct_ops::member const& m, std::string const& hash) {
+    if (m.type->live(field_in(fields, m))) return is_hash_of(hash, m.type->kind()[1], value_in(fields, m));
+    auto const* const optional = struct_ops::find_own_field(fields, m.name, "Ra");
+    return optional && is_hash_of(hash, 'a', raw_register('a').shown(optional));
+}
+
+standing standing_in(space_body& body, object const& o, holding_question const& q, bool is_token_lost = false) {
     body.turns().try_seal();
-    bool const is_confirmed = q.of.at == holding::stage::confirmed, has_token = has_entry(body, q.of.token);
+    bool const is_confirmed = q.of.at == holding::stage::confirmed,
+               has_token = is_token_lost || has_entry(body, q.of.token);
     bool is_over = false;
     if (auto const* const fields = fields_of(o, q.of.life)) {
         if (q.field.empty()) return standing::held;
         auto const& m = member_of(o, q.field);
-        if (m.type->live(field_in(fields, m)) && hash_of_name(m, value_in(fields, m)) == q.hash) return standing::held;
+        if (has_name(fields, m, q.hash)) return standing::held;
         is_over = register_ops::stamp(field_in(fields, m)) > q.of.version || (has_token && is_confirmed);
     } else {
         auto const* const life = o.made_by->life_in(o.value());
@@ -53,9 +61,22 @@ standing standing_in(space_body& body, object const& o, holding_question const& 
     return is_over ? standing::over : is_confirmed ? standing::held : standing::unfinished;
 }
 
+/// Returns true if the entry will never come.
+awaitable<bool> await_entry(space here, std::string token) {
+    // A restore of lost shards asks this for each of their names, so it must not wait.
+    bool is_gone = false;
+    if (here.body()->context().setup.is_shard) is_gone = co_await is_lost(here, token);
+    if (is_gone) co_return true;
+    // The object is probably on its way. A caller that is refused should find it.
+    auto const arrival = co_await here.reach(token, 1s, boost::asio::as_tuple(boost::asio::use_awaitable));
+    auto const failed = std::get<0>(arrival);
+    if (failed && failed != node_errc::timed_out && failed != node_errc::bad_token)
+        throw boost::system::system_error(failed);
+    co_return co_await is_lost(here, token);
+}
+
 /// A proof must not be lost in a crash, because what relies on it may be in another shard.
-awaitable<std::string> tell_standing(space here, std::string arguments) {
-    auto const q = holding_question::read(arguments);
+awaitable<standing> find_standing(space here, holding_question q, bool ends_expired) {
     auto const o = co_await held_object::open(here, q.type, q.of.key);
     if (q.catches_up) {
         bool const is_level = co_await catch_up(here);
@@ -63,14 +84,29 @@ awaitable<std::string> tell_standing(space here, std::string arguments) {
             throw boost::system::system_error(reworded(
                 node_errc::timed_out, "a node has not caught up, so it cannot tell whether a name is free; try again"));
     }
-    if (q.of.at == holding::stage::confirmed && !has_entry(*here.body(), q.of.token)) {
-        // The object is probably on its way. A caller that is refused should find it.
-        auto const arrival = co_await here.reach(q.of.token, 1s, boost::asio::as_tuple(boost::asio::use_awaitable));
-        if (auto const failed = std::get<0>(arrival); failed && failed != node_errc::timed_out)
-            throw boost::system::system_error(failed);
+    auto& body = *here.body();
+    bool is_token_lost = false;
+    bool const needs_entry = q.of.at != holding::stage::pending || q.catches_up;
+    if (needs_entry && !q.of.token.empty() && !has_entry(body, q.of.token))
+        is_token_lost = co_await await_entry(here, q.of.token);
+    auto const has_expired = [&] {
+        return ends_expired && o->is_over() && fields_of(*o, q.of.life) == o->value() &&
+               has_name(o->value(), member_of(*o, q.field), q.hash);
+    };
+    body.turns().try_seal();
+    if (has_expired()) {
+        bool const is_level = co_await catch_up(here); // a later deadline may be on its way
+        body.turns().try_seal();
+        if (is_level && has_expired()) body.turns().erase(*o);
     }
-    auto const found = standing_in(*here.body(), *o, q);
+    auto const found = standing_in(body, *o, q, is_token_lost);
     if (found == standing::over) co_await save_all(here);
+    co_return found;
+}
+
+awaitable<std::string> tell_standing(space here, std::string arguments) {
+    auto const q = holding_question::read(arguments);
+    auto const found = co_await find_standing(here, q, !q.field.empty());
     co_return sharding::encoded(std::uint8_t(found));
 }
 
@@ -175,7 +211,9 @@ awaitable<void> name_claim::read() {
 /// Returns false if the record has changed since it was last seen.
 awaitable<bool> name_claim::replace(std::vector<holding> all) {
     deciding::request const what{deciding::operation::replace, key_, {}, holdings_bytes(all), hash64(record_)};
+    is_unsure_ = true;
     auto answer = co_await decide(in_, what, deadline_);
+    is_unsure_ = false;
     if (answer.outcome == deciding::outcome::invalid)
         throw boost::system::system_error(
             reworded(node_errc::older_member, "the decider has an older release; update it"));
@@ -187,7 +225,7 @@ awaitable<void> name_claim::void_write(holding dead) {
     auto all = read_holdings(record_);
     if (dead.at != holding::stage::revoked) {
         auto const found = co_await standing_of(in_, scope_, type_, dead, field_, hash_, true);
-        if (found != standing::unfinished) co_return;
+        if (found == standing::held) co_return;
         std::ranges::find(all, dead.nonce, &holding::nonce)->at = holding::stage::revoked;
         bool const is_revoked = co_await replace(all);
         if (!is_revoked) co_return;
@@ -249,6 +287,7 @@ awaitable<bool> name_claim::confirm(std::string token) {
 
 awaitable<void> name_claim::withdraw() {
     deadline_ = now() + 1s; // otherwise the next caller voids it
+    if (is_unsure_) co_await read();
     for (auto all = read_holdings(record_); std::erase_if(all, [&](auto& one) { return one.nonce == mine_.nonce; });
          all = read_holdings(record_))
         co_await replace(all);
@@ -259,7 +298,8 @@ awaitable<bool> name_claim::is_left_by(std::string key) {
     auto const all = read_holdings(record_);
     for (auto const& one : all) {
         if (one.key != key) co_return false;
-        auto const found = co_await standing_of(in_, in_, type_, one, field_, hash_);
+        holding_question const q{type_, field_, hash_, one};
+        auto const found = co_await find_standing(in_, q, false);
         if (found != standing::over) co_return false;
     }
     co_return !all.empty();

@@ -8,6 +8,9 @@
 // caller may only be paused, so its write is then voided too: a creation is barred (crdt/erase_wins.hpp), and a rename
 // is outranked by a write of the present name with a greater version. The version is the stamp of the register.
 //
+// A holding is also over if its write is lost for good. If its object has expired, the caller erases that first. The
+// erase wins, so a deadline that another node has extended cannot bring the object back.
+//
 //   record := {u8 stage, 8 nonce, bytes key, 8 life, 8 version, bytes token}          (notation: crdt/bytes/codec.hpp)
 //
 // tests/python/test_rules_model.py is a model of this.
@@ -63,7 +66,8 @@ private:
     std::string type_, field_, hash_, key_;
     instant deadline_;
     holding mine_;
-    std::string record_; // as it was last seen
+    std::string record_;     // as it was last seen
+    bool is_unsure_ = false; // a decision was begun, and its answer has not come
 
     awaitable<void> read();
     awaitable<bool> replace(std::vector<holding> all);

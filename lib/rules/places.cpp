@@ -1,7 +1,9 @@
 #include "places.hpp"
 #include "../../crdt/type/index_values.hpp"
+#include "../../net/explain.hpp"
 #include "../../net/gossip/rounds.hpp"
 #include "../call/awaited.hpp"
+#include "../call/change_token.hpp"
 #include "../decide/decisions_body.hpp"
 #include "../decide/node_decisions.hpp"
 #include "../node/node_body.hpp"
@@ -49,9 +51,14 @@ awaitable<followers> add_fields_in(space in, std::string target, followers found
     for (auto const& [name, type] : registry) add_fields_of(*type->ops, in, target, found);
     registry.kinds().each([&](std::string const& type, std::string const& field, auto&) {
         auto const* const known = registry.find(type);
-        if (field.starts_with(cascade_lines(target)) && !(known && known->known)) found.is_complete = false;
+        if (field.starts_with(cascade_lines(target)) && !(known && known->known)) found.undeclared.push_back(type);
     });
     co_return found;
+}
+
+awaitable<bool> is_declared_in(space in, std::string type) {
+    auto const* const found = in.body()->find_type(type);
+    co_return found && found->known;
 }
 
 awaitable<deciding::result> ask_decider(space in, deciding::request what, instant deadline) {
@@ -64,6 +71,10 @@ bool has_all_nodes(space_context const& context, std::set<node_id> const& some) 
     auto const has = [&](node_id const& n) { return n == context.setup.node || some.contains(n); };
     auto const& cluster = context.cluster;
     return cluster.is_known && std::ranges::all_of(cluster.members, has) && std::ranges::all_of(cluster.others, has);
+}
+
+std::size_t holders_in(space_context const& context) {
+    return context.cluster.members.size() + !context.cluster.members.contains(context.setup.node);
 }
 } // namespace
 
@@ -89,6 +100,26 @@ awaitable<held_object> held_object::open(space in, std::string type, std::string
 
 std::string name_of(query_scope const& in) { return in.shards() ? in.shards()->name : in.in().name(); }
 
+std::vector<query_scope> all_scopes(node_body& node) {
+    std::vector<query_scope> all;
+    for (auto const& [name, body] : node.spaces.all())
+        if (!name.starts_with("dunlin") && !node.spaces.is_shard(name))
+            all.emplace_back(space(body, node.context.body));
+    if (node.spaces.shard_executor)
+        for (auto const& [name, keeper] : node.sharded_spaces().keepers())
+            if (auto address = node.sharded_address(name)) all.emplace_back(std::move(address));
+    return all;
+}
+
+std::vector<struct_ops const*> sharded_types(sharding::address const& in) {
+    std::vector<struct_ops const*> all;
+    if (auto const node = in.node.lock())
+        each_sharded_type(*node, [&](query_scope const& scope, struct_ops const& type) {
+            if (name_of(scope) == in.name) all.push_back(&type);
+        });
+    return all;
+}
+
 awaitable<query_scope> scope_of(space in) {
     if (!in.body()->context().setup.is_shard) co_return query_scope(in);
     auto const find = [&](node_body& node) { return node.sharded_address(in.name().substr(0, in.name().rfind('#'))); };
@@ -97,16 +128,39 @@ awaitable<query_scope> scope_of(space in) {
     co_return query_scope(std::move(address));
 }
 
-awaitable<query_scope> scope_of_target(space in, std::string type) {
+awaitable<std::vector<query_scope>> scopes_of_target(space in, std::string type) {
+    space beside;
     auto const find = [&](node_body& node) {
-        std::optional<query_scope> found = unsharded_beside(in, node);
+        beside = unsharded_beside(in, node);
+        std::vector<query_scope> found;
         each_sharded_type(node, [&](query_scope const& scope, struct_ops const& one) {
-            if (one.name() == type) found = scope;
+            if (one.name() == type) found.insert(found.begin(), scope);
         });
         return found;
     };
-    auto const found = co_await on_node(in, find);
-    co_return found.value_or(in);
+    auto found = co_await on_node(in, find);
+    bool is_beside = found.empty();
+    if (!is_beside) is_beside = co_await run_at(in, beside.executor(), is_declared_in(beside, type));
+    if (is_beside) found.emplace_back(beside);
+    co_return found;
+}
+
+awaitable<bool> is_sharded_by_others(space in, std::string type) {
+    auto const find = [&](node_body& node) {
+        std::set<std::string> own;
+        each_sharded_type(node, [&](query_scope const& scope, struct_ops const& one) {
+            if (one.name() == type) own.insert(name_of(scope));
+        });
+        auto const declares = [&](auto const& record) {
+            return record.first != node.file.id() && node.members.is_member(record.first) &&
+                   ('\n' + record.second.fields).find('\n' + type + '\0') != std::string::npos;
+        };
+        return std::ranges::any_of(node.members.catalog().all(), [&](auto const& sharded) {
+            return !own.contains(sharded.first) && sharded.second.has_data() &&
+                   std::ranges::any_of(sharded.second.of_nodes, declares);
+        });
+    };
+    co_return co_await on_node(in, find);
 }
 
 awaitable<followers> followers_of(space in, std::string target) {
@@ -207,23 +261,91 @@ awaitable<bool> catch_up(space in) {
     }
 }
 
-awaitable<bool> level_with_all(space in) {
+awaitable<bool> catch_up_with_all(space in, std::vector<std::string> away) {
+    auto const& context = in.body()->context();
+    auto const& cluster = context.cluster;
+    if (!cluster.is_known && !context.has_links) co_return context.setup.alone;
+    auto const is_needed = [&](node_id const& n) {
+        return n != context.setup.node && !std::ranges::count(away, hex_of(n));
+    };
+    auto const poll = std::make_shared<heads_poll>(context.setup.chance->next());
+    for (auto const began = context.now();;) {
+        auto const waited = context.now() - began;
+        if (waited >= 3s || std::ranges::any_of(cluster.absent, is_needed)) co_return false;
+        if (context.setup.is_shard && 2 * cluster.absent.size() >= holders_in(context)) co_return false;
+        auto const found = poll->look(*in.body(), false);
+        auto const is_missing = [&](node_id const& n) { return is_needed(n) && !found.level.contains(n); };
+        if (cluster.is_known && found.ahead.empty() && found.silent.empty() &&
+            std::ranges::none_of(cluster.members, is_missing))
+            co_return true;
+        co_await pause(in, poll_pause(waited));
+    }
+}
+
+awaitable<bool> level_with_all(space in, std::chrono::seconds patience) {
     auto& body = *in.body();
     auto const& context = body.context();
-    if (!context.has_links) co_return context.setup.alone;
     if (!context.cluster.absent.empty()) co_return false;
+    if (!context.has_links) co_return context.setup.alone || has_all_nodes(context, {});
     body.turns().try_seal();
-    auto const level = co_await poll_until_had(in, named_entries(body.known(), body.known().applied()), true, 10s);
+    auto const level = co_await poll_until_had(in, named_entries(body.known(), body.known().applied()), true, patience);
     co_return level&& has_all_nodes(context, *level);
 }
 
-awaitable<void> spread(space in) {
+/// Otherwise a new holder could be missing in the members of a space.
+static awaitable<bool> catch_up_with_roster(space in) {
+    auto const& spaces = living_node(in)->spaces.all();
+    if (auto const it = spaces.find("dunlin"); it != spaces.end()) {
+        space const roster(it->second, insider::node_of(in));
+        bool const is_level = co_await catch_up(roster);
+        if (!is_level) co_return false;
+        for (int tries = 0; tries < 50 && !living_node(in)->parts.knows_holders(); ++tries)
+            co_await pause(roster, 10ms);
+    }
+    co_return living_node(in)->parts.knows_holders();
+}
+
+awaitable<bool> is_lost(space in, std::string token) {
+    auto& body = *in.body();
+    auto const entry = change_token::read(token, in.name()); // nothing if the count of shards has changed
+    auto const has_it = [&] { return entry && body.known().covers(entry->writer, entry->number); };
+    if (has_it()) co_return false;
+    if (auto const& removed = body.runs().removed(); entry && removed.has(entry->writer.node)) {
+        if (!removed.is_closed(entry->writer.node)) co_return false;
+        if (removed.most_of(entry->writer) < entry->number) co_return true;
+    }
+    auto const of_node = living_node(in)->context.executor;
+    bool const knows_holders = co_await run_on(of_node, catch_up_with_roster(in));
+    if (!knows_holders || (entry && body.context().cluster.absent_anywhere.contains(entry->writer.node)))
+        co_return false;
+    bool const is_level = co_await level_with_all(in, 2s);
+    co_return is_level && !has_it();
+}
+
+awaitable<void> spread_to_half(space in) {
+    auto& body = *in.body();
+    auto const& context = body.context();
+    auto const last = body.last_own_entry();
+    if (!last || holders_in(context) <= 2) co_return;
+    body.turns().hurry_copies(last);
+    for (auto const began = context.now(); context.now() - began < 5s;) {
+        if (2 * (body.machine().copies(context.writer(), last.number()) + body.file().exists()) >= holders_in(context))
+            co_return;
+        co_await pause(in, poll_pause(context.now() - began));
+    }
+    throw boost::system::system_error(
+        reworded(node_errc::timed_out, "the object has got another parent, but too few holders of its shard know that; "
+                                       "do not erase the old parent before they are back"));
+}
+
+awaitable<bool> spread(space in) {
     auto& body = *in.body();
     body.turns().try_seal();
     id_vector const ours{{body.context().writer(), body.known().applied()[body.self()]}};
-    if (!ours.front().number || !body.gossip().contact().links()) co_return;
+    if (!ours.front().number || !body.gossip().contact().links()) co_return true;
     body.turns().hurry_copies(dot(body.self(), ours.front().number));
-    co_await poll_until_had(in, ours, false, 1s);
+    auto const level = co_await poll_until_had(in, ours, false, 1s);
+    co_return level.has_value();
 }
 
 } // namespace dunlin::rules

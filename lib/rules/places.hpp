@@ -1,7 +1,8 @@
 // Places: where the objects of a type are, and how the rules wait there.
 //
 // A reference names an object in the sharded space that declares the type of its target. If there is none, the target
-// is in the space of the reference, or in `main` if that space is a shard.
+// is in the space of the reference, or in `main` if that space is a shard. While a type moves, the program declares it
+// in two places, and the target may be in either.
 // Threads  Await these on the executor of the space `in`.
 //
 // Folder lib/rules/: create, get and update, unique names and cascades. Read next: write.cpp (the order of the steps),
@@ -41,8 +42,14 @@ private:
 
 /// The space itself, or the sharded space if it is a shard.
 awaitable<query_scope> scope_of(space in);
-awaitable<query_scope> scope_of_target(space in, std::string type);
+/// Where the objects of a type may be. There is at least one place, and the first is the usual one.
+awaitable<std::vector<query_scope>> scopes_of_target(space in, std::string type);
+/// True if only the programs of other nodes declare the type in some sharded space.
+awaitable<bool> is_sharded_by_others(space in, std::string type);
 std::string name_of(query_scope const& in);
+/// These two are for the executor of the node. The spaces of dunlin itself are left out.
+std::vector<query_scope> all_scopes(node_body& node);
+std::vector<struct_ops const*> sharded_types(sharding::address const& in);
 
 struct scoped_field {
     query_scope in;
@@ -52,7 +59,7 @@ struct scoped_field {
 /// The references whose objects are erased with a target.
 struct followers {
     std::vector<scoped_field> known;
-    bool is_complete = true; // false if only other programs declare some
+    std::vector<std::string> undeclared; // the types that only other programs declare
 };
 awaitable<followers> followers_of(space in, std::string target);
 
@@ -68,7 +75,15 @@ awaitable<void> save_all(space in);
 /// Waits until the space has the entries of its linked peers. Those that do not answer in a second count as away.
 awaitable<bool> catch_up(space in);
 /// Waits until all nodes that hold the space have its present entries, and it has theirs. False if that takes long.
-awaitable<bool> level_with_all(space in);
+awaitable<bool> level_with_all(space in, std::chrono::seconds patience = std::chrono::seconds(10));
+/// Waits until the space has the present entries of its linked peers, and of all its members but those in `away`, which
+/// has ids in hex. False if one of them is not linked, or takes long.
+awaitable<bool> catch_up_with_all(space in, std::vector<std::string> away);
+/// Waits until half of the holders of a shard have our entries, or throws timed_out. catch_up_with_all() needs more
+/// than half of them, so it gets these entries also while this node is away.
+awaitable<void> spread_to_half(space in);
+/// True if the entry of this token will never come: no holder of the space has it, and its writer cannot bring it.
+awaitable<bool> is_lost(space in, std::string token);
 
 /// Runs `work` on the executor `there`, for a coroutine on the executor of `in`.
 template <class T> awaitable<T> run_at(space const& in, any_io_executor const& there, awaitable<T> work) {

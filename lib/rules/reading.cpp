@@ -27,7 +27,7 @@ awaitable<std::optional<pinned>> find(query_scope in, struct_ops const& type, st
     if (!can_be_key(key)) co_return std::nullopt;
     if (!in.shards()) {
         auto object = co_await insider::open(in.in(), type, key);
-        co_return object.exists() ? std::optional(std::move(object)) : std::nullopt;
+        co_return object.exists() ? std::optional(std::move(object).tied()) : std::nullopt;
     }
     sharding::declare(*in.shards(), type);
     auto const shard = sharding::shard_of(*in.shards(), key);
@@ -69,10 +69,7 @@ bool load_warm(space const& in, struct_ops const& type, loading& all) {
 }
 
 bool has_value(pinned const& object, struct_ops::member const& m, std::string const& value) {
-    struct door : pinned {
-        using pinned::held;
-    };
-    auto const& o = (object.*&door::held)();
+    auto const& o = object_in(object);
     return m.type->live(field_in(o.value(), m)) && hash_of_name(m, value_in(o.value(), m)) == hash_of_name(m, value);
 }
 } // namespace

@@ -4,6 +4,7 @@
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
 #include "../service/shard_survey.hpp"
+#include "../space/features/cleanups.hpp"
 #include "../space/features/space_waits.hpp"
 
 namespace dunlin::rules {
@@ -33,31 +34,85 @@ awaitable<std::string> tell_life(space here, std::string arguments) {
                                 token_of(*here.body(), life ? life->beginning() : dot()));
 }
 
-/// type, key, field, the parts of an ended_target -> nothing
-awaitable<std::string> erase_if_orphan(space here, std::string arguments) {
-    using text = std::string;
-    auto const asked = sharding::decoded<text, text, text, text, std::vector<std::uint64_t>, bool, text>(arguments);
-    auto const o = co_await held_object::open(here, std::get<0>(asked), std::get<1>(asked));
+struct child_name {
+    std::string type, key, field;
+};
+
+/// Without `is_level`, it first catches up.
+awaitable<remaining_children> erase_if_orphan(space here, child_name child, ended_target target, bool is_level) {
+    auto const o = co_await held_object::open(here, child.type, child.key);
+    remaining_children left;
+    auto const is_orphan = [&] {
+        auto const& m = member_of(*o, child.field);
+        if (!o->live() || target_key(m, value_in(o->value(), m)) != target.key) return false;
+        auto const life = bound_life(*o, m, hash_of_target(target.space, target.key));
+        if (!life) return !target.exists;
+        if (std::ranges::count(target.lives, *life)) return true;
+        left.lives.insert(*life);
+        return false;
+    };
+    if (!is_orphan()) co_return left;
+    if (!is_level) is_level = co_await catch_up_with_all(here, target.away);
+    left.has_lagged = !is_level;
     auto const wait_for_room = [&](auto done) { here.body()->waits().for_room(done); };
     if (here.body()->overloaded()) co_await awaited(wait_for_room);
-    auto const& m = member_of(*o, std::get<2>(asked));
-    auto const& key = std::get<3>(asked);
-    if (!o->live() || target_key(m, value_in(o->value(), m)) != key) co_return text();
-    auto const life = bound_life(*o, m, hash_of_target(std::get<6>(asked), key));
-    if (life ? std::ranges::count(std::get<4>(asked), *life) == 0 : std::get<5>(asked)) co_return text();
-    here.body()->turns().erase(*o);
+    if (!is_level || !is_orphan()) co_return left;
+    here.body()->features().cleanups.erase_child(*o, target.away);
     if (here.body()->context().setup.is_shard) co_await save_all(here);
-    co_return text();
+    co_return left;
 }
 
-awaitable<void> erase_child(space in, scoped_field children, std::string key, ended_target target) {
-    auto const arguments = sharding::encoded(children.type->name(), key, children.member->name, target.key,
-                                             target.lives, target.exists, target.space);
-    co_await run_step(in, children.in, orphan_erase_step, key, arguments);
+/// type, key, field, the parts of an ended_target up to `away` -> it has lagged, the other lives
+awaitable<std::string> erase_at_holder(space here, std::string arguments) {
+    using text = std::string;
+    child_name child;
+    ended_target of;
+    std::tie(child.type, child.key, child.field, of.key, of.lives, of.exists, of.space, of.away) =
+        sharding::decoded<text, text, text, text, std::vector<std::uint64_t>, bool, text, std::vector<text>>(arguments);
+    auto const left = co_await erase_if_orphan(here, child, of, false);
+    co_return sharding::encoded(left.has_lagged, std::vector(left.lives.begin(), left.lives.end()));
+}
+
+/// The same for release 0.4, which sends no `away`, and reads no result.
+awaitable<std::string> erase_for_older(space here, std::string arguments) {
+    auto const answer =
+        co_await erase_at_holder(here, arguments + sharding::encoded(here.body()->features().cleanups.away()));
+    if (std::get<0>(sharding::decoded<bool, std::vector<std::uint64_t>>(answer)))
+        throw boost::system::system_error(node_errc::timed_out, "a holder has not caught up");
+    co_return std::string();
+}
+
+awaitable<void> erase_child(space in, query_scope there, child_name child, ended_target of,
+                            std::shared_ptr<remaining_children> left) {
+    if (!there.shards()) {
+        auto found = co_await run_at(in, there.executor(), erase_if_orphan(there.in(), child, of, true));
+        co_return left->lives.merge(found.lives);
+    }
+    auto const arguments = sharding::encoded(child.type, child.key, child.field, of.key, of.lives, of.exists, of.space);
+    auto const answer = co_await sharding::unless_older(
+        run_step(in, there, orphan_erase_step, child.key, arguments + sharding::encoded(of.away)));
+    if (!answer) {
+        co_await run_step(in, there, older_orphan_erase_step, child.key, arguments);
+        co_return;
+    }
+    auto const [has_lagged, lives] = sharding::decoded<bool, std::vector<std::uint64_t>>(*answer);
+    left->has_lagged = left->has_lagged || has_lagged;
+    left->lives.insert(lives.begin(), lives.end());
+}
+
+/// In a sharded space, each holder does this by itself.
+awaitable<bool> catch_up_with_children(space in, query_scope there, ended_target of) {
+    if (there.shards()) co_return true;
+    if (name_of(there) != in.name())
+        co_return co_await run_at(in, there.executor(), catch_up_with_all(there.in(), of.away));
+    if (of.is_by_caller) co_return true;
+    bool const is_level = co_await catch_up(in);
+    co_return is_level && (in.synced() || in.body()->context().cluster.absent.empty());
 }
 } // namespace
 
-step const life_step{"dunlin.life", tell_life}, orphan_erase_step{"dunlin.cascade", erase_if_orphan};
+step const life_step{"dunlin.life", tell_life}, orphan_erase_step{"dunlin.cascade#2", erase_at_holder},
+    older_orphan_erase_step{"dunlin.cascade", erase_for_older};
 
 std::string target_key(struct_ops::member const& m, bytes_view value) {
     if (m.type->kind() == "Rs") return std::string(value);
@@ -73,12 +128,22 @@ std::string reference_to(struct_ops::member const& m, std::string const& key) {
     return out.take();
 }
 
-awaitable<std::optional<holding>> find_life(space in, query_scope there, std::string type, std::string key) {
-    if (key.size() > 512 || !is_utf8(key)) co_return std::nullopt;
+awaitable<std::optional<holding>> find_life(space in, query_scope there, std::string type, std::string key,
+                                            bool also_expired) {
+    if (key.empty() || key.size() > 512 || !is_utf8(key)) co_return std::nullopt;
     auto const answer = co_await run_step(in, there, life_step, key, sharding::encoded(type, key));
     auto [exists, life, token] = sharding::decoded<bool, std::uint64_t, std::string>(answer);
-    if (!exists) co_return std::nullopt;
+    if (!exists && !(also_expired && life)) co_return std::nullopt;
     co_return holding{.key = key, .life = life, .token = std::move(token)};
+}
+
+awaitable<parent> find_parent(space in, std::string type, std::string key, bool also_expired) {
+    auto const scopes = co_await scopes_of_target(in, type);
+    for (auto const& scope : scopes) {
+        auto life = co_await find_life(in, scope, type, key, also_expired);
+        if (life) co_return parent{scope, std::move(life)};
+    }
+    co_return parent{scopes.front(), std::nullopt};
 }
 
 void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::string const& space,
@@ -91,16 +156,22 @@ void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::s
     raw_register('s').offer(field, bytes.view());
 }
 
-awaitable<void> erase_children(space in, scoped_field children, ended_target target) {
+awaitable<remaining_children> erase_children(space in, scoped_field children, ended_target target) {
     constexpr std::size_t at_once = 64;
     auto const value = reference_to(*children.member, target.key);
+    auto const left = std::make_shared<remaining_children>();
     for (std::string after;;) {
         auto const keys = co_await run_at(in, children.in.executor(), keys_with(children, value, at_once, after));
+        bool is_level = true;
+        if (after.empty() && !keys.empty()) is_level = co_await catch_up_with_children(in, children.in, target);
+        if (!is_level) co_return remaining_children{true, {}};
         std::vector<awaitable<void>> erases;
         erases.reserve(keys.size());
-        for (auto const& key : keys) erases.push_back(erase_child(in, children, key, target));
+        for (auto const& key : keys)
+            erases.push_back(
+                erase_child(in, children.in, {children.type->name(), key, children.member->name}, target, left));
         co_await sharding::run_together(in.executor(), std::move(erases));
-        if (keys.size() < at_once) co_return;
+        if (keys.size() < at_once) co_return std::move(*left);
         after = keys.back();
     }
 }

@@ -12,7 +12,14 @@ std::string target_key(struct_ops::member const& m, bytes_view value);
 std::string reference_to(struct_ops::member const& m, std::string const& key);
 
 /// The life that the object shows, with the token of its beginning. Nothing if it does not exist.
-awaitable<std::optional<holding>> find_life(space in, query_scope there, std::string type, std::string key);
+awaitable<std::optional<holding>> find_life(space in, query_scope there, std::string type, std::string key,
+                                            bool also_expired = false);
+struct parent {
+    query_scope in;
+    std::optional<holding> life;
+};
+/// Looks in each of scopes_of_target().
+awaitable<parent> find_parent(space in, std::string type, std::string key, bool also_expired = false);
 /// This is a change of the running turn. Without a target, it removes the binding.
 void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target);
@@ -21,9 +28,18 @@ void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::s
 struct ended_target {
     std::string key;
     std::vector<std::uint64_t> lives;
-    bool exists = false; // it was created again
-    std::string space{}; // for a shard, its sharded space
+    bool exists = false;             // it was created again
+    std::string space{};             // for a shard, its sharded space
+    std::vector<std::string> away{}; // see cleanups::away()
+    bool is_by_caller = false;
 };
-awaitable<void> erase_children(space in, scoped_field children, ended_target target);
+
+struct remaining_children {
+    bool has_lagged = false;       // a node could not catch up, so it has kept some
+    std::set<std::uint64_t> lives; // those of the target to which other children are bound
+};
+/// The caller of the erase may have moved a child before. In the same space, that move has arrived with the erase. In
+/// another one, the node first gets all entries of each member that may have been the caller.
+awaitable<remaining_children> erase_children(space in, scoped_field children, ended_target target);
 
 } // namespace dunlin::rules

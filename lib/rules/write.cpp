@@ -2,7 +2,7 @@
 //
 //   1. Make the change in an atomic. If it sets no guarded field, that is all. Otherwise undo it.
 //   2. Find the targets of its references, and take its names, in the order of the fields.
-//   3. Make the change again. If it differs, or the object has changed, withdraw the names and begin anew.
+//   3. Make the change again (first_run.hpp). If it needs other names now, withdraw these and begin anew.
 //   4. Save it, and confirm the names. If a target has ended meanwhile, erase the object.
 #include "../../crdt/erase_wins.hpp"
 #include "../../crdt/flag.hpp"
@@ -11,6 +11,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../service/in_space.hpp"
 #include "../space/features/cleanups.hpp"
+#include "first_run.hpp"
 #include "references.hpp"
 
 namespace dunlin::rules {
@@ -22,9 +23,9 @@ namespace {
 
 std::uint64_t new_life(space_body& in) { return in.context().setup.chance->next() | 1; }
 
-std::uint64_t life_of(object const& o) {
-    auto const* const life = o.made_by->life_in(o.value());
-    return life ? life->shown() : 0;
+void set_created(space_body& in, object& o) {
+    in.types().schema.add_own_field(*o.type, "dunlin.created", "F");
+    static_cast<flag*>(o.made_by->own_field(o.value(), in.types().registry.kinds(), "dunlin.created", "F"))->enable();
 }
 
 /// Without a single value or a life, an object would cease to exist when its sets and maps are empty.
@@ -32,9 +33,22 @@ void mark_as_created(space_body& in, object& o) {
     auto const has_value = [&](auto const& m) {
         return m.type->kind()[0] == 'R' && m.type->live(field_in(o.value(), m));
     };
-    if (o.has_lives() || std::ranges::any_of(o.made_by->members(), has_value)) return;
-    in.types().schema.add_own_field(*o.type, "dunlin.created", "F");
-    static_cast<flag*>(o.made_by->own_field(o.value(), in.types().registry.kinds(), "dunlin.created", "F"))->enable();
+    if (!o.has_lives() && std::ranges::none_of(o.made_by->members(), has_value)) set_created(in, o);
+}
+
+/// Without lives, two nodes that create the same key both keep their additions.
+void warn_of_first_counts(space_body& in, object const& o) {
+    if (o.has_lives() || o.type->has_warned_of_counts) return;
+    for (auto const& m : o.made_by->members()) {
+        if ((m.type->kind() != "C" && m.type->kind() != "B") || !m.type->live(field_in(o.value(), m))) continue;
+        o.type->has_warned_of_counts = true;
+        node_alarm warning("create() gives the counter " + printable(o.type->name + "." + m.name) +
+                               " a first value. If two nodes create the same key at once, their values add up; give "
+                               "the struct erase_wins, let create() choose the key, or claim the key first",
+                           severity::warning, "first counts of " + o.type->name, std::chrono::seconds(60));
+        warning.kind = alarm_kind::setting;
+        return in.context().setup.alarm(warning);
+    }
 }
 
 /// A life needs a blank struct, so what has expired is erased in an entry of its own.
@@ -60,7 +74,7 @@ struct guarded_value {
 };
 using guarded_values = std::vector<guarded_value>;
 
-class writing {
+class writing : public std::enable_shared_from_this<writing> {
 public:
     writing(space in, held_object o, change what)
         : in_(std::move(in)), body_(*in_.body()), o_(std::move(o)), what_(std::move(what)),
@@ -68,6 +82,7 @@ public:
 
     /// Returns a receipt that is false if the object has changed meanwhile.
     awaitable<receipt> attempt();
+    std::uint64_t life() const { return o_->has_lives() ? life_ : 0; }
 
 private:
     struct target {
@@ -78,7 +93,7 @@ private:
     struct name {
         guarded_value of;
         std::uint64_t version;
-        std::optional<name_claim> claim{}; // none for an empty optional
+        std::vector<name_claim> claims{}; // one for each of hashes_of_name()
     };
     space const in_;
     space_body& body_;
@@ -88,6 +103,7 @@ private:
     std::uint64_t life_ = 0;
     std::vector<target> targets_;
     std::vector<name> names_;
+    std::optional<first_run> first_;
 
     guarded_values make_change();
     awaitable<void> find_target(guarded_value wanted);
@@ -97,6 +113,8 @@ private:
     awaitable<void> withdraw_names();
     awaitable<void> confirm_names(receipt made);
     awaitable<void> check_targets();
+    awaitable<void> finish(receipt made);
+    void finish_without_caller(receipt made);
     void erase_own_life();
     [[noreturn]] void throw_taken(guarded_value const& wanted) const;
 };
@@ -112,11 +130,13 @@ guarded_values writing::make_change() {
     guarded_values all;
     for (auto const& m : o.made_by->members())
         if (m.is_guarded()) all.push_back({&m, value_in(o.value(), m)});
+    bool const repeats = first_ && first_->can_repeat();
     if (what_.creates) begin(body_, o, life_);
     body_.turns().may_change_guarded = true;
     auto const end = [](bool* may) { *may = false; };
     std::unique_ptr<bool, decltype(end)> const permit(&body_.turns().may_change_guarded, end);
-    what_.make();
+    repeats ? first_->repeat() : what_.make();
+    if (first_ && !repeats) first_->require_kept_values();
     if (what_.creates) mark_as_created(body_, o);
     if (!o.live()) return {};
     std::erase_if(all, [&](guarded_value& one) {
@@ -128,7 +148,7 @@ guarded_values writing::make_change() {
         if (is_missing && !ops.default_value() && !what_.is_import)
             throw_bad_call(printable(what_.type + "." + one.member->name) +
                            " needs a value; set it, or make the field optional");
-        if (is_reset || (is_missing && ops.default_value())) ops.offer(field, one.value);
+        if ((is_reset && !what_.is_import) || (is_missing && ops.default_value())) ops.offer(field, one.value);
         if (!register_ops::is_written(field)) return true;
         if (before != one.value || !register_ops::has_write(field)) return false;
         ops.rollback(field);
@@ -140,11 +160,9 @@ guarded_values writing::make_change() {
 awaitable<void> writing::find_target(guarded_value wanted) {
     auto const& type = wanted.member->rules->cascade_from;
     auto const key = target_key(*wanted.member, wanted.value);
-    auto const scope = co_await scope_of_target(in_, type);
-    std::optional<holding> life;
-    if (!key.empty()) life = co_await find_life(in_, scope, type, key);
-    if (!key.empty() && !life && !what_.is_import) throw_not_found(type, key);
-    targets_.push_back({wanted.member, scope, life});
+    auto found = co_await find_parent(in_, type, key);
+    if (!key.empty() && !found.life && !what_.is_import) throw_not_found(type, key);
+    targets_.push_back({wanted.member, std::move(found.in), std::move(found.life)});
 }
 
 /// The index knows the objects from before the rule, which have no holdings.
@@ -153,27 +171,29 @@ awaitable<void> writing::take_name(guarded_value wanted) {
     auto const version =
         what_.creates ? 0 : next_version(body_.context(), register_ops::stamp(field_in(o_->value(), m)));
     auto& own = names_.emplace_back(name{wanted, version});
-    auto const hash = hash_of_name(m, wanted.value);
-    if (hash.empty()) co_return;
+    auto const hashes = hashes_of_name(m, wanted.value);
+    if (hashes.empty()) co_return;
     auto const* const life = o_->made_by->life_in(o_->value());
-    holding const mine{.key = what_.key,
-                       .life = life_,
-                       .version = version,
-                       .token = token_of(body_, what_.creates ? dot() : life->beginning())};
+    holding mine{.key = what_.key,
+                 .life = life_,
+                 .version = version,
+                 .token = token_of(body_, what_.creates ? dot() : life->beginning())};
     auto const scope = co_await scope_of(in_);
     scoped_field const where{scope, o_->made_by, &m};
     auto const keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.value, 2));
     if (std::ranges::count(keys, what_.key) < std::ssize(keys)) throw_taken(wanted);
-    auto& claim = own.claim.emplace(in_, scope, what_.type, m.name, hash, deadline_);
-    bool const is_ours = co_await claim.take(mine);
-    if (!is_ours) throw_taken(wanted);
-    if (!what_.creates) own.version = claim.version();
+    for (auto const& hash : hashes) {
+        auto& claim = own.claims.emplace_back(in_, scope, what_.type, m.name, hash, deadline_);
+        bool const is_ours = co_await claim.take(mine);
+        if (!is_ours) throw_taken(wanted);
+        if (!what_.creates) own.version = mine.version = claim.version();
+    }
 }
 
 bool writing::is_as_before() const {
     auto const& o = *o_;
     if (what_.creates) return o.made_by->is_blank(o.value()) && !o.made_by->life_in(o.value())->is_barred(life_);
-    return o.shows() && life_of(o) == life_ && std::ranges::all_of(names_, [&](name const& one) {
+    return o.shows() && o.life() == life_ && std::ranges::all_of(names_, [&](name const& one) {
                return register_ops::stamp(field_in(o.value(), *one.of.member)) < one.version;
            });
 }
@@ -184,7 +204,8 @@ receipt writing::commit(guarded_values const& wanted) {
         auto& o = *o_;
         cleanups::names freed;
         for (auto const& one : names_)
-            if (auto const& m = *one.of.member; !what_.creates) freed[m.name] = hash_of_name(m, value_in(o.value(), m));
+            if (auto const& m = *one.of.member; !what_.creates)
+                freed[m.name] = hashes_of_name(m, value_in(o.value(), m));
         if (make_change() != wanted) return false;
         for (auto const& one : names_) register_ops::raise_stamp(field_in(o.value(), *one.of.member), one.version);
         for (auto const& one : targets_) bind_to_life(body_, o, *one.member, name_of(one.in), one.life);
@@ -195,26 +216,29 @@ receipt writing::commit(guarded_values const& wanted) {
 
 awaitable<void> writing::withdraw_names() {
     for (auto& one : names_) try {
-            if (one.claim) co_await one.claim->withdraw();
-        } catch (boost::system::system_error const&) { co_return; } // the next caller that wants a name voids it
+            for (auto& claim : one.claims) co_await claim.withdraw();
+        } catch (boost::system::system_error const& e) {
+            if (e.code() == boost::asio::error::operation_aborted) throw;
+            co_return; // the next caller that wants a name voids it
+        }
 }
 
 void writing::erase_own_life() {
-    if (o_->shows() && life_of(*o_) == life_) body_.turns().erase(*o_);
+    if (o_->shows() && o_->life() == life_) body_.turns().erase(*o_);
 }
 
 awaitable<void> writing::confirm_names(receipt made) {
-    if (std::ranges::none_of(names_, [](name const& one) { return one.claim.has_value(); })) co_return;
-    auto const token = token_of(body_, dot(body_.self(), body_.known().applied()[body_.self()]));
+    if (std::ranges::all_of(names_, [](name const& one) { return one.claims.empty(); })) co_return;
+    auto const token = made.token();
     unsigned const copies = !made.durable() && body_.gossip().contact().has_members() ? 1 : 0;
     co_await made.copies(copies, usual_decision_deadline, boost::asio::use_awaitable);
-    for (auto& one : names_) {
-        if (!one.claim) continue;
-        bool const is_ours = co_await one.claim->confirm(token);
-        if (!rare_path<"names: a holding was revoked">(!is_ours)) continue;
-        if (what_.creates) erase_own_life();
-        throw_taken(one.of);
-    }
+    for (auto& one : names_)
+        for (auto& claim : one.claims) {
+            bool const is_ours = co_await claim.confirm(token);
+            if (!rare_path<"names: a holding was revoked">(!is_ours)) continue;
+            if (what_.creates) erase_own_life();
+            throw_taken(one.of);
+        }
 }
 
 /// The cleanup of a target in another space may have ended before it could see this object.
@@ -229,19 +253,47 @@ awaitable<void> writing::check_targets() {
     }
 }
 
+/// It may run twice.
+awaitable<void> writing::finish(receipt made) {
+    if (!made) co_return co_await withdraw_names();
+    co_await confirm_names(made);
+    // The caller may erase the old target next. No order of entries ties that erase to this move.
+    auto const is_elsewhere = [&](target const& one) { return name_of(one.in) != in_.name(); };
+    if (!what_.creates && std::ranges::any_of(targets_, is_elsewhere)) {
+        co_await save_all(in_);
+        if (body_.context().setup.is_shard) co_await spread_to_half(in_);
+    }
+    co_await check_targets();
+}
+
+/// A cancelled coroutine cannot wait any more. This one ends at its deadline, or with the space.
+void writing::finish_without_caller(receipt made) {
+    boost::asio::co_spawn(in_.executor(), finish(std::move(made)),
+                          [kept = shared_from_this()](std::exception_ptr const&) {});
+}
+
 awaitable<receipt> writing::attempt() {
     body_.turns().try_seal();
-    if (what_.creates) make_room_for_life(body_, *o_);
-    if (!what_.creates && !o_->shows()) throw_not_found(what_.type, what_.key);
-    life_ = what_.creates ? new_life(body_) : life_of(*o_);
+    // Otherwise the new object would have the children of the old one for a moment, and keep those without a binding.
+    for (auto time = std::chrono::microseconds(200); what_.creates; time *= 2) {
+        make_room_for_life(body_, *o_);
+        if (time > std::chrono::seconds(1) || !body_.features().cleanups.awaits_cascade(*o_)) break;
+        co_await pause(in_, time);
+        body_.turns().try_seal();
+    }
+    bool const is_replaced = what_.how.life && !o_->made_by->find_life(o_->value(), *what_.how.life);
+    if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
+    life_ = what_.creates ? new_life(body_) : o_->life();
     targets_.clear();
     names_.clear();
     guarded_values wanted;
     auto made = in_.atomic([&] {
         wanted = make_change();
+        if (!wanted.empty() && what_.how.is_of_program) first_.emplace(in_, *o_);
         return wanted.empty();
     });
     if (made) co_return made;
+    if (first_) first_->undone();
     body_.turns().require_lives_known();
     names_.reserve(wanted.size());
     std::exception_ptr failure;
@@ -252,17 +304,33 @@ awaitable<receipt> writing::attempt() {
             if (one.member->rules->is_unique) co_await take_name(one);
         made = commit(wanted);
     } catch (std::exception const&) { failure = std::current_exception(); }
-    if (!made) co_await withdraw_names();
+    try {
+        co_await finish(made);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == boost::asio::error::operation_aborted) finish_without_caller(made);
+        throw;
+    }
     if (failure) std::rethrow_exception(failure);
-    if (made) co_await confirm_names(made);
-    if (made) co_await check_targets();
     co_return made;
+}
+
+/// Returns the receipt, and the life that it has written.
+awaitable<std::pair<receipt, std::uint64_t>> write_object(space in, change what) {
+    constexpr int attempts = 8;
+    auto const o = co_await held_object::open(in, what.type, what.key);
+    auto const one = std::make_shared<writing>(in, o, what);
+    for (int k = 0; k < attempts; ++k) {
+        auto made = co_await one->attempt();
+        if (made) co_return std::pair(std::move(made), one->life());
+    }
+    throw_bad_call("the unique fields and references of " + printable(what.type) +
+                   " got other values each time; compute them before the call, and not in its function");
 }
 
 awaitable<pinned> fill_object(space in, pinned object, change what, filler fill) {
     what.make = [&] { fill(object); };
-    co_await write(in, what);
-    co_return object;
+    auto const done = co_await write_object(in, what);
+    co_return std::move(object).tied(done.second);
 }
 } // namespace
 
@@ -291,18 +359,15 @@ awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& ty
 }
 
 awaitable<receipt> write(space in, change what) {
-    constexpr int attempts = 8;
-    auto const o = co_await held_object::open(in, what.type, what.key);
-    writing one(in, o, what);
-    for (int k = 0; k < attempts; ++k) {
-        auto made = co_await one.attempt();
-        if (made) co_return made;
-    }
-    throw_bad_call("the unique fields and references of " + printable(what.type) +
-                   " got other values each time; compute them before the call, and not in its function");
+    auto const done = co_await write_object(std::move(in), std::move(what));
+    co_return done.first;
 }
 
-awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill) {
+void keep_if_empty(space_body& in, object& o) {
+    if (!o.shows() && !o.is_over()) set_created(in, o);
+}
+
+awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill, write_options how) {
     auto& body = *in.body();
     pinned object;
     if (key.empty()) {
@@ -313,17 +378,21 @@ awaitable<pinned> create(space in, struct_ops const& type, std::string key, fill
     } else {
         object = co_await insider::open(in, type, key);
     }
-    change const what{type.name(), object.key(), {}, true};
-    co_return co_await fill_object(in, object, what, fill);
+    change const what{type.name(), object.key(), {}, true, false, how};
+    auto made = co_await fill_object(in, object, what, fill);
+    if (how.is_of_program && !key.empty()) warn_of_first_counts(body, object_in(made));
+    co_return made;
 }
 
-awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change) {
+awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change, write_options how) {
     auto const object = co_await get(in, type, key);
-    rules::change const what{type.name(), key, {}};
+    rules::change const what{type.name(), key,   {},
+                             false,       false, {how.is_of_program, how.life ? how.life : object.life()}};
     co_return co_await fill_object(in, object, what, change);
 }
 
-pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill) {
+pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill,
+                  write_options how) {
     auto& body = *in.body();
     if (std::ranges::any_of(type.members(), &struct_ops::member::is_guarded))
         throw_bad_call(printable(type.name()) + " has a unique field or a cascade, so creating it must wait; do that "
@@ -340,7 +409,8 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
         mark_as_created(body, o);
     };
     body.turns().in_atomic() ? make() : void(in.atomic(make));
-    return object;
+    if (how.is_of_program && !key.empty()) warn_of_first_counts(body, o);
+    return std::move(object).tied();
 }
 
 } // namespace dunlin::rules

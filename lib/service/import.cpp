@@ -1,9 +1,15 @@
 // Import: creates objects from their JSON, for `dunlin import`. The rows are a list of [key, object].
 //
 // A check tries each row on an object that belongs to no space. A write creates each object that does not exist, in an
-// atomic of its own, and answers when all are saved. So an import that was interrupted can be repeated. The answers:
+// atomic of its own, and answers when all are saved. So an import that was interrupted can be repeated. `dunlin copy`
+// has three more ways, which release 0.4 takes for a check:
 //
-//   {"created":8,"skipped":1,"empty":1}                `empty`: the row has no value, so it makes no object
+//   try       checks, but not whether unique values are free
+//   release   empties the unique fields that will get another value, so that objects can swap theirs
+//   replace   writes, and gives an object that exists the values of its row. It keeps its life, and so its children
+//
+// The answers:
+//   {"created":8,"skipped":1,"empty":1}                `empty`: the row has expired, so it makes no object
 //   {"row":3,"field":"score","problem":"..."}          the first row that is wrong, counted from 0
 //
 // An object that is too large for an atomic is written in one turn. If its JSON is too large for a message, it comes as
@@ -71,6 +77,7 @@ awaitable<std::vector<any_ref>> open_rows(space const& in, object_type& type, bo
 struct importer {
     space const in;
     object_type& type;
+    std::string const how;
     space_body& body = *in.body();
     struct_shapes const shapes = shapes_of(body.types().registry, *type.ops);
     std::size_t created = 0, skipped = 0, empty = 0;
@@ -95,37 +102,76 @@ struct importer {
         field.clear();
     }
 
+    using trial_object = std::unique_ptr<object, void (*)(object*)>;
+    trial_object try_row(trial_host& host, boost::json::value const& row) {
+        trial_object trial(object::make(host, type, row.at(0).get_string()), object::destroy);
+        fill(row, [&](operation const& one) {
+            apply_as_declared(trial->fields(), trial->value(), one, &body.types().registry.kinds());
+        });
+        return trial;
+    }
+
+    void release_names(boost::json::value const& row, object& o) {
+        trial_host host(body);
+        auto const wanted = try_row(host, row);
+        for (auto const& m : o.made_by->members()) {
+            auto const in_object = [&](object& of) { return static_cast<char*>(of.value()) + m.offset; };
+            // Several empty fields with a default would all have that value.
+            if (m.rules && m.rules->is_unique && !m.type->has_default() &&
+                json_text(*m.type, in_object(o)) != json_text(*m.type, in_object(*wanted)))
+                m.type->erase(in_object(o));
+        }
+    }
+
+    /// Empties an object that exists.
+    void clear(object& o) {
+        if (!o.has_lives()) return body.turns().erase(o);
+        for (auto const& m : o.made_by->members())
+            if (auto* const field = static_cast<char*>(o.value()) + m.offset; m.id && !m.type->vacant(field))
+                m.type->erase(field); // erasing an empty one would also erase the earlier value that the row brings
+        if (o.undeclared)
+            for (auto const& other : *o.undeclared)
+                if (!is_own_field(*other.name)) other.type->erase(other.value);
+    }
+
+    bool takes(any_ref const& o) const { return how == "replace" || o.exists() == (how == "release"); }
+
+    void change(boost::json::value const& row, any_ref const& to, bool is_new) {
+        auto& o = *body.find(type, to.key());
+        if (how == "release") return release_names(row, o);
+        is_new ? o.begin_anew() : clear(o);
+        fill(row, [&](operation const& one) { to.change(one); });
+        rules::keep_if_empty(body, o);
+    }
+
     void check(std::size_t k, boost::json::value const& row, any_ref const& o) {
         constexpr std::size_t key_max = 512;
         constexpr std::size_t atomic_bytes = 2 << 20; // an atomic has room for that, and the schema
         std::string const key(row.at(0).get_string());
         if (key.empty() || key.size() > key_max) throw std::runtime_error("a key has 1 to 512 bytes");
         trial_host host(body);
-        std::unique_ptr<object, void (*)(object*)> const trial(object::make(host, type, key), object::destroy);
-        fill(row, [&](operation const& one) {
-            apply_as_declared(trial->fields(), trial->value(), one, &body.types().registry.kinds());
-        });
+        auto const trial = try_row(host, row);
         // A crash may keep only the first entries of a large turn. Such a part must not be skipped as if it were whole.
-        if (o.exists() && trial->fields().weigh(trial->value()) > atomic_bytes &&
+        if (how != "try" && o.exists() && trial->fields().weigh(trial->value()) > atomic_bytes &&
             o.json().size() < json_text(trial->fields(), trial->value()).size())
             throw std::runtime_error("the large object '" + key +
                                      "' exists, but has less than this row. If its node crashed during an import, "
                                      "erase it; otherwise delete the row");
-        if (!o.exists()) rules::add_names(k, *type.ops, trial->value(), names);
-        ++(o.exists() ? skipped : trial->live() || type.has_lives ? created : empty);
+        if (how != "try" && !o.exists()) rules::add_names(k, *type.ops, trial->value(), names);
+        ++(o.exists() ? skipped : trial->is_over() ? empty : created);
     }
 
     void write(boost::json::value const& row, any_ref const& o) {
-        bool const is_new = !o.exists();
-        auto const create = [&] { fill(row, [&](operation const& one) { o.change(one); }); };
+        bool const is_new = !o.exists(), is_taken = takes(o);
+        auto const create = [&] { change(row, o, is_new); };
         try {
-            if (is_new) in.atomic(create);
+            if (is_taken) in.atomic(create);
         } catch (boost::system::system_error const& e) {
             if (e.code() != node_errc::turn_too_large) throw;
             create(); // each change has just succeeded, so this does not stop halfway
             body.turns().seal();
         }
-        ++(!is_new ? skipped : o.exists() ? created : empty);
+        ++(!is_taken ? skipped : o.exists() ? created : empty);
     }
 };
 
@@ -142,14 +188,14 @@ struct ruled_import {
         while (all->next < all->rows.size() && all->problems.empty()) {
             auto const k = all->next++;
             auto const& o = all->opened[k];
-            auto const fill = [&] { to.fill(all->rows[k], [&](operation const& one) { o.change(one); }); };
-            rules::change const what{to.type.name, o.key(), fill, true, true};
             auto const wait_for_room = [&](auto done) { to.body.waits().for_room(done); };
             try {
                 if (to.body.overloaded()) co_await awaited(wait_for_room);
-                bool const is_new = !o.exists();
-                if (is_new) co_await rules::write(to.in, what);
-                ++(is_new ? to.created : to.skipped);
+                bool const is_new = !o.exists(), is_taken = to.takes(o);
+                auto const fill = [&] { to.change(all->rows[k], o, is_new); };
+                rules::change const what{to.type.name, o.key(), fill, is_new, true};
+                if (is_taken) co_await rules::write(to.in, what);
+                ++(is_taken ? to.created : to.skipped);
             } catch (std::runtime_error const& e) { all->problems[k] = text_of(e); }
         }
     }
@@ -159,7 +205,7 @@ std::string wrong_row(std::size_t row, std::string const& field, std::string con
     return json_text(boost::json::object{{"row", row}, {"field", field}, {"problem", problem}});
 }
 
-/// Stores a piece, and leaves a row without values. Or replaces the last part by the whole row. False if it is damaged.
+/// Stores a piece, and leaves null. Or replaces the last part by the whole row. False if it is damaged.
 bool join_pieces(boost::json::value& values) {
     auto const* const marked = values.get_object().if_contains("");
     if (!marked) return true;
@@ -169,7 +215,7 @@ bool join_pieces(boost::json::value& values) {
     auto const at = std::size_t(part->at(1).get_int64());
     if (part->back().is_string()) {
         add_row_piece(id, at, from_base64(part->back().get_string()).value_or(""));
-        values.emplace_object();
+        values = nullptr;
         return true;
     }
     auto const text = take_row_pieces(id);
@@ -189,20 +235,23 @@ boost::json::array read_rows(std::string const& text) {
         throw std::runtime_error("an import takes up to 1,000 rows, each a key and an object of at most 30 levels");
     for (auto& row : all.get_array())
         if (!join_pieces(row.at(1))) throw std::runtime_error("a part of a large row was lost on its way; try again");
-    return std::move(all.get_array());
+    auto& rows = all.get_array();
+    rows.erase(std::remove_if(rows.begin(), rows.end(), [](auto const& row) { return row.at(1).is_null(); }),
+               rows.end());
+    return std::move(rows);
 }
 } // namespace
 
 awaitable<std::string> import_rows(space in, import_request r) {
     co_await ready(in);
     refuse_if_late(in, r.arrived);
-    importer to{in, type_named(in, r.type)};
+    importer to{in, type_named(in, r.type), r.how};
     if (r.type.starts_with("dunlin") || in.name().starts_with("dunlin"))
         throw boost::system::system_error(node_errc::read_only);
     if (!in.synced())
         throw std::runtime_error(
             "this node has not caught up with the cluster, so it does not know which objects exist");
-    bool const writes = r.how == "write";
+    bool const writes = r.writes();
     auto const rows = read_rows(r.rows);
     auto opened = co_await open_rows(in, to.type, rows, writes);
     bool const has_rules = writes && to.type.has_lives;
@@ -230,9 +279,7 @@ awaitable<std::string> import_rows(space in, import_request r) {
     opened.clear();
     auto const taken = co_await rules::first_taken(in, *to.type.ops, to.names);
     if (taken) co_return wrong_row(taken->row, taken->field, "another object has this value of a unique field");
-    auto const save = [&body = to.body](auto done) {
-        body.waits().for_saving(dot(body.self(), body.known().applied()[body.self()]), done);
-    };
+    auto const save = [&body = to.body](auto done) { body.waits().for_saving(body.last_own_entry(), done); };
     if (writes && to.created) co_await awaited(save);
     co_return json_text(boost::json::object{{"created", to.created}, {"skipped", to.skipped}, {"empty", to.empty}});
 }

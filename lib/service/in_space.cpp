@@ -5,6 +5,7 @@
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
 #include "../rules.hpp"
+#include "../space/core/index/index_shape.hpp"
 #include "../space/core/schema/shapes.hpp"
 #include "../space/features/indexes.hpp"
 #include "../space/listing.hpp"
@@ -251,7 +252,7 @@ awaitable<index_page> query(space in, sharding::index_query r) {
 }
 
 awaitable<std::string> get(space in, object_request r) {
-    if (r.waits_for_sync) co_await ready(in);
+    if (r.waits_for_sync || in.body()->gossip().lacks_first_state()) co_await ready(in);
     auto& type = type_named(in, r.type);
     auto const load = [&](auto done) {
         in.body()->open(type, r.key, [body = in.body(), done](error_code ec, object* o) {
@@ -259,6 +260,15 @@ awaitable<std::string> get(space in, object_request r) {
         });
     };
     co_return co_await awaited<std::string>(load);
+}
+
+awaitable<std::string> get_selected(space in, selected_request r) {
+    auto const asked = sharding::index_query::read(r.query);
+    auto& type = declared_here(in, asked.index.type);
+    any_ref const o = co_await any_objects(in).open(type.name, r.key, use_awaitable);
+    in.body()->turns().try_seal();
+    auto const plan = plan_named(type, asked);
+    co_return o.exists() && is_selected(*in.body()->find(type, r.key), plan.shape, plan.range) ? o.json() : "null";
 }
 
 awaitable<std::string> change(space in, change_request r) {

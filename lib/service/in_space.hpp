@@ -14,6 +14,7 @@ awaitable<key_page> keys(space in, keys_request r);
 awaitable<std::size_t> count(space in, keys_request r);
 awaitable<index_page> query(space in, sharding::index_query r);
 awaitable<std::string> get(space in, object_request r);
+awaitable<std::string> get_selected(space in, selected_request r);
 awaitable<std::string> change(space in, change_request r);
 awaitable<std::string> erase(space in, erase_request r);
 awaitable<std::string> import_rows(space in, import_request r); // import.cpp

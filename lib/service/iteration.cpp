@@ -41,6 +41,9 @@ awaitable<void> next_by_query(space const& in, iteration const& asked, opened_ob
     auto const page = co_await in_space::query(in, r);
     if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
     to.objects = co_await open_rows(in, in_space::type_named(in, r.index.type), page.rows);
+    in.body()->turns().try_seal();
+    auto const query = in_space::query_named(in, r);
+    std::erase_if(to.objects, [&](pinned const& o) { return !query.selects(object_in(o)); });
     to.next.left = page.has_more() ? to.next.left - to.objects.size() : 0;
     if (!page.rows.empty()) to.next.row = page.rows.back();
 }

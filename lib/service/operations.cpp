@@ -42,6 +42,13 @@ awaitable<std::string> by_key(address in, char const* name, object_request r) {
     co_return value_in<std::string>(bytes);
 }
 
+awaitable<std::string> by_key_if_selected(address in, char const* name, selected_request r) {
+    auto const bytes = co_await sharding::unless_older(read_shard(in, shard_of(in, r.key), name, as_bytes(r)));
+    if (bytes) co_return value_in<std::string>(*bytes);
+    object_request const plain{index_query::read(r.query).index.type, r.key};
+    co_return co_await by_key(in, get.name, plain);
+}
+
 template <class Request> awaitable<std::string> by_key_once(address in, char const* name, Request r) {
     auto asking = sharding::call(in, shard_of(in, r.key), "dunlin.tool", as_words(in, name, r), change_patience);
     auto const bytes = co_await std::move(asking);
@@ -77,9 +84,9 @@ awaitable<std::string> each_row_by_key(address in, char const* name, import_requ
         questions[shard] = as_words(in, name, r);
     }
     try {
-        answers = co_await ask_each(in, "dunlin.tool", std::move(questions), r.how != "write");
+        answers = co_await ask_each(in, "dunlin.tool", std::move(questions), !r.writes());
     } catch (system_error const& e) {
-        if (r.how != "write") throw;
+        if (!r.writes()) throw;
         throw std::runtime_error("other shards may have taken their rows, but at one: " + text_of(e));
     }
     json::object sums{{"created", 0}, {"skipped", 0}, {"empty", 0}}, first_wrong;
@@ -151,8 +158,8 @@ awaitable<index_page> merged_by_value(address in, char const* name, index_query 
     co_return std::move(all.page);
 }
 
-awaitable<void> get_into(query_scope in, object_request r, std::shared_ptr<std::string> json) {
-    *json = co_await get(in, r);
+awaitable<void> get_into(query_scope in, selected_request r, std::shared_ptr<std::string> json) {
+    *json = co_await get_selected(in, r);
 }
 
 /// The objects are read after the rows, a good number at a time.
@@ -161,12 +168,13 @@ awaitable<index_page> rows_with_objects(query_scope in, index_query r) {
     auto rows = co_await query(in, r);
     auto const page = std::make_shared<index_page>(std::move(rows));
     auto& objects = page->objects;
+    auto const conditions = r.bytes();
     for (std::size_t bytes = 0; objects.size() < page->rows.size() && bytes <= in_space::page_bytes_max;) {
         auto const first = objects.size();
         objects.resize(std::min(first + objects_at_once, page->rows.size()));
         std::vector<awaitable<void>> reads;
         for (auto k = first; k < objects.size(); ++k)
-            reads.push_back(get_into(in, {r.index.type, page->rows[k].key}, {page, &objects[k]}));
+            reads.push_back(get_into(in, {page->rows[k].key, conditions}, {page, &objects[k]}));
         auto reading = sharding::run_together(in.executor(), std::move(reads));
         co_await std::move(reading);
         for (auto k = first; k < objects.size(); ++k) bytes += objects[k].size();
@@ -215,6 +223,7 @@ decltype(count) count{"dunlin.count", in_space::count, sum_of_all};
 decltype(query) query{"dunlin.rows", in_space::query, merged_by_value};
 decltype(query_objects) query_objects{"", objects_of_space, objects_of_shards};
 decltype(get) get{"dunlin.object", in_space::get, by_key};
+decltype(get_selected) get_selected{"dunlin.object#2", in_space::get_selected, by_key_if_selected};
 decltype(change) change{"set", in_space::change, by_key_once<change_request>};
 decltype(erase) erase{"erase", in_space::erase, by_key_once<erase_request>};
 decltype(import_rows) import_rows{"import", in_space::import_rows, each_row_by_key};
@@ -320,8 +329,10 @@ void offer_operations(sharding::offers& to) {
         });
     };
     std::apply([&](auto const&... read) { (offer(read), ...); },
-               std::tie(types, fields, usage, keys, count, query, get));
-    to.functions.insert({{"dunlin.tool", answer_words}, {"dunlin.reach", answer_reach}});
+               std::tie(types, fields, usage, keys, count, query, get, get_selected));
+    to.functions.insert({{"dunlin.tool", answer_words},
+                         {"dunlin.reach", answer_reach},
+                         {sharding::copies_function, sharding::answer_copies}});
     to.streams.insert({{"dunlin.pages", stream_pages}, {"dunlin.changes", stream_changes}});
 }
 

@@ -55,6 +55,10 @@ struct object_request {
     bool waits_for_sync = true;
     auto sent() { return std::tie(type, key); }
 };
+struct selected_request {
+    std::string key, query; // index_query::bytes()
+    auto sent() { return std::tie(key, query); }
+};
 struct change_request {
     std::string type, key, operations; // see crdt/type/operation.hpp
     std::string words;                 // a JSON list with the text of each value, for a field that takes only a string
@@ -67,8 +71,9 @@ struct erase_request {
     auto sent() { return std::tie(type, key); }
 };
 struct import_request {
-    std::string type, how, rows; // how: "check" or "write"
+    std::string type, how, rows; // see import.cpp
     arrival arrived{};
+    bool writes() const { return how == "write" || how == "replace" || how == "release"; }
     auto sent() { return std::tie(type, how, rows); }
 };
 struct watch_request {
@@ -85,6 +90,7 @@ extern operation_of<std::size_t, keys_request> const count;
 extern operation_of<index_page, sharding::index_query> const query;
 extern operation_of<index_page, sharding::index_query> const query_objects; // the same, with index_page::objects
 extern operation_of<std::string, object_request> const get;                 // the object, or null
+extern operation_of<std::string, selected_request> const get_selected;      // null also if it fails the conditions
 extern operation_of<std::string, change_request> const change;              // the object, when the change is saved
 extern operation_of<std::string, erase_request> const erase;                // {"erased":1}, or 0 if there was none
 extern operation_of<std::string, import_request> const import_rows;         // see import.cpp

@@ -109,6 +109,15 @@ awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string f
         }
 }
 
+awaitable<std::optional<std::string>> unless_older(awaitable<std::string> calling) {
+    try {
+        co_return co_await std::move(calling);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != node_errc::older_member) throw;
+    }
+    co_return std::nullopt;
+}
+
 bool has_only_new_holders(address const& in) {
     std::size_t shards = 0;
     for (auto const& [holder, some] : shards_by_holder(in)) shards += some.size();

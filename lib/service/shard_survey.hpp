@@ -16,6 +16,9 @@ awaitable<void> run_together(any_io_executor executor, std::vector<awaitable<voi
 /// Calls a function that changes nothing.
 awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments);
 
+/// For the call of a function whose name ends with "#2". Nothing if it has not run, because its holder has release 0.4.
+awaitable<std::optional<std::string>> unless_older(awaitable<std::string> calling);
+
 /// False if a shard may be answered by a node of release 0.3.
 bool has_only_new_holders(address const& in);
 

@@ -55,6 +55,34 @@ awaitable<void> reach_in_shards(address in, std::vector<std::string> tokens, std
     }
 }
 
+awaitable<bool> await_copies(address in, std::string key, std::string token, std::size_t count,
+                             std::chrono::milliseconds deadline, bool is_the_callers) {
+    auto const shard = shard_of(in, key);
+    auto const change = change_token::read(token, space_of_shard(in.name, shard));
+    if (!change) throw boost::system::system_error(node_errc::bad_token);
+    std::optional<node_id> writer = change->writer.node;
+    if (!std::ranges::count(serving_holders(in, shard), *writer)) writer.reset();
+    if (!writer && !is_the_callers) co_return false;
+    auto const arguments = encoded(token, count, deadline.count(), is_the_callers);
+    co_await call_at(writer, in, shard, copies_function, arguments, deadline + std::chrono::seconds(1));
+    co_return true;
+}
+
+awaitable<std::string> answer_copies(space here, std::string arguments) {
+    auto const asked = decoded<std::string, std::size_t, std::int64_t, bool>(arguments);
+    auto& body = *here.body();
+    auto const& context = body.context();
+    auto const end =
+        context.now() + std::chrono::milliseconds(std::clamp<std::int64_t>(std::get<2>(asked), 0, INT32_MAX));
+    co_await here.reach(std::get<0>(asked), end - context.now(), boost::asio::use_awaitable);
+    auto const change = change_token::read(std::get<0>(asked), here.name());
+    if (!change || body.known().closed().contains(change->writer)) co_return std::string(); // all holders have it
+    auto const count = std::min(std::get<1>(asked), std::get<3>(asked) ? SIZE_MAX : context.setup.copies_max);
+    receipt const made(here.body(), dot(body.table().find(change->writer), change->number));
+    co_await made.copies(count, end - context.now(), boost::asio::use_awaitable);
+    co_return std::string();
+}
+
 /// A change that no holder has is lost, so its token goes too. Otherwise it would delay each later write.
 awaitable<std::vector<std::string>> shortened(address in, std::vector<std::string> tokens) {
     constexpr std::size_t long_list = 32, newest = 16, tokens_max = 60;

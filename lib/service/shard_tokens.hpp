@@ -11,6 +11,14 @@ namespace dunlin::sharding {
 /// Waits until the holder that takes the calls of this node has each change. Throws bad_token or timed_out.
 awaitable<void> reach_in_shards(address in, std::vector<std::string> tokens, std::chrono::milliseconds deadline);
 
+/// Waits until `count` disks have a change in the shard of `key`. The change of another caller is left out while its
+/// writer takes no calls, and needs no more copies than the space keeps. Returns false if it was left out.
+awaitable<bool> await_copies(address in, std::string key, std::string token, std::size_t count,
+                             std::chrono::milliseconds deadline, bool is_the_callers);
+/// The function at the holder.
+inline constexpr char const* copies_function = "dunlin.copies#2";
+awaitable<std::string> answer_copies(space here, std::string arguments);
+
 /// Returns a long list without the older tokens that have become needless. The oldest token comes first. Throws
 /// overloaded if too many remain.
 awaitable<std::vector<std::string>> shortened(address in, std::vector<std::string> tokens);

@@ -280,6 +280,9 @@ void call_router::take_answer(peer from, call_message m) {
     }
     if (m.kind == call_message::busy) return finish(m.id, node_errc::shard_busy, {});
     if (m.kind != call_message::not_here) return finish(m.id, m.error, std::move(m.payload));
+    // Release 0.4 refuses a function that it lacks with these words. The caller can then use the earlier function.
+    if (m.payload.starts_with("a holder has no function") && it->second.request.function.ends_with("#2"))
+        return finish(m.id, node_errc::older_member, {});
     take_back(it->second);
     it->second.refused.insert(from);
     it->second.reason = std::move(m.payload);
@@ -452,6 +455,9 @@ void call_router::run(peer from, call_message m) {
     if (!deadline) return refuse("the call has reached a holder too late");
     auto const executor = keeper->executor_of(m.shard);
     auto code = code_for(*keeper, m.function, name, executor);
+    if (!code && m.function.ends_with("#2")) // not with the words that take_answer() looks for
+        return refuse("the program of a holder has no function '" +
+                      printable(m.function.substr(0, m.function.size() - 2)) + "'");
     if (!code) return refuse("a holder has no function '" + printable(m.function) + "'");
     if (running_.size() - streams_ >= calls_max || streams_ >= streams_max)
         return send(from, {call_message::busy, m.id});

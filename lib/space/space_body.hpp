@@ -76,6 +76,11 @@ public:
     replication& machine() { return gossip_.machine(); }
     space_waits& waits() { return features_.waits; }
     std::uint64_t seal() { return turns_.seal(); }
+    /// Null if this run has made none.
+    dot last_own_entry() const {
+        auto const number = known()[self()].number;
+        return number ? dot(self(), number) : dot();
+    }
     object_type* find_type(std::string_view name) const { return types_.registry.find(name); }
     object* find(object_type& type, std::string_view key) { return objects_.find(type, key); }
     void open(object_type& type, std::string key, open_handler h) { objects_.open(type, std::move(key), std::move(h)); }
@@ -130,7 +135,7 @@ public:
     void take_in_turn(object& o) override { turns_.take_in_turn(o); }
     bool may_begin_anew(object& o) const override { return turns_.may_begin_anew(o); }
     writers& table() override { return context_.table; }
-    std::int64_t now_ms() const override { return context_.now_ms(); }
+    std::int64_t now_ms() const override { return turns_.now_ms(); }
     void rights_changed(object& o) override;
     std::int64_t lease_ms(std::uint32_t writer, std::uint64_t stamp) const override;
     void announced() override;

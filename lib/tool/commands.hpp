@@ -42,6 +42,8 @@ command status, quick_status, schema, begin_backup, read_backup, purge, release,
     retry_job;
 // query_commands.cpp
 command query_objects, drop_index, check_indexes;
+// rule_commands.cpp
+command list_rules, check_field, check_values;
 // shard_commands.cpp
 command show_shards, drain, refound, list_sharded, change_sharded, set_copies;
 

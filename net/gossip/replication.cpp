@@ -227,7 +227,9 @@ void replication::on(peer& p, word::push& w, instant now, actions& out) {
 }
 
 void replication::check_synced(peer const& p, actions& out) {
-    if (!synced_ && p.heard && p.synced && !lacks(p)) become_synced(out);
+    if (synced_ || !p.heard || !p.synced) return;
+    if (lacks(p) && is_new_copy_) first_sources_.insert(p.node);
+    if (!lacks(p) && can_vouch(p)) become_synced(out);
 }
 
 void replication::become_synced(actions& out) {
@@ -262,7 +264,7 @@ void replication::ask(instant now, chance& random, actions& out) {
     quiet_rounds_ = has_work ? 0 : std::min(quiet_rounds_ + 1, quiet_after + doublings_max);
     // If all nodes start together, no peer says that it is synced. Then this node is synced once it has all entries of
     // its peers.
-    if (!synced_ && !peers_.empty() && now >= first_peer_ + every &&
+    if (!synced_ && first_sources_.empty() && !misses_peer_ && !peers_.empty() && now >= first_peer_ + every &&
         std::all_of(peers_.begin(), peers_.end(), [&](auto& p) { return p.heard && !lacks(p); }))
         become_synced(out);
     refill(now, out);

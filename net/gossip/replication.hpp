@@ -296,7 +296,8 @@ class replication {
     instant next_pull_{}, heads_due_{}, first_peer_{}, push_due_{};
     instant patient_until_{};   // until then, what is missing is expected by a push
     unsigned quiet_rounds_ = 0; // digests since the last news
-    bool started_ = false, synced_ = false, wanted_ = false;
+    bool started_ = false, synced_ = false, wanted_ = false, is_new_copy_ = false, misses_peer_ = false;
+    std::set<node_id> first_sources_;
     bool is_whole_ = false, seeks_whole_peer_ = false;
     bool is_refusing_ = false; // see refuse_entries()
     std::uint64_t last_request_ = 0;
@@ -377,6 +378,14 @@ public:
     /// no rights go to a node that is gone.
     bool is_near(node_id const& node) const;
     bool synced() const { return synced_; }
+    /// For a copy that has never been synced, also in earlier runs.
+    void set_new_copy() { is_new_copy_ = true; }
+    /// The synced nodes that had entries which such a copy lacked. Only they can tell that it has caught up, because
+    /// another peer may be as empty.
+    std::set<node_id>& first_sources() { return first_sources_; }
+    std::set<node_id> const& first_sources() const { return first_sources_; }
+    /// While this is set, it is not enough to have all entries of peers that are not synced themselves.
+    void miss_peer(bool is_missed) { misses_peer_ = is_missed; }
     /// Marks the space as synced. This is for a node that has no peer to ask.
     void set_synced() { synced_ = true; }
     /// Like set_synced(), but reports event::synced.
@@ -465,6 +474,9 @@ private:
     void pull_from(peer& p, instant now, actions& out);
     void take_state_from(peer& p, instant now, actions& out);
     void ask_for_piece(peer& p, actions& out);
+    bool can_vouch(peer const& p) const {
+        return p.synced && (first_sources_.empty() || first_sources_.contains(p.node));
+    }
     void check_synced(peer const& p, actions& out);
     void expire(instant now, actions& out);
     std::uint64_t durable_digest() const { return copies_.digest(space_.durable()); }

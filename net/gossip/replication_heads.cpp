@@ -19,7 +19,7 @@ void replication::on(peer& p, word::digest& w, instant, actions& out) {
 void replication::on(peer& p, word::same& w, instant, actions& out) {
     p.synced = w.synced;
     if (p.asked) --p.asked;
-    if (w.synced) become_synced(out);
+    if (can_vouch(p)) become_synced(out);
     if (!p.asked && p.digest_sent == space_.known().digest()) {
         confirmed_.hear(p.node, space_.known().applied());
         p.unknown_more = false;

@@ -12,9 +12,7 @@ from ._dispatcher import log
 from ._errors import error
 from ._forms import CounterForm, TextForm
 from ._object import Object, classes, declare_followers, type_of
-from ._query import Objects, Source
-from ._space import Space
-from ._waiting import wait
+from ._waiting import Steps, wait
 
 _SPACE = "dunlin.space"  # in the file of check_classes(), it stands among the fields of a sharded class
 _VALUES = {"s": "str", "i": "int", "u": "UInt", "d": "float", "b": "bool", "n": "Decimal", "y": "bytes"}
@@ -89,8 +87,15 @@ def _moved(cls: type[Object], before: str) -> str:
     now = _space_of(cls)
     return (
         f"'{cls.__name__}' is in the space '{now}' now, so its objects in '{before}' are hidden. "
-        f"Run `dunlin copy ADDRESS {cls._name} --from {before} --to {now}`, and then erase the old ones"
+        f"Run `dunlin copy ADDRESS {cls._name} --from {before} --to {now}`, and then erase the old ones. "
+        "If you have copied them before, only erase them: a second copy would bring erased objects back"
     )
+
+
+def _count(space: _native.Space, name: str) -> Steps[int]:
+    """A query would declare the class there, and cascades would then take the old objects for living parents."""
+    count: int = yield space.count_stored(name)
+    return count
 
 
 def look_at_stored(node: _native.Node) -> None:
@@ -101,7 +106,7 @@ def look_at_stored(node: _native.Node) -> None:
         if (cls := known.get(name)) and cls._dunlin_erase_wins and not cls._dunlin_sharded:
             space.declare(type_of(cls))
             declare_followers(cls, space)
-        if cls and cls._dunlin_sharded and wait(Objects(Source(cls, Space(space)._get))._count()):
+        if cls and cls._dunlin_sharded and not space.lacks_data() and wait(_count(space, name)):
             log.warning("%s", _moved(cls, "main"))
     for one in _hidden(stored, known):
         if one.successor and (one.field or all(cls._name != one.of for cls in classes)):

@@ -197,7 +197,9 @@ class ValueForm(Form):
         self.codec = codec
         self.watched = watched = Watched(codec, default)
         self._default = None if default is None else _native.as_json(codec.kind, _native.encode(codec.kind, default))
-        super().__init__(name, lambda field: watched.from_native(field.get()))
+        # The C++ half knows no default for an element, so only the state tells an empty one from a stored zero.
+        needs_state = default is None and codec.needs_default and codec.empty is not None
+        super().__init__(name, lambda field: watched.from_native(field.state() if needs_state else field.get()))
 
     def declaration(self) -> str:
         return super().declaration() + ("" if self._default is None else f" = {self._default}")

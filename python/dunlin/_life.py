@@ -17,6 +17,8 @@ from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
 from ._gathering import gather
 from ._hosts import Hosts
+from ._shard_changes import ShardChanges
+from ._slots import Slot
 from ._stand_ins import StandIns, leave_stage
 from ._waiting import Lasting, Pause, Steps, only, steady_time, wait
 from ._wording import STOPPED
@@ -60,10 +62,33 @@ def _meet_server(node: _native.Node, join: str, seconds: float) -> Steps[None]:
         )
 
 
+def _meet_workers(node: _native.Node, slot: Slot, seconds: float) -> Steps[None]:
+    """A large copy goes on after the start. The node then lets each read wait for it."""
+    main, until = node.space("main"), steady_time() + _WAIT_FOR_DATA
+    yield from _sync(node, seconds)
+    while not (main.lacks_data() or main.is_synced()):
+        if steady_time() > until:
+            raise error(
+                "timed_out",
+                f"other processes have the data of '{slot.file().parent}', and none of them answers; if they run in "
+                "another container, let both containers share one network, or give each its own folder and use `join`",
+            )
+        yield Pause(0.01)
+
+
+def _unmark_when_synced(node: _native.Node, slot: Slot, dispatcher: Dispatcher) -> None:
+    if node.space("main").is_synced():
+        slot.path("new").unlink(missing_ok=True)
+    else:
+        dispatcher.call_later(1, lambda: _unmark_when_synced(node, slot, dispatcher))
+
+
 class Life:
     def __init__(self, texts: dict[str, str], numbers: dict[str, float], workers: int | None) -> None:
         self.node: _native.Node | None = None
         self.spaces = {"main"}
+        self.sharded: dict[str, Part[_native.Sharded]] = {}
+        self.shard_changes = ShardChanges()
         self.after_start: Callable[[_native.Node], None] = lambda _: None
         self._texts = texts
         self._numbers = numbers
@@ -247,9 +272,9 @@ class Life:
         folder.admit_next()
         stand_ins.follow(dispatcher)
         if slot and slot.path("new").exists():
-            patience = 0 if folder.is_first else self._numbers.get("sync_deadline", _WAIT_FOR_DATA)
-            if wait(_sync(node, patience)):
-                slot.path("new").unlink()
+            if not folder.is_first:
+                wait(_meet_workers(node, slot, self._numbers.get("sync_deadline", _WAIT_FOR_DATA)))
+            _unmark_when_synced(node, slot, dispatcher)
 
     def _make_stand_in(
         self, loop: asyncio.AbstractEventLoop | None, texts: dict[str, str]
@@ -275,6 +300,7 @@ class Life:
         if self in _running_here():
             _running_here().remove(self)
         self.node = self._dispatcher = self._stand_ins = None
+        self.shard_changes = ShardChanges()
 
 
 class Part(Generic[N]):

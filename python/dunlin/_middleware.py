@@ -13,6 +13,7 @@ from ._board import TOKEN_LIFE, Board
 from ._dispatcher import log
 from ._errors import Error, TimedOut
 from ._node import Node
+from ._shard_changes import begin_request
 from ._waiting import Lasting, Steps, await_, wait
 
 _SAVE_WITHIN = 30
@@ -54,7 +55,8 @@ class _Middleware:
 
     def _begin(self, header: str, cookies: str) -> Steps[_Begun]:
         """Without a token, it does not start the node: a probe must get its answer, and a start catches up anyway."""
-        cookie = self._cookie.search(cookies)
+        begin_request()
+        header, cookie = header.partition(".")[0], self._cookie.search(cookies)
         tokens = {token for token in (header, cookie and cookie[1]) if token and re.fullmatch(_TOKEN, token)}
         if not (tokens or self._life.node):
             return _Begun("", drops_cookie=False)

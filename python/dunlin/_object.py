@@ -13,7 +13,7 @@ from ._caller import warn
 from ._collections import List, Map, Set
 from ._declarations import NO_DEFAULT, Declared, rules_of, target_of
 from ._dispatcher import log
-from ._errors import FIELD_NAMES, error
+from ._errors import FIELD_NAMES, NotFound, error
 from ._fields import BoundedCounter, Expiry, Text
 from ._forms import (
     BoundedCounterForm,
@@ -220,7 +220,10 @@ class Object(View, metaclass=_WithoutDict):
         return dict(iter(self))  # dict(self) would call a field that is named `keys`
 
     def __repr__(self) -> str:
-        return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in self)})"
+        try:
+            return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in self)})"
+        except NotFound:
+            return f"<{type(self).__name__} {key(self)!r}, which is gone>"
 
 
 def type_of(cls: type[Object]) -> _native.Type:

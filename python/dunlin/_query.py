@@ -67,7 +67,7 @@ class Rows(list[Row]):
 
 
 class Page(list[T]):
-    """Snapshots of the objects of some rows. An object that was erased since its row was read is left out."""
+    """Snapshots of the objects of some rows. One that is gone by now, or no longer meets the conditions, is left out."""
 
     rows: Rows
     """The rows that the objects come from."""
@@ -202,8 +202,9 @@ class _Selection(Generic[T]):
         return read
 
     def _snapshots(self, keys: list[str]) -> Steps[list[T]]:
-        found = yield from _rules.load(self._source.cls, (yield from self._source.scope()), keys)
-        return list(found.values())
+        scope = yield from self._source.scope()
+        fields: list[_native.Field] = yield (yield from self._make()).load(list(dict.fromkeys(keys)))
+        return [_rules.object_of(self._source.cls, scope, field) for field in fields]
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         name = f"{field}__{how}" if how else field

@@ -1,5 +1,6 @@
 """Receipts, and the atomics that give them."""
 
+import math
 import sys
 import threading
 from types import FrameType, TracebackType
@@ -9,7 +10,17 @@ from . import _native
 from ._arguments import Duration, count_of, seconds
 from ._errors import error
 from ._life import running_loop
-from ._waiting import Lasting, Steps, await_, may_block_thread, twins, wait, wait_for
+from ._shard_changes import ShardChanges
+from ._waiting import (
+    Lasting,
+    Steps,
+    await_,
+    may_block_thread,
+    steady_time,
+    twins,
+    wait,
+    wait_for,
+)
 
 
 class Receipt:
@@ -56,9 +67,42 @@ class Receipt:
 
     def _copies(self, count: int, timeout: Duration | None = 5) -> Steps[None]:
         """Waits until the changes are on `count` disks. After `timeout` seconds it raises TimedOut, and they stay."""
-        yield self._made().copies(count_of(count, "count"), None if timeout is None else seconds(timeout))
+        return self._on_disks(count_of(count, "count"), None if timeout is None else seconds(timeout))
+
+    def _on_disks(self, count: int, timeout: float | None) -> Steps[None]:
+        yield self._made().copies(count, timeout)
 
     copies, acopies = twins(_copies)
+
+
+class ReceiptWithShards(Receipt):
+    """For `main` and the sharded classes. In a method, `here` is the receipt of its shard."""
+
+    def __init__(self, main: _native.Receipt, here: _native.Receipt | None, changes: ShardChanges) -> None:
+        super().__init__(main)
+        self._parts = [Receipt(one) for one in (main, here) if one is not None]
+        self._changes = changes
+        self._own = changes.own_places()
+
+    @property
+    def token(self) -> str:
+        """That of `main`, and those of shards, separated by dots."""
+        main, *others = [part.token for part in self._parts] + self._changes.tokens(self._own)
+        return ".".join([main, *filter(None, others)])
+
+    def saved(self, timeout: Duration | None = None) -> None:
+        for part in self._parts:
+            part.saved(timeout)
+
+    def _saved(self, timeout: Duration | None) -> Steps[None]:
+        for part in self._parts:
+            yield from part._saved(timeout)
+
+    def _on_disks(self, count: int, timeout: float | None) -> Steps[None]:
+        until = steady_time() + (math.inf if timeout is None else timeout)
+        for part in self._parts:
+            yield from part._on_disks(count, None if timeout is None else max(until - steady_time(), 0))
+        yield from self._changes.copies(self._own, count, until)
 
 
 def _scope_of_dependency() -> Any:

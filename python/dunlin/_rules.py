@@ -1,10 +1,12 @@
 """Rules: create, get, update and erase, in a space or at a holder. lib/rules/ does the work."""
 
+import re
 from collections.abc import Iterable
 from typing import Any, TypeAlias, TypeVar
 
 from . import _native
 from ._arguments import shown, text
+from ._caller import warn
 from ._declarations import NO_DEFAULT
 from ._errors import error
 from ._forms import BoundedCounterForm
@@ -16,6 +18,7 @@ from ._waiting import Steps
 
 T = TypeVar("T", bound=Object)
 Scope: TypeAlias = _native.Space | _native.Sharded
+_COUNTS = re.compile(r"(indexed<|map<.*[ ,])?(bounded_)?counter>*")
 
 
 def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
@@ -41,10 +44,29 @@ def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
     return states
 
 
-def _write(cls: type[T], scope: Scope, name: str, how: str, values: dict[str, object]) -> Steps[T]:
-    call = type_of(cls), name, how, _states(cls, values)
-    field = _native.write_now(scope, *call) if isinstance(scope, _native.Space) else None
-    return object_of(cls, scope, field or (yield _native.write(scope, *call)))
+def life_of(of: Object) -> int | None:
+    """None for an object from `open`, which stands for its key."""
+    return _native.life(of._field) if isinstance(of._field, _native.Field) else None
+
+
+def _write(cls: type[T], scope: Scope, name: str, how: str, values: dict[str, object], life: int | None) -> Steps[T]:
+    call = type_of(cls), name, how, _states(cls, values), life
+    if isinstance(scope, _native.Space):
+        return object_of(cls, scope, _native.write_now(scope, *call) or (yield _native.write(scope, *call)))
+    field, token, is_spread = yield _native.write(scope, *call)
+    cls._dunlin_sharded._note_change(scope, field.key(), token, is_spread)
+    return object_of(cls, scope, field)
+
+
+def _warn_of_first_counts(cls: type[Object], values: dict[str, object]) -> None:
+    for field, value in values.items():
+        form = cls._forms.get(field)
+        if form and _COUNTS.fullmatch(form.name) and value:
+            other = "claim the key first" if isinstance(form, BoundedCounterForm) else "give the class erase_wins=True"
+            warn(
+                f"create() gives the counter '{cls.__name__}.{field}' a first value. If two processes create the same "
+                f"key at once, their values add up; leave out the key, or {other}"
+            )
 
 
 def create(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
@@ -57,23 +79,26 @@ def create(cls: type[T], scope: Scope, name: str | None, values: dict[str, objec
     for field, declared in cls._dunlin_declared.items():
         if field not in values and (declared.default_factory or declared.default is not NO_DEFAULT):
             values[field] = declared.default_factory() if declared.default_factory else declared.default
-    return _write(cls, scope, name or "", "create", values)
+    if name and not cls._dunlin_erase_wins:
+        _warn_of_first_counts(cls, values)
+    return _write(cls, scope, name or "", "create", values, None)
 
 
 def update(of: T, scope: Scope, values: dict[str, object]) -> Steps[T]:
     for name in values:
         if isinstance(of._forms.get(name), BoundedCounterForm):
             raise TypeError(f"update() cannot set the BoundedCounter '{name}'; use deposit() and spend()")
-    return _write(type(of), scope, key(of), "update", values)
+    return _write(type(of), scope, key(of), "update", values, life_of(of))
 
 
 def erase_stored(of: Object, scope: Scope) -> Steps[None]:
     kind, name = type_of(type(of)), key(of)
     if isinstance(scope, _native.Sharded):
-        yield _native.write(scope, kind, name, "erase", {})
+        yield from _write(type(of), scope, name, "erase", {}, life_of(of))
     else:
         declare_followers(type(of), scope)
-        erase(object_of(type(of), scope, scope.local(kind, name) or (yield scope.open(kind, name))))
+        field = scope.local(kind, name) or (yield scope.open(kind, name))
+        erase(object_of(type(of), scope, _native.tied(field, life_of(of))))
 
 
 def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
@@ -86,6 +111,7 @@ def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object])
         require(name, str)
         name = name.encode(errors="backslashreplace").decode()
         field = scope.local(kind, name) if name and isinstance(scope, _native.Space) else None
+        field = field and _native.tied(field, None)
         if field and not field.exists():
             raise error("not_found", f"{cls._name} {name!r:.80}: there is no such object")
         return object_of(cls, scope, field or (yield _native.get_by_key(scope, kind, name)))
@@ -96,6 +122,14 @@ def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object])
     if not (form.codec and form.rules.startswith(" unique")):
         raise error("bad_call", f"'{cls.__name__}.{by}' is no Unique field; use all({cls.__name__}).where({by}=...)")
     return object_of(cls, scope, (yield _native.get_by_value(scope, kind, by, form.codec.sought(value))))
+
+
+def get_same(cls: type[T], scope: Scope, name: str, life: int | None) -> Steps[T]:
+    """Like `get`, but not for a later object of the key."""
+    field = _native.tied((yield from get(cls, scope, name, {}))._field, life)
+    if not field.exists():
+        raise error("not_found", f"{cls._name} {name!r:.80}: this object was erased, and another one has its key now")
+    return object_of(cls, scope, field)
 
 
 def load(cls: type[T], scope: Scope, keys: Iterable[str]) -> Steps[dict[str, T]]:

@@ -9,12 +9,13 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from . import _native
 from ._arguments import Duration, require_function, seconds, text
-from ._dispatcher import Dispatcher, Handler
+from ._dispatcher import Dispatcher, Handler, log
 from ._errors import Error, error
 from ._life import Life, Part, running_loop
 from ._object import Object, hints_of, is_snapshot, key, type_of
 from ._origins import origin
 from ._query import Objects, Source
+from ._rules import get_same, life_of
 from ._space import Space
 from ._values import Codec, Reader, codec_of
 from ._waiting import Steps, await_, twins, wait
@@ -111,7 +112,7 @@ class ShardFunction(Generic[P, R]):
         bound.apply_defaults()
         data, key = _encoded(self._arguments, bound.args), text(bound.args[0], "key")
         answer = yield (yield from self._part.get()).call(self._name, key, data, self._timeout)
-        return typing.cast(R, next(iter(_decoded(self._result, answer)), None))
+        return typing.cast(R, None if answer is None else next(iter(_decoded(self._result, answer)), None))
 
 
 class _RemoteMethod:
@@ -129,48 +130,89 @@ class _RemoteMethod:
         except TypeError as problem:
             raise error("bad_struct", f"the method '{code.__name__}' of '{cls.__name__}': {problem}") from None
 
-        def plain(here: Space, key: str, arguments: bytes) -> bytes:
-            try:
-                with here._as_shard_of_method():
-                    result = code(here.get(cls, key), **self._values(arguments))
-                return wait(self._answer(here, result))
-            except Error as failure:
-                return _encoded(_FAILURE, [failure.code or "call_failed", str(failure)])
+        self._sharded = sharded
+        self._function = self._offer(cls, code, for_older=False)
+        self._older_function = self._offer(cls, code, for_older=True)
 
-        async def coroutine(here: Space, key: str, arguments: bytes) -> bytes:
+    def _offer(self, cls: type[Object], code: Callable[..., Any], *, for_older: bool) -> ShardFunction[..., Any]:
+        """Release 0.4 sends only the arguments, without the life, and reads only the outcome, without the token."""
+
+        def find(here: Space, key: str, sent: bytes) -> Steps[tuple[Object, dict[str, object]]]:
+            life, arguments = ("", sent) if for_older else _decoded(_CALL, sent)
+            return (yield from get_same(cls, here._now(), key, int(life) if life else None)), self._values(arguments)
+
+        def answer(here: Space, outcome: bytes) -> Steps[bytes]:
+            """A method that has failed may have made changes too."""
+            receipt = here._now().seal()
+            yield receipt.saved()
+            is_spread = yield _native.spread(here._now())
+            return outcome if for_older else _encoded(_ANSWER, [outcome, receipt.token(), is_spread])
+
+        def plain(here: Space, key: str, sent: bytes) -> bytes:
             try:
                 with here._as_shard_of_method():
-                    result = await code(await here.aget(cls, key), **self._values(arguments))
-                return await await_(self._answer(here, result))
+                    found, arguments = wait(find(here, key, sent))
+                    outcome = self._success(code(found, **arguments))
+            except Exception as failure:  # noqa: BLE001
+                outcome = _failure(failure)
+            try:
+                return wait(answer(here, outcome))
             except Error as failure:
-                return _encoded(_FAILURE, [failure.code or "call_failed", str(failure)])
+                return _unsaved(failure, for_older=for_older)
+
+        async def coroutine(here: Space, key: str, sent: bytes) -> bytes:
+            try:
+                with here._as_shard_of_method():
+                    found, arguments = await await_(find(here, key, sent))
+                    outcome = self._success(await code(found, **arguments))
+            except Exception as failure:  # noqa: BLE001
+                outcome = _failure(failure)
+            try:
+                return await await_(answer(here, outcome))
+            except Error as failure:
+                return _unsaved(failure, for_older=for_older)
 
         runner: Callable[..., Any] = coroutine if inspect.iscoroutinefunction(code) else plain
-        runner.__name__ = f"{cls._name}.{code.__name__}"
-        self._function = sharded.function(runner)
+        runner.__name__ = f"{cls._name}.{code.__name__}{'' if for_older else '#2'}"
+        return self._sharded.function(runner)
 
     def call(self, of: Object, arguments: tuple[object, ...], named: dict[str, object]) -> Steps[Any]:
         bound = self._signature.bind(*arguments, **named)
         bound.apply_defaults()
         data = _encoded(list(self._arguments.values()), list(bound.arguments.values()))
-        answer = yield from self._function._call(key(of), data)
-        if answer.startswith(b"s"):
-            raise error(*_decoded(_FAILURE, answer))
-        return next(iter(_decoded(self._result, answer[1:])), None)
+        answer = yield from self._function._call(key(of), _encoded(_CALL, [str(life_of(of)), data]))
+        if answer is None:
+            outcome = yield from self._older_function._call(key(of), data)
+        else:
+            outcome, token, is_spread = _decoded(_ANSWER, answer)
+            self._sharded._note_change((yield from self._sharded._scope()), key(of), token, is_spread)
+        if outcome.startswith(b"s"):
+            raise error(*_decoded(_FAILURE, outcome))
+        return next(iter(_decoded(self._result, outcome[1:])), None)
+
+    def _success(self, result: object) -> bytes:
+        return b"=" + _encoded(self._result, [result] if self._result else [])
 
     def _values(self, data: bytes) -> dict[str, object]:
         return dict(zip(self._arguments, _decoded(list(self._arguments.values()), data), strict=True))
 
-    def _answer(self, here: Space, result: object) -> Steps[bytes]:
-        data = b"=" + _encoded(self._result, [result] if self._result else [])
-        shard = here._now()
-        yield shard.seal().saved()
-        yield _native.spread(shard)
-        return data
+
+def _failure(raised: Exception) -> bytes:
+    if isinstance(raised, Error):
+        return _encoded(_FAILURE, [raised.code or "call_failed", str(raised)])
+    log.debug("a method has failed", exc_info=raised)
+    reason = f"{type(raised).__name__}: {raised}"[:1000].encode(errors="replace").decode()
+    return _encoded(_FAILURE, ["call_failed", f"{reason}: the method has failed at the holder of its shard"])
+
+
+def _unsaved(raised: Error, *, for_older: bool) -> bytes:
+    return _failure(raised) if for_older else _encoded(_ANSWER, [_failure(raised), "", True])
 
 
 _VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD, inspect.Parameter.POSITIONAL_ONLY)
 _FAILURE = [codec_of(str)] * 2  # the code and the text
+_CALL = [codec_of(str), codec_of(bytes)]  # the life and the arguments
+_ANSWER = [codec_of(bytes), codec_of(str), codec_of(bool)]  # the outcome, the token, and whether all holders have it
 
 
 def method(code: F) -> F:
@@ -182,7 +224,7 @@ def method(code: F) -> F:
     remotes: dict[type, _RemoteMethod] = {}
 
     def stored(of: Object) -> Steps[Object]:
-        return Space(origin(of)[0])._find(type(of), key(of), {})
+        return get_same(type(of), origin(of)[0], key(of), life_of(of))
 
     def plain(self: Object, *arguments: object, **named: object) -> Any:
         if not is_snapshot(self):
@@ -210,6 +252,7 @@ class Sharded:
         self._name = name
         self._part = Part(life, lambda node: node.sharded(name, shards, copies))
         life.set_up_shards(lambda node, _: self._part.of(node))
+        life.sharded[name] = self._part
 
     @overload
     def function(self, code: Callable[Concatenate[Space, P], Coroutine[Any, Any, R]]) -> ShardFunction[P, R]: ...
@@ -237,6 +280,9 @@ class Sharded:
     def _declare_in_main(self, cls: type[Object]) -> None:
         """For a class whose objects are erased with those of this space."""
         self._part.life.set_up_shards(lambda node, _: node.space("main").declare(type_of(cls)))
+
+    def _note_change(self, scope: _native.Sharded, key: str, token: str, is_spread: bool) -> None:
+        self._part.life.shard_changes.add(scope, key, token, is_spread)
 
     def _scope(self) -> Steps[_native.Sharded]:
         return self._part.get()

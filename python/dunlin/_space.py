@@ -7,20 +7,21 @@ from typing import Any, TypeVar, overload
 
 from . import _native, _rules
 from ._arguments import Duration, seconds, typed
-from ._errors import error
+from ._errors import Error, error
 from ._life import Part
 from ._object import Object, require_object, type_of
 from ._origins import origin, read_from
 from ._query import Objects, Query, Source
-from ._receipt import Atomic, Receipt
+from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import Ref
 from ._values import require
-from ._waiting import Steps, await_, only, twins, wait
+from ._waiting import Lasting, Steps, await_, only, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
 _NO_KEYS = (str, type(Object))  # slips in place of the keys of open_many
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
+_SHARD_TOKENS_MAX = 32
 _shard_of_method: ContextVar["Space | None"] = ContextVar("dunlin.shard", default=None)
 
 
@@ -139,8 +140,14 @@ class Space:
         return Atomic(space)
 
     def receipt(self) -> Receipt:
-        """Stands for all changes that this process has made in the space so far."""
-        return Receipt(self._now().seal())
+        """Stands for all changes that this process has made in the space so far.
+
+        That of a node also covers the classes that name a sharded space.
+        """
+        of, shard, space = self._of, _shard_of_method.get(), self._now()
+        if isinstance(of, Part) and (shard or of.life.shard_changes) and space.name() == "main":
+            return ReceiptWithShards(space.seal(), shard._now().seal() if shard else None, of.life.shard_changes)
+        return Receipt(space.seal())
 
     @typed
     def watch(self, what: type[Object] | Object, *, saved: bool = False) -> Watch[Change]:
@@ -160,7 +167,22 @@ class Space:
 
     def _reach(self, token: str | None, timeout: Duration = 5) -> Steps[None]:
         """Waits until the changes of a receipt's token have arrived here. Raises TimedOut after `timeout` seconds."""
-        yield (yield from self._get()).reach(token or "", seconds(timeout))
+        own, *of_shards = (token or "").split(".", _SHARD_TOKENS_MAX)
+        yield (yield from self._get()).reach(own, seconds(timeout))
+        for one in of_shards:
+            yield from self._reach_in_shard(one, seconds(timeout))
+
+    def _reach_in_shard(self, token: str, timeout: float) -> Steps[None]:
+        for part in list(self._of.life.sharded.values()) if isinstance(self._of, Part) else ():
+            reaching = (yield from part.get()).reach(token, timeout)
+            yield Lasting(reaching, None)
+            try:
+                reaching.result()
+                return
+            except Error as failure:
+                if failure.code != "bad_token":
+                    raise
+        raise error("bad_token", "a part of this token is damaged, or is of a sharded space that this program lacks")
 
     def _ready(self) -> Steps[None]:
         """Waits until the disk has caught up, after an Overloaded."""

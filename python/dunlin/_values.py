@@ -274,9 +274,14 @@ class Reference(Codec):
         return self.refs(native)
 
 
-class _Enum(Codec):
-    """A value that only a newer program knows stays a plain number or string. An empty field has the first member."""
+class _Choice(Codec):
+    """A stored value that is none of the choices stays a plain number or string. An empty field has the first choice."""
 
+    def decode(self, data: bytes, kind: str) -> Any:
+        return super().decode(data, kind) if kind == self.kind or self.empty is None else self.from_native(self.empty)
+
+
+class _Enum(_Choice):
     def __init__(self, of: type[enum.Enum]) -> None:
         kinds = {int if issubclass(of, int) else str} if issubclass(of, int | str) else {type(m.value) for m in of}
         self._is_by_name = kinds not in ({int}, {str})
@@ -285,7 +290,8 @@ class _Enum(Codec):
         self.of = of
         if len(of) and not issubclass(of, enum.Flag):
             self.needs_default = True
-            self.empty = self.to_native(self.from_native(plain.native_type()))
+            zero = self.from_native(plain.native_type())
+            self.empty = self.to_native(zero if isinstance(zero, of) else next(iter(of)))
 
     def to_native(self, value: object) -> object:
         if not issubclass(self.of, int | str):
@@ -302,12 +308,10 @@ class _Enum(Codec):
         try:
             return self.of[native] if self._is_by_name else self.of(native)
         except (ValueError, KeyError):
-            return native or next(iter(self.of))
+            return native
 
 
-class _Literal(Codec):
-    """Like an enum."""
-
+class _Literal(_Choice):
     needs_default = True
 
     def __init__(self, choices: tuple[object, ...]) -> None:
@@ -317,16 +321,13 @@ class _Literal(Codec):
         plain = _PLAIN[kinds.pop()]
         super().__init__(plain.name, plain.kind)
         self._choices = choices
-        self.empty = self.from_native(self.native_type())
+        self.empty = self.native_type() if self.native_type() in choices else choices[0]
 
     def to_native(self, value: object) -> object:
         native = super().to_native(value)
         if native not in self._choices:
             raise ValueError(f"{shown(value)} is not one of {', '.join(map(repr, self._choices))}")
         return native
-
-    def from_native(self, native: object) -> object:
-        return native if native or native in self._choices else self._choices[0]
 
 
 class _Json(Codec):

@@ -153,7 +153,10 @@ class Folder:
             own["key_file"] = str(self._path / "cluster.key")
             with open_private(self._path / "cluster.key") as file:
                 text_made_once(file, _native.new_key() + "\n")
-        own["join"] = " ".join([texts.get("join", ""), *(h.address for h in _workers_in(held))])
+        # Two new workers that reach only each other would conclude that there is no data.
+        is_new = slot is None or slot.path("new").exists()
+        filled = {other: holder for other, holder in held.items() if not (is_new and other.path("new").exists())}
+        own["join"] = " ".join([texts.get("join", ""), *(h.address for h in _workers_in(filled) or _workers_in(held))])
         if slot is None:
             return own | {"data": ":memory:", "listen": "", "announce": ""}
         own["data"] = str(slot.file())

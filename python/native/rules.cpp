@@ -11,6 +11,7 @@
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/rules/places.hpp>
+#include <dunlin/lib/service/shard_survey.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
 #include <dunlin/lib/space/features/cleanups.hpp>
 
@@ -30,10 +31,25 @@ draft draft_of(dynamic_type type, nb::dict const& states) {
     return all;
 }
 
-dynamic_objects::filler filler_of(draft all) {
-    return [all = std::move(all)](dynamic_ref const& object) {
-        for (auto const& [name, state] : all) write_state(object[name], state);
+using life_id = std::optional<std::uint64_t>;
+
+rules::filler filler_of(dynamic_type type, draft all) {
+    return [type, all = std::move(all)](pinned const& object) {
+        dynamic_ref const fields(object, type.form());
+        for (auto const& [name, state] : all) write_state(fields[name], state);
     };
+}
+
+awaitable<pinned> erase_life(space here, dynamic_type type, std::string key, life_id life) {
+    auto object = co_await rules::insider::open(here, type, key);
+    pinned(object).tied(life).erase();
+    co_return object;
+}
+
+awaitable<pinned> write_here(space const& here, dynamic_type type, std::string const& key, std::string const& how,
+                             rules::filler const& fill, life_id life) {
+    if (how == "erase") return erase_life(here, type, key, life);
+    return (how == "create" ? rules::create : rules::update)(here, type, key, fill, {false, life});
 }
 
 void put_state(field_state const& state, encoder& out) {
@@ -81,40 +97,53 @@ draft read_draft(bytes_view bytes) {
 
 std::string write_function(dynamic_type type) { return "write " + type.name().substr(0, 200); }
 
-/// key, "create", "update" or "erase", the draft -> the snapshot, the time
+/// key, "create", "update" or "erase", the draft, the life -> the snapshot, the time, the token, all holders have it
 awaitable<std::string> write_at_holder(dynamic_type type, space here, std::string arguments) {
-    auto const asked = sharding::decoded<std::string, std::string, std::string>(arguments);
+    auto const asked = sharding::decoded<std::string, std::string, std::string, life_id>(arguments);
     auto const& key = std::get<0>(asked);
     auto const& how = std::get<1>(asked);
-    dynamic_objects const all(here);
-    auto const fill = filler_of(read_draft(std::get<2>(asked)));
-    auto opening = how == "create"   ? all.create(type, key, fill)
-                   : how == "update" ? all.update(type, key, fill)
-                                     : all.open(type, key, boost::asio::use_awaitable);
-    auto const object = co_await std::move(opening);
-    if (how == "erase") object.erase();
+    auto const fill = filler_of(type, read_draft(std::get<2>(asked)));
+    auto const object = co_await write_here(here, type, key, how, fill, std::get<3>(asked));
     if (how != "erase" && !object.exists()) throw_not_found(type.name(), key);
-    here.body()->seal();
-    auto const& o = *here.body()->find(here.body()->type_of(type), key);
-    auto const answer = sharding::encoded(snapshot_bytes(o), o.now_ms());
+    auto const token = here.seal().token();
+    auto const answer = sharding::encoded(snapshot_bytes(object_in(object)), object_in(object).now_ms(), token);
     co_await rules::save_all(here);
-    co_await rules::spread(here);
-    co_return answer;
+    bool const is_spread = co_await rules::spread(here);
+    co_return answer + sharding::encoded(is_spread);
 }
 
-awaitable<pinned> write_in_shard(sharding::address in, dynamic_type type, std::string key, std::string how,
-                                 std::string bytes) {
+/// The same for release 0.4, without the life, and with only the first two results.
+awaitable<std::string> write_for_older(dynamic_type type, space here, std::string arguments) {
+    auto const answer = co_await write_at_holder(type, here, arguments + sharding::encoded(life_id()));
+    auto const parts = sharding::decoded<std::string, std::int64_t, std::string, bool>(answer);
+    co_return sharding::encoded(std::get<0>(parts), std::get<1>(parts));
+}
+
+struct written_in_shard {
+    pinned snapshot;
+    std::string token; // empty from a holder of release 0.4
+    bool is_spread = true;
+};
+
+awaitable<written_in_shard> write_in_shard(sharding::address in, dynamic_type type, std::string key, std::string how,
+                                           std::string bytes, life_id life) {
     constexpr std::chrono::seconds patience{30}; // a unique name may take ten seconds
     auto const node = in.node.lock();
     if (!node) throw boost::system::system_error(node_errc::stopped);
     if (key.empty()) key = new_key(node->spaces.at("main")->context());
     auto const arguments = sharding::encoded(key, how, bytes);
-    auto const answer =
-        co_await sharding::call(in, sharding::shard_of(in, key), write_function(type), arguments, patience);
-    auto const [copy, now_ms] = sharding::decoded<std::string, std::int64_t>(answer);
+    auto const shard = sharding::shard_of(in, key);
+    auto answer = co_await sharding::unless_older(
+        sharding::call(in, shard, write_function(type) + "#2", arguments + sharding::encoded(life), patience));
+    if (!answer) {
+        auto const older = co_await sharding::call(in, shard, write_function(type), arguments, patience);
+        answer = older + sharding::encoded(std::string(), true);
+    }
+    auto const [copy, now_ms, token, is_spread] =
+        sharding::decoded<std::string, std::int64_t, std::string, bool>(*answer);
     auto* const made = read_snapshot(type, key, copy, now_ms);
     if (!made) sharding::throw_other_types();
-    co_return pinned(nullptr, made);
+    co_return written_in_shard{pinned(nullptr, made), token, is_spread};
 }
 
 // ---- for Python
@@ -158,43 +187,55 @@ template <class T> void bind_reads(nb::module_& m) {
     });
 }
 
+operation write_in_space(space_handle const& s, dynamic_type type, std::string const& key, std::string const& how,
+                         nb::dict const& states, life_id life) {
+    auto const fill = filler_of(type, draft_of(type, states));
+    auto const make = [&](query_scope const& in) { return write_here(in.in(), type, key, how, fill, life); };
+    return spawning(s, make, as_object(s, type));
+}
+
+operation write_in_sharded(sharded_handle const& s, dynamic_type type, std::string const& key, std::string const& how,
+                           nb::dict const& states, life_id life) {
+    auto const bytes = draft_bytes(draft_of(type, states));
+    auto const make = [&](query_scope const& in) { return write_in_shard(*in.shards(), type, key, how, bytes, life); };
+    return spawning(s, make, [s, type](written_in_shard done) {
+        return later(
+            std::tuple(s.with(dynamic_field(std::move(done.snapshot), type.form())), done.token, done.is_spread));
+    });
+}
+
+/// Nothing outside of an atomic.
+std::optional<any_field> write_now(space_handle const& s, dynamic_type type, std::string const& key,
+                                   std::string const& how, nb::dict const& states, life_id life) {
+    if (!engine::access(s.its_engine()).is_in_atomic()) return std::nullopt;
+    auto const fill = filler_of(type, draft_of(type, states));
+    return s.change([&](dynamic_objects const& all) {
+        if (how == "create")
+            return s.with(dynamic_ref(rules::create_now(all.space(), type, key, fill, {false}), type.form()));
+        auto object = rules::insider::open_now(all.space(), type, key).tied(life);
+        if (!object.exists()) throw_not_found(type.name(), key);
+        fill(object);
+        return s.with(dynamic_ref(std::move(object), type.form()));
+    });
+}
+
 void bind_writes(nb::module_& m) {
-    m.def("write", [](space_handle const& s, dynamic_type type, std::string const& key, std::string const& how,
-                      nb::dict const& states) {
-        auto const fill = filler_of(draft_of(type, states));
-        auto const make = [&](query_scope const& /*in*/) {
-            return how == "create" ? s.get().create(type, key, fill) : s.get().update(type, key, fill);
-        };
-        return spawning(s, make, holding(s));
-    });
-    m.def("write", [](sharded_handle const& s, dynamic_type type, std::string const& key, std::string const& how,
-                      nb::dict const& states) {
-        auto const bytes = draft_bytes(draft_of(type, states));
-        auto const make = [&](query_scope const& in) { return write_in_shard(*in.shards(), type, key, how, bytes); };
-        return spawning(s, make, as_object(s, type));
-    });
-    // None outside of an atomic.
-    m.def("write_now",
-          [](space_handle const& s, dynamic_type type, std::string const& key, std::string const& how,
-             nb::dict const& states) -> std::optional<any_field> {
-              if (!engine::access(s.its_engine()).is_in_atomic()) return std::nullopt;
-              auto const fill = filler_of(draft_of(type, states));
-              return s.change([&](dynamic_objects const& all) {
-                  if (how == "create") return s.with(all.create_now(type, key, fill));
-                  auto const object = all.open_now(type, key);
-                  if (!object.exists()) throw_not_found(type.name(), key);
-                  fill(object);
-                  return s.with(object);
-              });
-          });
+    auto const bind = [&](char const* name, auto write) {
+        m.def(name, write, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
+    };
+    bind("write", write_in_space);
+    bind("write", write_in_sharded);
+    bind("write_now", write_now);
     m.def("offer_writes", [](sharded_handle const& s, dynamic_type type) {
         s.read([&](sharded const& all) {
-            all.function_of_bytes(write_function(type), std::bind_front(write_at_holder, type));
+            all.function_of_bytes(write_function(type), std::bind_front(write_for_older, type));
+            all.function_of_bytes(write_function(type) + "#2", std::bind_front(write_at_holder, type));
         });
     });
     m.def("spread", [](space_handle const& s) {
         return spawning(
-            s, [](query_scope const& in) { return rules::spread(in.in()); }, [] { return later(); });
+            s, [](query_scope const& in) { return rules::spread(in.in()); },
+            [](bool is_spread) { return later(is_spread); });
     });
 }
 
@@ -231,6 +272,13 @@ void bind_rules(nb::module_& m) {
     bind_checks(m);
     m.def("freeze",
           [](any_field const& f) { return f.read([&](dynamic_field const& d) { return f.with(d.frozen()); }); });
+    m.def("life", [](any_field const& f) { return f.get().life(); });
+    m.def(
+        "tied",
+        [](any_field const& f, life_id life) {
+            return f.read([&](dynamic_field const& d) { return f.with(d.tied(life)); });
+        },
+        nb::arg(), nb::arg().none());
     m.def("is_frozen", [](any_field const& f) { return f.get().is_frozen(); });
     m.def("earlier", [](any_field const& f, std::string const& name) {
         auto const found = f.read([&](dynamic_field const& d) { return d.earlier(d.form().at(name)); });

@@ -3,7 +3,12 @@
 #include "members.hpp"
 #include "values.hpp"
 #include <boost/asio/co_spawn.hpp>
+#include <dunlin/lib/call/change_token.hpp>
+#include <dunlin/lib/service/shard_survey.hpp>
+#include <dunlin/lib/service/shard_tokens.hpp>
 #include <dunlin/lib/shards/offers.hpp>
+#include <dunlin/lib/shards/placement.hpp>
+#include <dunlin/lib/space/space_body.hpp>
 #include <dunlin/net/system.hpp>
 
 namespace dunlin::python {
@@ -100,6 +105,15 @@ void bind_objects(nb::module_& m) {
         .def("instance", instance_at_once)
         .def("instances", instances_at_once)
         .def("is_synced", [](any_space const& s) { return s.read([](auto& all) { return all.space().synced(); }); })
+        .def("lacks_data",
+             [](any_space const& s) {
+                 return s.read([](auto& all) { return all.space().body()->gossip().lacks_first_state(); });
+             })
+        .def("count_stored", // it does not declare the type
+             [](any_space const& s, std::string const& type) {
+                 return operation(s,
+                                  [&](auto& all, auto done) { key_query(all.space(), type).count(std::move(done)); });
+             })
         .def("sync",
              [](any_space const& s) {
                  return operation(s, [](auto& all, auto done) {
@@ -200,6 +214,19 @@ operation next_objects(held<iterated_query> const& i) {
     return {i, [](iterated_query const& q, auto done) { q.objects.next_objects(q.place, std::move(done)); }, convert};
 }
 
+operation load_selected(any_query const& q, std::vector<std::string> const& keys) {
+    auto const start = [&](dynamic_query const& rows, auto done) {
+        boost::asio::co_spawn(rows.executor(), rows.load(keys), std::move(done));
+    };
+    auto const convert = [q](std::vector<dynamic_ref> found) -> for_python {
+        std::vector<held<dynamic_field>> all;
+        all.reserve(found.size());
+        for (auto& one : found) all.push_back(q.with(std::move(one)));
+        return later(std::move(all));
+    };
+    return {q, start, convert};
+}
+
 struct followed_query {
     dynamic_query rows;
     std::shared_ptr<reported_page> last = std::make_shared<reported_page>();
@@ -244,6 +271,7 @@ void bind_queries(nb::module_& m) {
              [](any_query const& q) {
                  return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
              })
+        .def("load", load_selected)
         .def("order_by",
              [](any_query const& q, std::string const& field, bool is_descending) {
                  return q.with(q.get().order_by(field, is_descending ? descending : ascending));
@@ -302,6 +330,18 @@ template <class Make, class Convert> operation awaiting(any_sharded const& s, Ma
     return operation(s, start, convert);
 }
 
+std::chrono::milliseconds whole_ms(double seconds) {
+    constexpr double day = 24 * 3600;
+    return std::chrono::ceil<std::chrono::milliseconds>(from_seconds(std::min(seconds, day)));
+}
+
+/// For two tokens of one holder, in the shard of `key`. Another run counts as later.
+bool is_later_change(any_sharded const& s, std::string const& key, std::string const& token, std::string const& than) {
+    auto const shard = sharding::space_of_shard(s.get().name(), sharding::shard_of(s.get().address(), key));
+    auto const one = change_token::read(token, shard), other = change_token::read(than, shard);
+    return one && other && (one->writer != other->writer || one->number > other->number);
+}
+
 void offer_function(any_sharded const& s, std::string const& name, mailbox const& box, std::uint64_t handler) {
     auto code = [&e = s.its_engine(), node = std::weak_ptr(s.node()), box,
                  handler](space here, std::string bytes, std::shared_ptr<sharding::call_ticket> const& ticket) {
@@ -327,7 +367,32 @@ void bind_shards(nb::module_& m) {
                      return sharding::call(all.address(), sharding::shard_of(all.address(), key), name, bytes,
                                            deadline);
                  };
-                 return awaiting(s, make, later_bytes);
+                 if (!name.ends_with("#2")) return awaiting(s, make, later_bytes);
+                 return awaiting(
+                     s, [&](sharded const& all) { return sharding::unless_older(make(all)); },
+                     [](std::optional<std::string> answer) {
+                         return answer ? later_bytes(std::move(*answer)) : later();
+                     });
+             })
+        .def("is_later", is_later_change)
+        .def("place_of",
+             [](any_sharded const& s, std::string const& key) {
+                 return std::tuple(s.get().name(), sharding::shard_of(s.get().address(), key));
+             })
+        .def("copies",
+             [](any_sharded const& s, std::string const& key, std::string const& token, std::size_t count,
+                double timeout, bool is_the_callers) {
+                 auto const make = [&, deadline = whole_ms(timeout)](sharded const& all) {
+                     return sharding::await_copies(all.address(), key, token, count, deadline, is_the_callers);
+                 };
+                 return awaiting(s, make, [](bool has_them) { return later(has_them); });
+             })
+        .def("reach",
+             [](any_sharded const& s, std::string const& token, double timeout) {
+                 auto const make = [&, deadline = whole_ms(timeout)](sharded const& all) {
+                     return sharding::reach_in_shards(all.address(), {token}, deadline);
+                 };
+                 return awaiting(s, make, [] { return later(); });
              })
         .def("shard_of",
              [](any_sharded const& s, std::string const& key) {

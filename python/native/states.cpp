@@ -13,7 +13,7 @@ bool is_one_of(char letter, std::string_view all) { return all.find(letter) != a
 void write_deadline(expiry& field, double seconds) {
     using namespace std::chrono;
     if (std::isinf(seconds)) return field.never();
-    auto const now = floor<milliseconds>(system_clock::now().time_since_epoch());
+    milliseconds const now(field.head().up->now_ms(field.head()));
     field(round<milliseconds>(duration<double>(seconds)) - now);
 }
 
@@ -76,6 +76,8 @@ field_state read_state(any_field const& owner, dynamic_field const& field) {
         if (ms != never_ms) state.values.emplace_back(double(ms) / 1000);
     } else if (!is_one_of(letter, "RXN") || field.exists()) {
         state.values.push_back(field.get());
+    } else {
+        field.require_own_default();
     }
     return state;
 }

@@ -38,7 +38,9 @@ struct bank {
 
     awaitable<bool> allows(dunlin::access a) {
         ++questions;
-        co_return a.space != "vault" && a.type != "audit" && a.action != dunlin::access::inspect &&
+        // The usual rule allows the empty key, which lists need, whatever the action is.
+        bool const is_for_operators = a.action == dunlin::access::inspect && (a.type.empty() || !a.key.empty());
+        co_return a.space != "vault" && a.type != "audit" && !is_for_operators &&
             (!a.key.ends_with("h") || unguarded.contains(a.key));
     }
 
@@ -172,6 +174,9 @@ lines drawn_orders(std::mt19937& dice) {
 void compare_reads(bank& plain, bank& full, std::mt19937& dice) {
     auto const key = std::to_string(dice() % 12), limit = "?limit=" + std::to_string(2 + dice() % 3);
     lines rests{"", "?count", "?count&prefix=1", "?fields", "?usage", limit};
+    for (auto const* const more : {"?count_by=team", "?scan&count_by=balance", "?where.team=red&count_by=balance",
+                                   "?scan&order=team&objects", "?scan&where.team=red&count"})
+        rests.emplace_back(more);
     for (auto const& more : lines{"&objects", "&prefix=1", "&after=" + key + "&cursor=1", "&cursor=1000000000000",
                                   "&resume=wrong", "&order=team&objects"})
         rests.push_back(limit + more);
@@ -181,6 +186,7 @@ void compare_reads(bank& plain, bank& full, std::mt19937& dice) {
     for (auto const& rest : rests) targets.push_back(plain.type + rest);
     for (auto const& target : targets) EXPECT_EQ(plain.pages(target), full.pages(target)) << target;
     for (auto const& query : drawn_orders(dice)) EXPECT_EQ(plain.keys(query, true), full.keys(query)) << query;
+    EXPECT_EQ(plain.pages(plain.type + "?count_by=team", true), full.pages(full.type + "?count_by=team"));
     EXPECT_EQ(plain.keys(limit, true), full.keys(limit));
 }
 

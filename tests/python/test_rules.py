@@ -495,7 +495,6 @@ def test_a_class_inherits_its_options_from_any_base():
             node.open(Talk, "never created").likes += 1
 
 
-@pytest.mark.xfail(strict=True, reason="the erase wins, but a write later in the same turn gets no error")
 def test_a_write_right_after_an_erase_that_wins_is_refused():
     class Rumour(dunlin.Object, erase_wins=True):
         likes: dunlin.Counter

@@ -221,19 +221,21 @@ TEST(first_state, that_breaks_off_leaves_a_node_that_works) {
         c.advance(after);
         bool begun = !c.node(2).space("main").body()->intake().is_idle();
         c.crash(0);
-        for (int k = 0; k < 200; ++k)
-            change(
-                c, 2, "own" + std::to_string(k),
-                [&](player& p) {
-                    p.score += k;
-                    p.name = std::string(300, 'x');
-                },
-                true);
+        auto const as_it_is = [&](std::string const& key) {
+            return c.run(2, [&](node& n) { return n.open<player>(key, 0s, boost::asio::use_awaitable); });
+        };
+        for (int k = 0; k < 200; ++k) {
+            auto const p = as_it_is("own" + std::to_string(k));
+            p->score += k;
+            p->name = std::string(300, 'x');
+            c.run(2, [](node& n) { return n.seal().saved(boost::asio::use_awaitable); });
+        }
         c.advance(20s);
-        EXPECT_EQ(score(c, 2, "own150"), 150);
+        EXPECT_EQ(as_it_is("own150")->score, 150);
         EXPECT_LT(c.node(2).space("main").body()->objects().cache().size(), 150u) << "objects leave memory again";
-        bool whole = exists(c, 2, key_of(5));
-        EXPECT_EQ(exists(c, 2, key_of(6)), whole);
+        bool whole = as_it_is(key_of(5)).exists();
+        EXPECT_EQ(as_it_is(key_of(6)).exists(), whole);
+        if (begun && !whole) { EXPECT_THROW(exists(c, 2, key_of(5)), boost::system::system_error); }
         broke_off += begun && !whole;
         c.crash(2);
         c.restart(0);

@@ -79,7 +79,7 @@ TEST(overload, refuses_a_change_beyond_the_bound_before_anything_is_changed) {
             EXPECT_EQ(here.json(), before) << name;
         }
         auto r = n.seal();
-        EXPECT_TRUE(r.is_saved()) << "a receipt of no change";
+        EXPECT_FALSE(r.is_saved()) << "it covers the earlier changes";
         EXPECT_EQ(b.c.vector(0), entries) << "nothing was marked";
         EXPECT_EQ(long(here->score), 7) << "reads go on";
         co_await n.ready();

@@ -24,7 +24,7 @@ struct sealed_changes : testing::Test {
             co_await between(n);
             dunlin::receipt r = n.seal();
             EXPECT_FALSE(r.is_saved()) << "the disk cannot have it yet";
-            EXPECT_TRUE(n.seal().is_saved()) << "nothing was changed since the last receipt";
+            EXPECT_FALSE(n.seal().is_saved()) << "a later receipt covers it too";
             co_await r.saved();
         });
         c.crash(0);
@@ -51,16 +51,16 @@ TEST_F(sealed_changes, include_those_before_a_query) {
 TEST_F(sealed_changes, include_those_before_an_atomic_that_changed_nothing) {
     expect_covered_after([](dunlin::node& n) -> awaitable<void> {
         EXPECT_FALSE(n.atomic([] { return false; }));
-        EXPECT_TRUE(n.atomic([] {}).is_saved());
+        EXPECT_FALSE(n.atomic([] {}).is_saved());
         co_return;
     });
 }
 
-TEST_F(sealed_changes, do_not_include_those_of_an_atomic_again) {
+TEST_F(sealed_changes, include_those_of_an_earlier_atomic) {
     c.run(0, [&](dunlin::node& n) -> awaitable<void> {
         dunlin::ref<purse> ann = co_await n.open<purse>("ann");
         EXPECT_FALSE(n.atomic([&] { ann->coins += 1; }).is_saved());
-        EXPECT_TRUE(n.seal().is_saved());
+        EXPECT_FALSE(n.seal().is_saved());
     });
 }
 

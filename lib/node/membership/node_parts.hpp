@@ -34,7 +34,8 @@ struct node_parts {
         if (links && links->alarms.refusal() != is::ready && !links->health.reaches_cluster())
             return links->alarms.refusal();
         bool const has_waited = context.now() - context.started_at >= context.sync_deadline();
-        return has_waited || spaces.at("main")->synced() ? is::ready : is::awaiting_cluster;
+        auto& main = *spaces.at("main");
+        return (has_waited && !main.gossip().lacks_first_state()) || main.synced() ? is::ready : is::awaiting_cluster;
     }
 };
 

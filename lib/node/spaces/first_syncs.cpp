@@ -31,7 +31,10 @@ void first_syncs::watch(std::shared_ptr<space_body> const& s, bool needs_filling
     auto const observer = std::make_shared<first_sync_observer>();
     observer->then = [unmark, to = node_.executor] { boost::asio::post(to, unmark); };
     awaited_[number] = observer;
-    boost::asio::post(s->executor(), [s, weak = std::weak_ptr(observer)] { s->features().attach(weak); });
+    boost::asio::post(s->executor(), [s, weak = std::weak_ptr(observer)] {
+        s->gossip().set_new_copy();
+        s->features().attach(weak);
+    });
 }
 
 } // namespace dunlin

@@ -16,10 +16,33 @@ std::string new_key(space_context const& in) {
     return text;
 }
 
+namespace {
+std::string hash_of_sortable(bytes_view sortable) { return to_hex(view_of(hash128(sortable))); }
+/// The sortable value of an optional is this, and then that of its content.
+std::string head_of_optional(char kind) { return {'\1', kind}; }
+} // namespace
+
 std::string hash_of_name(struct_ops::member const& field, bytes_view value) {
     auto const kind = field.type->kind()[1];
     if (kind == 'a' && decoder(value).u() == 0) return {};
-    return to_hex(view_of(hash128(sortable_value(kind, std::string(value)))));
+    return hash_of_sortable(sortable_value(kind, std::string(value)));
+}
+
+std::vector<std::string> hashes_of_name(struct_ops::member const& field, bytes_view value) {
+    std::vector all{hash_of_name(field, value)};
+    if (all.front().empty()) return {};
+    if (field.type->kind()[1] != 'a') return all;
+    auto const sortable = sortable_value('a', std::string(value));
+    for (auto const& was : field.rules->earlier)
+        if (sortable.starts_with(head_of_optional(was.kind))) all.push_back(hash_of_sortable(sortable.substr(2)));
+    return all;
+}
+
+bool is_hash_of(std::string const& hash, char kind, bytes_view value) {
+    auto const sortable = sortable_value(kind, std::string(value));
+    if (hash == hash_of_sortable(sortable)) return kind != 'a' || sortable.size() > 1;
+    if (kind != 'a') return hash == hash_of_sortable(head_of_optional(kind) + sortable);
+    return sortable.size() > 1 && hash == hash_of_sortable(sortable.substr(2));
 }
 
 cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_type)
@@ -30,7 +53,7 @@ cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_
         for (auto const& m : o.made_by->members())
             if (m.rules && m.rules->is_unique) {
                 auto const* const field = static_cast<char const*>(o.value()) + m.offset;
-                freed[m.name] = hash_of_name(m, static_cast<register_ops const*>(m.type)->shown(field));
+                freed[m.name] = hashes_of_name(m, static_cast<register_ops const*>(m.type)->shown(field));
             }
         note(o, life ? life->all() : std::vector<std::uint64_t>{0}, freed);
     };
@@ -45,8 +68,29 @@ void cleanups::note(object const& o, std::vector<std::uint64_t> const& lives, na
     fields.key = o.key;
     fields.made_ms = space_.context.now_ms();
     for (auto const life : lives) fields.lives.insert(life);
-    for (auto const& [field, hash] : freed)
-        if (!hash.empty()) fields.names[field] = hash;
+    for (auto const& [field, hashes] : freed) {
+        if (!hashes.empty()) fields.names[field] = hashes[0];
+        if (hashes.size() > 1) fields.plain_names[field] = hashes[1];
+    }
+    if (lives.empty()) return;
+    if (erased_.size() < keys_max) erased_.insert(o.hash);
+    for (auto const& member : away_of_parent_ ? *away_of_parent_ : away()) fields.away.insert(member);
+    fields.is_by_caller = !o.is_over();
+}
+
+cleanups::node_names cleanups::away() const {
+    auto const& cluster = space_.context.cluster;
+    node_names all;
+    for (auto const* const some : {&cluster.absent, &cluster.absent_anywhere})
+        for (auto const& member : *some) all.push_back(hex_of(member));
+    return all;
+}
+
+void cleanups::erase_child(object& o, node_names const& away) {
+    away_of_parent_ = &away;
+    auto const end = [](cleanups* self) { self->away_of_parent_ = nullptr; };
+    std::unique_ptr<cleanups, decltype(end)> const erasing(this, end);
+    space_.turns.erase(o);
 }
 
 bool cleanups::is_alone() const {
@@ -61,7 +105,6 @@ bool cleanups::is_alone() const {
 
 /// The node that has made a note erases the children at once. The others wait, so that they find only what it lacked.
 void cleanups::add(std::string_view key, bool is_remote) {
-    constexpr std::size_t keys_max = 10'000;
     if (due_.notes.size() < keys_max)
         due_.notes.emplace_back(key);
     else
@@ -75,6 +118,17 @@ void cleanups::add(std::string_view key, bool is_remote) {
 void cleanups::finish_later() {
     auto const spread = std::chrono::milliseconds(space_.context.setup.chance->next() % 10'000);
     finish_at_ = std::min(finish_at_, space_.context.now() + old_after + spread);
+}
+
+void cleanups::repeat_later() {
+    repeats_ = true;
+    finish_later();
+}
+
+void cleanups::hurry() {
+    if (!type_) return; // this program has no rules, so it must leave the notes to one that knows the children
+    due_.finishes = true;
+    wake();
 }
 
 void cleanups::type_declared(object_type& type) {
@@ -127,7 +181,10 @@ void cleanups::wake() {
 }
 
 std::optional<cleanups::work> cleanups::take() {
+    space_.turns.try_seal(); // so that each of erased_ has its note in due_
+    in_work_ = std::exchange(erased_, {});
     auto taken = std::exchange(due_, {});
+    if (taken.finishes && std::exchange(repeats_, false)) taken.has_more = true;
     bool const has_notes = !taken.notes.empty() || taken.has_more;
     taken.finishes = taken.finishes || (has_notes && is_alone());
     begin_at_ = instant::max();

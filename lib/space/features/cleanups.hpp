@@ -20,17 +20,27 @@ struct cleanup_note { // object key: see new_key()
     latest<std::int64_t> made_ms;
     set<std::uint64_t> lives;                    // that have ended
     map<std::string, latest<std::string>> names; // field -> hash_of_name() of the value that it had
+    // Release 0.4 does not write these:
+    map<std::string, latest<std::string>> plain_names; // field -> the second of hashes_of_name()
+    set<std::string> away;                             // see cleanups::away()
+    latest<bool> is_by_caller;                         // and not by an expiry
 };
-DUNLIN_OBJECT_AS("dunlin.cleanup", cleanup_note, type, key, made_ms, lives, names)
+DUNLIN_OBJECT_AS("dunlin.cleanup", cleanup_note, type, key, made_ms, lives, names, plain_names, away, is_by_caller)
 
 /// A UUID of version 7. So keys are in the order of their making, to the millisecond.
 std::string new_key(space_context const& in);
 /// Stands for the value of a unique field, which may be personal data. Empty for an optional without a value.
 std::string hash_of_name(struct_ops::member const& field, bytes_view value);
+/// All that a write must take. An optional field also takes the hash of its content, because other nodes may still
+/// declare the field as a plain one.
+std::vector<std::string> hashes_of_name(struct_ops::member const& field, bytes_view value);
+/// True if the value has this hash, as a plain value or as an optional one.
+bool is_hash_of(std::string const& hash, char kind, bytes_view value);
 
 class cleanups final : public space_observer {
 public:
-    using names = std::map<std::string, std::string>;
+    using names = std::map<std::string, std::vector<std::string>>; // field -> hashes_of_name()
+    using node_names = std::vector<std::string>;                   // in hex
     struct work {
         std::vector<std::string> notes;       // new ones, whose children are to be erased
         bool has_more = false;                // any note may be new
@@ -44,11 +54,24 @@ public:
 
     /// This is a change of the running turn.
     void note(object const& o, std::vector<std::uint64_t> const& lives, names const& freed);
+    /// The members to which this node has no link. None of them can be the caller of an erase here.
+    node_names away() const;
+    /// Erases a child. Its own children then wait for the same members as it has.
+    void erase_child(object& o, node_names const& away);
 
     /// Nothing if the work has ended. setup.clean_up is called when there is some again.
     std::optional<work> take();
+    /// True from an erase of the object on this node until the work has tried to erase its children.
+    bool awaits_cascade(object const& o) const {
+        return is_working_ && (erased_.contains(o.hash) || in_work_.contains(o.hash));
+    }
+    void cascaded() { in_work_.clear(); }
     /// Called after the finishing, if notes are left.
     void finish_later();
+    /// The same, but it also erases children while a member is away.
+    void repeat_later();
+    /// Finishes the old notes now.
+    void hurry();
     bool is_alone() const;
 
     // ---- events
@@ -65,13 +88,16 @@ public:
     instant tick_due() override;
 
 private:
+    static constexpr std::size_t keys_max = 10'000;
     space_parts const space_;
     std::function<object_type&()> const note_type_;
     object_type* type_ = nullptr; // null until the program has declared a type with lives
     work due_;
+    std::set<std::uint64_t> erased_, in_work_; // hashes of objects, before and after take()
     std::vector<struct_ops const*> unchecked_;
     instant finish_at_ = instant::max(), begin_at_ = instant::max();
-    bool is_working_ = false;
+    node_names const* away_of_parent_ = nullptr; // inside of erase_child()
+    bool is_working_ = false, repeats_ = false;
 
     bool has_started() const { return space_.context.state.is(start_stage::done); }
     void add(std::string_view key, bool is_remote);

@@ -79,17 +79,41 @@ space_waits::nanoseconds space_waits::left_of_first_wait(nanoseconds length) {
     return std::max(length - (context_.now() - *first_wait_for_sync_), nanoseconds(0));
 }
 
-void space_waits::for_first_sync(nanoseconds deadline, done_handler handler) {
+void space_waits::for_data(nanoseconds deadline, done_handler handler) {
     thread_check::scope inside(context_.threads());
     if (context_.ended() || gossip_.synced()) return answer(std::move(handler), context_.ended());
-    add_with_deadline(synced_, left_of_first_wait(deadline), node_errc::timed_out, std::move(handler));
+    look_for_data(left_of_first_wait(deadline), context_.now(), std::move(handler));
+}
+
+/// A large state takes minutes. Without a link, nothing is on its way.
+void space_waits::look_for_data(nanoseconds pause, instant since, done_handler handler) {
+    using namespace std::chrono_literals;
+    auto look = [this, since, handler = std::move(handler)](error_code ec) mutable {
+        if (ec != node_errc::timed_out) return std::move(handler)(ec);
+        bool const is_late = context_.now() - since >= (gossip_.contact().links() ? 600s : 10s);
+        if (is_late || !gossip_.lacks_first_state()) return std::move(handler)(lack_of_data());
+        look_for_data(1s, since, std::move(handler));
+    };
+    add_with_deadline(synced_, pause, node_errc::timed_out, std::move(look));
+}
+
+space_waits::error_code space_waits::lack_of_data() const {
+    if (!gossip_.lacks_first_state()) return {};
+    return reworded(node_errc::timed_out, "this node has not yet received the data of the space '" +
+                                              printable(context_.setup.name) +
+                                              "'; try again later. If the nodes that have it are gone for good, "
+                                              "remove them with `dunlin remove`");
 }
 
 void space_waits::for_room(done_handler handler) {
     thread_check::scope inside(context_.threads());
     bool const is_ending = context_.state.is(run_stage::draining) || context_.state.is(run_stage::leaving);
     auto why = is_ending ? context_.stop_reason.code() : context_.ended();
-    if (why || !turns_.overloaded()) return answer(std::move(handler), why);
+    if (why) return answer(std::move(handler), why);
+    if (!turns_.overloaded()) {
+        turns_.promise_room();
+        return answer(std::move(handler), {});
+    }
     for_room_.push_back(wait{keep(std::move(handler)), dot(), 0, nullptr});
     ask_for_room();
 }
@@ -193,7 +217,9 @@ void space_waits::started() { fail(for_start_, {}); }
 
 void space_waits::check_room() {
     if (for_room_.empty()) return;
-    turns_.overloaded() ? ask_for_room() : fail(for_room_, {});
+    if (turns_.overloaded()) return ask_for_room();
+    turns_.promise_room();
+    fail(for_room_, {});
 }
 
 /// The store does not report when its queue has room again, and the queued writes may all belong to other spaces. But

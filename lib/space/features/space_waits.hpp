@@ -26,22 +26,17 @@ public:
     explicit space_waits(space_parts const& parts)
         : context_(parts.context), file_(parts.file), log_(parts.log), gossip_(parts.gossip), turns_(parts.turns) {}
 
-    /// Returns the dot for a receipt that covers this run's entries up to `number`. Returns a null dot if an earlier
-    /// receipt covers them all.
-    dot take_receipt(std::uint64_t number) {
-        if (number <= last_receipt_) return {};
-        last_receipt_ = number;
-        return {context_.self, number};
-    }
-
     // ---- waits for programs and the node. If there is nothing to wait for, the handler is posted at once
     void for_saving(dot change, done_handler handler);
     void for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler);
     /// An error if the space can never have so many.
     error_code refusal_of_copies(std::size_t copies) const;
     void for_sync(nanoseconds deadline, done_handler handler);
-    /// The same, but the deadline counts from the first wait, or from begin_first_wait().
-    void for_first_sync(nanoseconds deadline, done_handler handler);
+    /// Waits until the program may read: the space is synced, or `deadline` has passed since the first such wait, or
+    /// since begin_first_wait(). While the first state is missing, it waits longer, and then fails.
+    void for_data(nanoseconds deadline, done_handler handler);
+    /// An error while the first state is missing.
+    error_code lack_of_data() const;
     void begin_first_wait() { left_of_first_wait({}); }
     void for_room(done_handler handler);
     /// Waits until the space has read from the file what it needs to begin.
@@ -84,13 +79,13 @@ private:
     space_log const& log_;
     gossip_runner const& gossip_;
     space_turns& turns_;
-    std::uint64_t last_receipt_ = 0; // the last entry of this run for which the program has got a receipt
-    std::deque<wait> saved_;         // waits for this run's entries to be saved, ordered by entry number
+    std::deque<wait> saved_; // waits for this run's entries to be saved, ordered by entry number
     std::vector<wait> copied_, synced_, for_room_, for_entries_, for_start_;
     std::optional<nanoseconds> first_wait_for_sync_;
     bool is_room_asked_ = false;
 
     nanoseconds left_of_first_wait(nanoseconds length);
+    void look_for_data(nanoseconds pause, instant since, done_handler handler);
     /// The number of disks that hold the change.
     std::size_t copies_of(dot change) const;
     void check_entries();

@@ -18,12 +18,38 @@ void gossip_runner::own(replica& space) {
     bounds.heads_fanout = setup.thresholds.heads_fanout;
     contact_.own(machine_.emplace(space, context_.writer(), bounds));
     if (context_.setup.alone) machine_->set_synced();
+    if (!setup.store && !setup.is_shard && !setup.name.starts_with("dunlin")) is_new_copy_ = true;
+    if (is_new_copy_) machine_->set_new_copy();
+}
+
+/// The workers of one folder share a disk. So another one has the data, even if it is silent.
+bool gossip_runner::shares_disk(node_id const& member) const {
+    auto const& disks = context_.cluster.disks;
+    auto const own = disks.find(context_.setup.node), theirs = disks.find(member);
+    return own != disks.end() && theirs != disks.end() && theirs != own && theirs->second == own->second;
+}
+
+bool gossip_runner::lacks_first_state() const {
+    if (!is_new_copy_ || !machine_ || synced()) return false;
+    return !machine_->first_sources().empty() ||
+           std::ranges::any_of(context_.cluster.members, [this](node_id const& n) { return shares_disk(n); });
+}
+
+void gossip_runner::update_first_sources() {
+    auto const& cluster = context_.cluster;
+    std::erase_if(machine_->first_sources(), [&](node_id const& n) {
+        return cluster.is_known && !machine_->is_linked(n) && !cluster.members.contains(n) &&
+               !cluster.others.contains(n);
+    });
+    machine_->miss_peer(std::ranges::any_of(
+        cluster.members, [this](node_id const& n) { return shares_disk(n) && !machine_->is_linked(n); }));
 }
 
 void gossip_runner::act() {
     thread_check::scope inside(context_.threads());
     auto& setup = context_.setup;
     auto is_linked = [this](node_id const& n) { return machine_->is_linked(n); };
+    if (is_new_copy_ && !synced()) update_first_sources();
     if (holders_ && !synced() && std::ranges::all_of(*holders_, is_linked) && is_level())
         machine_->become_synced(actions_);
     auto todo = std::move(actions_);

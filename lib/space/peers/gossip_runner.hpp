@@ -28,6 +28,10 @@ public:
     cluster_contact const& contact() const { return contact_; }
     /// True if this node has received everything that its peers had when it asked them.
     bool synced() const { return machine_ && machine_->synced(); }
+    /// Call it before own(), if the file says that this copy has never been synced.
+    void set_new_copy() { is_new_copy_ = true; }
+    /// True if this copy has never been synced, and knows of a node that has the data. It must not answer then.
+    bool lacks_first_state() const;
     /// True if this node has all entries that the linked nodes have.
     bool is_level() const { return machine_ && machine_->is_level(); }
 
@@ -82,6 +86,7 @@ private:
     space_context& context_;
     cluster_contact contact_;
     replica const* space_ = nullptr;
+    bool is_new_copy_ = false;
     std::optional<replication> machine_;
     actions actions_;
     std::unique_ptr<timer> timer_;
@@ -94,6 +99,8 @@ private:
 
     bool is_running() const { return machine_ && !context_.is_stopped(); }
     bool has_ended() const { return context_.is_stopped() || context_.state.is(run_stage::shut_out); }
+    bool shares_disk(node_id const& member) const;
+    void update_first_sources();
     void act();
     void tick();
     bool has_ticks() const { return contact_.links() && machine_ && !has_ended(); }

@@ -47,7 +47,10 @@ void space_turns::touched(object& o) {
     require_own_atomic();
     // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
-    if (lacks_room(as_erase) && &o != types_.schema.get()) refuse_change(node_errc::overloaded, o);
+    if (lacks_room(as_erase) && &o != types_.schema.get()) {
+        if (promise_ == promise::none) refuse_change(node_errc::overloaded, o);
+        promise_ = promise::used;
+    }
     if (o.has_lives() && &o != with_new_lives_ && !o.live()) throw_not_found(o.type->name, o.key);
     take_in_turn(o);
 }
@@ -149,6 +152,7 @@ void space_turns::erase_fields(object& o) {
 /// Seals the turn. If the disk is behind, the turn instead stays open until the store next commits. More changes then
 /// share one entry, so there is less to write.
 void space_turns::end_turn() {
+    if (promise_ == promise::used) promise_ = promise::none; // the turn may stay open for long
     bool waits = log_.is_half_full() && log_.awaits_commit() && turn_.makes_entry();
     turn_.end_has_come(waits);
     if (!rare_path<"turn: it stays open until the next commit">(waits)) seal();
@@ -202,6 +206,7 @@ std::uint64_t space_turns::seal_turn(std::size_t entry_bytes) {
         observer.turn_ended();
         return 0;
     }
+    if (promise_ == promise::used) promise_ = promise::none;
     describe_types();
     // The reserved objects go first, even if they were changed last. The other deltas cannot be read without the
     // schema, and announcements of presence depend on our lease.
@@ -283,6 +288,7 @@ void space_turns::begin_atomic() {
         throw_bad_call("an atomic was started inside an atomic of the same space: make all changes in one");
     require_own_atomic();
     seal();
+    atomic_began_ms_ = context_.now_ms();
     inside_atomic_.emplace(context_.threads());
     types_.codec.host().set_undo(&turn_.begin_atomic());
     atomic_now = &context_;

@@ -28,6 +28,10 @@ public:
     bool overloaded() const { return !context_.state.allows(activity::change) || lacks_room(is_favoured_); }
     /// While this is set, changes get the room of erases on a full disk. Returns the value before.
     bool favour(bool is) { return std::exchange(is_favoured_, is); }
+    /// Admits one turn although the disk is behind. A checkpoint may use up the room that ready() has found.
+    void promise_room() { promise_ = promise::given; }
+    /// The time for expiries. It stands still in an atomic.
+    std::int64_t now_ms() const { return in_atomic() ? atomic_began_ms_ : context_.now_ms(); }
     bool in_atomic() const { return turn_.is_atomic(); }
     /// False inside an atomic, and while changes of a peer are applied.
     bool may_seal() const { return !turn_.is_atomic() && !turn_.is_applying(); }
@@ -83,6 +87,8 @@ public:
 
     // ---- atomics
     void begin_atomic();
+    /// The objects that the running turn has changed.
+    turn const& changed() const { return turn_; }
     std::uint64_t commit_atomic();
     void roll_back();
 
@@ -111,6 +117,8 @@ private:
     bool holds_entry_ = false; // inside of seal_and_hold()
     bool is_erase_ = false;    // erase() causes the next call of touched()
     bool is_favoured_ = false;
+    enum class promise : std::uint8_t { none, given, used } promise_ = promise::none;
+    std::int64_t atomic_began_ms_ = 0;
     object const* with_new_lives_ = nullptr; // this call of touched() may find the object missing
 
     bool lacks_room(bool as_erase) const { return as_erase ? log_.is_full_for_erases() : log_.is_full(); }

@@ -1,6 +1,7 @@
 #include "index_shape.hpp"
 #include "../../../../crdt/type/index_values.hpp"
 #include "../object/deadlines.hpp"
+#include "index.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -111,6 +112,17 @@ void read_terms(index_shape const& shape, object const& o, object_terms& into) {
         for (auto const& value : found) out.bytes(value);
         into.filtered += out.view();
     }
+}
+
+bool is_selected(object const& o, index_shape const& shape, index_range range) {
+    object_terms terms;
+    read_terms(shape, o, terms);
+    object_index one;
+    one.put(o.key, terms, false);
+    range.after.reset();
+    range.skip = 0;
+    range.limit = 1;
+    return !one.page(range).rows.empty();
 }
 
 } // namespace dunlin

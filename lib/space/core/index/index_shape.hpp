@@ -20,5 +20,7 @@ std::string index_title(bytes_view definition);
 
 /// The terms of a certain object do not depend on the time, also if it has expired. Call it between turns.
 void read_terms(index_shape const& shape, object const& o, object_terms& into);
+/// True if the object meets the conditions of a query. It may have changed since its row was read.
+bool is_selected(object const& o, index_shape const& shape, index_range range);
 
 } // namespace dunlin

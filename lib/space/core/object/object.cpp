@@ -1,4 +1,5 @@
 #include "object.hpp"
+#include "../../../../crdt/erase_wins.hpp"
 #include "../../../store/store_rows.hpp"
 
 namespace dunlin {
@@ -30,6 +31,11 @@ void object::destroy(object* o) {
 std::size_t object::bytes() const {
     return sizeof(object) + sizeof(header) + made_by->size() + made_by->heap_bytes(value()) + 64 +
            (key.size() > 15 ? key.size() + 16 : 0);
+}
+
+std::uint64_t object::life() const {
+    auto const* const member = made_by->life_in(value());
+    return member ? member->shown() : 0;
 }
 
 void object::touched(header&) { beginning_ ? host.take_in_turn(*this) : host.touched(*this); }

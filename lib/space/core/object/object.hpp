@@ -77,6 +77,7 @@ struct object_type {
     boost::intrusive_ptr<watch_group> watches; // watches of the type; null: none
     bool holds_rights = false;                 // the struct or the schema has bounded counters
     bool has_lives = false;                    // the struct has erase_wins; without a struct, the schema
+    bool has_warned_of_counts = false;         // see lib/rules/write.cpp
     std::vector<std::size_t> rights;           // offsets of the bounded counters in the program's struct
     /// `may_end`: an object of this type may have a deadline (crdt/expiry.hpp), at any depth. `may_end_below`: it may
     /// have one in an element of a map.
@@ -84,6 +85,7 @@ struct object_type {
     indexed_type* indexes = nullptr;     // the indexes of this type (indexes.hpp); null: none
     std::shared_ptr<hash_order> by_hash; // the objects of this type that are in memory
     std::shared_ptr<key_order> by_key;   // the same; null until the type is listed by key
+    std::shared_ptr<object> stand_in;    // what a ref shows whose life has ended (lib/pinned.cpp)
 };
 
 /// Names one object, in memory or not. Ordered by name, never by address, so that the order is reproducible.
@@ -145,6 +147,8 @@ public:
         if (undeclared && made_by->converts_to_text()) host.seed_texts(*this);
     }
     bool has_lives() const { return type->has_lives || (undeclared && made_by->life_in(value())); }
+    /// The id of the life that it shows; 0 if it has none.
+    std::uint64_t life() const;
     /// True if this turn has changed a field that is not ephemeral.
     bool makes_entry() { return head().dirty & ~made_by->ephemeral_marks(); }
     bool was_only_looked_at() const;

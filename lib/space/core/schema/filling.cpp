@@ -77,7 +77,8 @@ class filler {
         if (!is_value || !is_lasting(kind)) return;
         switch (kind[0]) {
         case 'C':
-            return make("add", value);
+            // In a map, a counter that has returned to 0 still makes its key exist.
+            return value == 0 && path_.size() > 1 ? change_({path_, "add", value, true}) : make("add", value);
         case 'B':
             return make("deposit", value);
         case 'F':

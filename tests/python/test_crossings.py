@@ -1,0 +1,353 @@
+"""One application uses the features together, while its data is moved, restored and killed. After each step it must read
+what a plain model says. tests/sim/rules/crossings_test.cpp does the same for C++, with the faults of the simulator.
+
+A feature or an event is a method of History, and a name in its list. DUNLIN_SEED is the first seed, and with
+DUNLIN_CROSSING_SECONDS the test draws further ones for that long.
+"""
+
+import asyncio
+import contextlib
+import itertools
+import os
+import random
+import signal
+import subprocess
+import sys
+import time
+
+import dunlin
+import pytest
+from conftest import PROGRAMS, eventually
+from dunlin import Indexed, Ref, Unique
+
+FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
+SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
+FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
+EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify"]
+VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
+DEFAULTS = {"days": 30, "active": True, "title": "none"}
+
+
+def tool(*words, status=0):
+    done = subprocess.run([PROGRAMS / "dunlin", *words], capture_output=True, text=True, timeout=300, check=False)
+    assert status is None or done.returncode == status, done.stderr
+    return done
+
+
+class Shop:
+    """One process of the application. Its users are in `main`, are "moving", or are in "shards"."""
+
+    def __init__(self, stage, **options):
+        self.node = node = dunlin.Node(listen="127.0.0.1:0", **options)
+        shards = node.sharded("users", shards=8, copies=1) if stage != "main" else None
+
+        class User(dunlin.Object, sharded=shards if stage == "shards" else None):
+            email: Unique[str]
+            days: int | None = 30
+            active: Indexed[bool] = True
+            title: str | None = "none"
+            bag: dunlin.Map[str, dunlin.Counter]
+            notes: dunlin.List[str]
+            until: dunlin.Expiry
+
+            @dunlin.method
+            def put(self, thing: str, count: int) -> None:
+                self.bag[thing] += count
+                self.notes.append(thing)
+                node.receipt().saved()
+
+            @dunlin.method
+            def expire(self) -> None:
+                self.until.after(0.001)
+
+        class Order(dunlin.Object):
+            user: Ref[User] = dunlin.field(cascade=True)
+
+        class Cart(dunlin.Object):
+            things: dunlin.Set[str]
+            days: int | None = 30
+            active: bool = True
+            title: str = "none"
+
+        class Wish(dunlin.Object):
+            things: dunlin.Set[str]
+
+        self.User, self.Order, self.Cart, self.Wish = map(node.declare, (User, Order, Cart, Wish))
+        if stage == "moving":
+            shards.declare(User)
+        node.start()
+
+    def read(self, cls):
+        return {dunlin.key(one): dunlin.plain(one) for one in self.node.all(cls).objects()}
+
+
+class History:
+    def __init__(self, seed):
+        self.dice = random.Random(seed)
+        self.names = (f"{seed}-{n}" for n in itertools.count())
+        self.users, self.orders, self.carts, self.wishes, self.claims = {}, {}, {}, {}, {}
+        self.stage, self.folder = "main", next(self.names)
+        self.shop = Shop(self.stage, data=self.folder)
+
+    @property
+    def node(self):
+        return self.shop.node
+
+    def compare(self, shop):
+        node = shop.node
+        assert shop.read(shop.User) == self.users
+        assert (shop.read(shop.Cart), shop.read(shop.Wish)) == (self.carts, self.wishes)
+        eventually(lambda: node.all(shop.Order).count() <= len(self.orders))
+        assert {key: one["user"] for key, one in shop.read(shop.Order).items()} == self.orders
+        active = node.all(shop.User).where(active=True).page()
+        assert set(map(dunlin.key, active)) == {key for key, user in self.users.items() if user["active"]}
+        for key, user in self.users.items():
+            assert dunlin.key(node.get(shop.User, email=user["email"])) == key
+            assert node.all(shop.Order).where(user=key).count() == list(self.orders.values()).count(key)
+            with pytest.raises(dunlin.Taken):
+                node.create(shop.User, email=user["email"])
+
+    def play(self, feature, event):
+        while len(self.users) < 3 or len(self.orders) < 2:
+            self.create()
+            self.child()
+        self.cart()
+        has_happened = getattr(self, event)(getattr(self, feature)) is not False
+        self.compare(self.shop)
+        return has_happened
+
+    # ---- features
+
+    def some_values(self):
+        return {name: self.dice.choice(values) for name, values in VALUES.items() if self.dice.random() < 0.6}
+
+    def some_user(self):
+        key = self.dice.choice(sorted(self.users))
+        return key, self.node.get(self.shop.User, key)
+
+    def free_email(self):
+        taken = {user["email"] for user in self.users.values()}
+        return next(email for n in itertools.count() if (email := f"{n}@example.org") not in taken)
+
+    def create(self, key=None):
+        key, values = key or next(self.names), {"email": self.free_email(), **self.some_values()}
+        self.node.create(self.shop.User, key, **values)
+        self.users[key] = {**DEFAULTS, "bag": {}, "notes": [], "until": None, **values}
+
+    def update(self, key, **values):
+        asyncio.run(self.node.aupdate(self.node.get(self.shop.User, key), **values))
+        self.users[key] |= values
+
+    def rename(self):
+        self.update(self.some_user()[0], email=self.free_email())
+
+    def swap(self):
+        one, other = self.dice.sample(sorted(self.users), 2)
+        emails = self.free_email(), self.users[one]["email"], self.users[other]["email"]
+        for key, email in zip((one, other, one), emails, strict=True):
+            self.update(key, email=email)
+
+    def edit(self):
+        for key in self.users:
+            self.update(key, **self.some_values())
+
+    def method(self):
+        key, user = self.some_user()
+        for count in (1, self.dice.choice([-1, 2])):
+            user.put("tea", count)
+            self.users[key]["bag"]["tea"] = self.users[key]["bag"].get("tea", 0) + count
+            self.users[key]["notes"].append("tea")
+
+    def forget(self, key):
+        del self.users[key]
+        self.orders = {order: user for order, user in self.orders.items() if user != key}
+
+    def erase(self):
+        key, user = self.some_user()
+        self.node.erase(user)
+        self.forget(key)
+        return key, user
+
+    def recreate(self):
+        orders = self.orders
+        key, old = self.erase()
+        self.create(key)
+        if self.stage == "moving":  # the key was never gone from both places
+            self.orders = orders
+        for late in (lambda: self.node.update(old, days=1), lambda: old.put("late", 1)):
+            with pytest.raises(dunlin.NotFound):
+                late()
+        self.node.erase(old)
+
+    def expire(self):
+        key, user = self.some_user()
+        user.expire()
+        eventually(lambda: not self.node.load(self.shop.User, [key]))
+        self.node.erase(self.node.create(self.shop.User, email=self.users[key]["email"]))
+        self.forget(key)
+
+    def child(self):
+        key, order = self.some_user()[0], next(self.names)
+        self.node.create(self.shop.Order, order, user=key)
+        self.orders[order] = key
+
+    def move(self):
+        order, key = self.dice.choice(sorted(self.orders)), self.some_user()[0]
+        self.node.update(self.node.get(self.shop.Order, order), user=key)
+        self.orders[order] = key
+
+    def cart(self):
+        key, values = next(self.names), self.some_values()
+        with self.node.atomic():
+            self.node.create(self.shop.Wish, key)
+            cart = self.node.open(self.shop.Cart, key)
+            cart.things.add("tea")
+            for name, value in values.items():
+                setattr(cart, name, value)
+        self.carts[key], self.wishes[key] = {"things": {"tea"}, **DEFAULTS, **values}, {"things": set()}
+
+    def claim(self):
+        seat, holder = str(self.dice.randrange(2)), next(self.names)
+        assert bool(self.node.claim("seat", seat, holder)) == (self.claims.setdefault(seat, holder) == holder)
+
+    # ---- events. Each uses the feature at its most delicate moment, and returns False if it does not apply
+
+    def reopen(self):
+        self.node.stop()
+        self.shop = Shop(self.stage, data=self.folder)
+
+    def restart(self, use):
+        use()
+        self.reopen()
+
+    def worker(self, use):
+        use()
+        other = Shop(self.stage, data=self.folder)
+        with contextlib.ExitStack() as stack:
+            stack.callback(other.node.stop)
+            other.node.reach(self.node.receipt().token, 30)
+            self.compare(other)
+
+    def kill(self, use):
+        use()
+        self.node.stop()
+        key = self.dice.choice(sorted(self.users))
+        done = subprocess.run([sys.executable, "-B", __file__, self.stage, self.folder, key], timeout=120, check=False)
+        assert done.returncode == -signal.SIGKILL
+        self.users[key]["title"] = "killed"
+        self.reopen()
+
+    def back_up(self):
+        name = f"{next(self.names)}.backup"
+        eventually(lambda: tool("backup", self.node.address, name, status=None).returncode == 0)
+        return name
+
+    def backup(self, use):
+        use()
+        self.folder = next(self.names)
+        tool("restore", self.back_up(), f"{self.folder}/", "--new-cluster")
+        self.reopen()
+
+    def through_files(self, use, suffix):
+        use()
+        self.compare(self.shop)
+        files = {}
+        for name in self.dice.sample(["User", "Order", "Cart", "Wish"], 4):
+            space = "users" if (name, self.stage) == ("User", "shards") else "main"
+            files[f"{next(self.names)}.{suffix}"] = f"--type={name}", f"--space={space}"
+        for file, options in files.items():
+            tool("export", self.node.address, file, *options)
+        self.folder, self.claims = next(self.names), {}
+        self.reopen()
+        for file, options in files.items():
+            tool("import", self.node.address, file, *options)
+
+    def jsonl(self, use):
+        self.through_files(use, "jsonl")
+
+    def csv(self, use):
+        self.through_files(use, "csv")
+
+    def shard(self, use):
+        if self.stage != "main":
+            return False
+        self.stage = "moving"
+        self.reopen()
+        self.child()
+        tool("copy", self.node.address, "User", "--to=users")
+        use()
+        self.edit()
+        tool("copy", self.node.address, "User", "--to=users", "--replace", "--prune")
+        self.stage = "shards"
+        self.reopen()
+        return True
+
+    def lose_shards(self, use):
+        if self.stage != "shards":
+            return False
+        others = [Shop(self.stage, data=next(self.names), join=self.node.address) for _ in range(2)]
+        with contextlib.ExitStack() as stack:
+            for one in others:
+                stack.callback(one.node.stop)
+            eventually(lambda: tool("health", self.node.address, status=None).returncode == 0 and self.rests(others))
+            use()
+            self.compare(self.shop)
+            backup = self.back_up()
+            lost, last = sorted(others, key=lambda one: -one.node.status()["sharded"]["users"]["here"])
+            member, has_shards = lost.node.status()["node"], lost.node.status()["sharded"]["users"]["here"] > 0
+            lost.node.stop()
+            eventually(lambda: tool("remove", self.node.address, member, "--force", status=None).returncode == 0)
+            if has_shards:
+                tool("shards", "restore", self.node.address, "users", backup)
+            last.node.leave(60)
+        return has_shards
+
+    def rests(self, others):
+        spaces = [one.node.status()["sharded"]["users"] for one in (self.shop, *others)]
+        return not any(one["moving"] for one in spaces) and any(one["here"] for one in spaces[1:])
+
+    def verify(self, use):
+        use()
+        self.compare(self.shop)
+        assert "0 duplicates, 0 orphans" in tool("verify", self.node.address, "--free-values", status=None).stderr
+
+
+def play(seed, steps):
+    history, reached = History(seed), set()
+    try:
+        for step in steps:
+            print("seed", seed, *step)
+            if history.play(*step):
+                reached.add(step)
+    finally:
+        history.node.stop()
+    return reached
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        "method jsonl, recreate csv, recreate verify",
+        "swap shard, recreate restart, erase kill",
+        "expire backup, edit shard, child lose_shards, erase verify, recreate verify",
+    ],
+)
+def test_the_pairs_that_have_lost_data(steps):
+    play(1, [tuple(step.split()) for step in steps.split(", ")])
+
+
+def test_random_steps():
+    until, reached = time.monotonic() + SECONDS, set()
+    for seed in itertools.count(FIRST_SEED):
+        dice = random.Random(seed)
+        reached |= play(seed, [(dice.choice(FEATURES), dice.choice(EVENTS)) for _ in range(12)])
+        if time.monotonic() > until:
+            break
+    print("never reached:", ", ".join(map(" with ".join, sorted(set(itertools.product(FEATURES, EVENTS)) - reached))))
+
+
+if __name__ == "__main__":
+    doomed = Shop(sys.argv[1], data=sys.argv[2], save_delay=5)
+    doomed.node.update(doomed.node.get(doomed.User, sys.argv[3]), title="killed")
+    doomed.node.receipt().saved()
+    os.kill(os.getpid(), signal.SIGKILL)

@@ -1,0 +1,368 @@
+// Crossings: one application uses the features together, while nodes crash, lag and join. After each step, every node
+// must read what a plain model says. tests/python/test_crossings.py does the same for Python and the tool.
+//
+// To add a feature, give it a name in `features`, a branch in act(), and one in model::apply().
+// DUNLIN_SEED is the first seed, and DUNLIN_RULE_HISTORIES is their number.
+#include "../decision_fixture.hpp"
+#include <boost/asio/bind_cancellation_slot.hpp>
+#include <boost/asio/co_spawn.hpp>
+#include <dunlin/lib/space/space_body.hpp>
+#include <iostream>
+#include <random>
+
+namespace crossings {
+namespace {
+
+using namespace decided;
+using text = std::string;
+
+struct fellow {
+    dunlin::unique<text> email;
+    dunlin::with_default<bool, true> is_active;
+    dunlin::indexed<dunlin::counter> visits;
+    dunlin::set<text> tags;
+    dunlin::map<text, dunlin::counter> bag;
+    dunlin::list<text> notes;
+    dunlin::text story;
+    dunlin::expiry expires;
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(fellow, email, is_active, visits, tags, bag, notes, story, expires, life)
+
+struct letter {
+    dunlin::reference<fellow, dunlin::cascade> to;
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(letter, to, life)
+
+std::array const features{"create",          "rename",       "edit",       "erase",
+                          "expire_and_take", "create_child", "move_child", "move_and_erase"};
+std::array const events{"none", "power_cut", "restart", "away", "pause", "lag_in_main", "cancel", "clock", "join"};
+
+void edit(fellow& m, text word) {
+    m.is_active = false;
+    m.visits += 1;
+    m.tags.insert(word);
+    m.bag[word] += 2;
+    m.story.append(word);
+    m.notes.push_back(word);
+}
+
+/// One call, which returns when its change is on the disk.
+awaitable<void> act(dunlin::space in, text key, text what, text value) {
+    auto const fill = [&](fellow& m) {
+        edit(m, value);
+        if (what != "edit") m.email = std::exchange(value, {});
+    };
+    if (what == "create") {
+        co_await in.create<fellow>(key, fill);
+    } else if (what == "create_child") {
+        co_await in.create<letter>(key, [&](letter& l) { l.to = value; });
+    } else if (what == "move_child") {
+        auto const found = co_await in.get<letter>(key);
+        co_await in.update(found, [&](letter& l) { l.to = value; });
+    } else {
+        auto const found = co_await in.get<fellow>(key);
+        if (what == "rename" || what == "edit") co_await in.update(found, fill);
+        if (what == "expire") found->expires(1ms);
+        if (what == "erase") found.erase();
+    }
+    co_await in.seal().saved();
+}
+
+struct model {
+    struct person {
+        text email;
+        std::vector<text> words;
+    };
+    std::map<text, person> members;
+    std::map<text, text> letters;
+
+    error_code apply(text const& what, text const& key, text const& value) {
+        if (what.ends_with("_child")) {
+            if (what == "create_child" && letters.contains(key)) return node_errc::taken;
+            if ((what == "move_child" && !letters.contains(key)) || !members.contains(value))
+                return node_errc::not_found;
+            letters[key] = value;
+            return {};
+        }
+        if (members.contains(key) == (what == "create"))
+            return what == "create" ? node_errc::taken : node_errc::not_found;
+        if (what == "erase" || what == "expire") {
+            members.erase(key);
+            std::erase_if(letters, [&](auto const& one) { return one.second == key; });
+            return {};
+        }
+        auto const has_it = [&](auto const& one) { return one.first != key && one.second.email == value; };
+        if (what != "edit" && std::ranges::any_of(members, has_it)) return node_errc::taken;
+        if (what != "edit") members[key].email = value;
+        members[key].words.push_back(value);
+        return {};
+    }
+};
+
+class club : public cluster {
+public:
+    model expected;
+
+    club(std::uint64_t of_seed, bool shards_members, bool shards_letters)
+        : cluster(
+              3, of_seed, [](std::size_t, dunlin::options& o) { o.save_delay(2s); }, false),
+          shards_members_(shards_members), shards_letters_(shards_letters) {
+        before_start([this](std::size_t i, dunlin::node& n) {
+            auto const all = n.sharded("club", dunlin::shard_options().shards(2).copies(3));
+            shards_members_ ? all.declare<fellow>() : n.declare<fellow>();
+            shards_letters_ ? all.declare<letter>() : n.declare<letter>();
+            shards_.insert_or_assign(i, std::pair(all, all.function("act", act)));
+        });
+        for (std::size_t i = 0; i < size(); ++i) restart(i);
+        advance(3s);
+        EXPECT_TRUE(claim(*this, 0, "first", "test"));
+        advance(5s);
+    }
+    club(club const&) = delete;
+    club& operator=(club const&) = delete;
+    ~club() {
+        for (std::size_t i = 0; i < size(); ++i)
+            if (running(i)) crash(i);
+    }
+
+    void call(std::size_t i, text const& what, text const& key, text const& value = "") {
+        EXPECT_EQ(outcome(i, what, key, value, {}), expected.apply(what, key, value))
+            << what << " " << key << " " << value;
+    }
+
+    /// The cancelled call may have taken effect. Either way, its value must not stay reserved.
+    void cancel_a_create(std::size_t i, std::chrono::microseconds after) {
+        outcome(i, "create", "hasty", "hasty", after);
+        advance(500ms);
+        outcome(i, "erase", "hasty", "", {});
+        auto const began = clock(i).steady_now();
+        call(i, "create", "patient", "hasty");
+        EXPECT_LT(clock(i).steady_now() - began, 4s);
+        call(i, "erase", "patient");
+    }
+
+    void lag_in_main(std::size_t i, bool lags) {
+        auto const main = node(i).space("main").body();
+        main->gossip().run([&](auto& m, auto& out) { m.refuse_entries(lags, main->context().now(), out); });
+    }
+
+    /// The new node needs longer for its first data than sync_deadline.
+    void join_slowly() {
+        auto const i = add();
+        restart(i);
+        lag_in_main(i, true);
+        auto const seen = std::make_shared<std::optional<std::size_t>>();
+        spawn(i, [this, seen](dunlin::node& n) { return count_into(n, seen); });
+        advance(8s);
+        lag_in_main(i, false);
+        advance(20s);
+        EXPECT_EQ(*seen,
+                  (shards_members_ ? 0 : expected.members.size()) + (shards_letters_ ? 0 : expected.letters.size()));
+    }
+
+    void compare(std::size_t i) {
+        SCOPED_TRACE("node " + std::to_string(i));
+        std::map<text, text> emails;
+        std::map<text, std::int64_t> visits;
+        for (auto const& [key, one] : expected.members) {
+            emails[key] = one.email;
+            visits[key] = std::ssize(one.words);
+        }
+        ASSERT_EQ(values<text>(i, shards_members_, &fellow::email), emails);
+        EXPECT_EQ(values<std::int64_t>(i, shards_members_, &fellow::visits), visits);
+        EXPECT_EQ(values<text>(i, shards_letters_, &letter::to), expected.letters);
+        for (auto const& one : expected.members) {
+            auto const& email = one.second.email;
+            auto const found = run(i, [&](dunlin::node& n) {
+                return shards_members_ ? shards_.at(i).first.get(&fellow::email, email) : n.get(&fellow::email, email);
+            });
+            EXPECT_EQ(found.key(), one.first);
+            compare_fields(*found, one.second.words);
+        }
+    }
+
+private:
+    bool const shards_members_, shards_letters_;
+    std::map<std::size_t, std::pair<dunlin::sharded, dunlin::shard_function<void, text, text>>> shards_;
+
+    static void compare_fields(fellow const& found, std::vector<text> const& words) {
+        text story;
+        ASSERT_EQ(found.notes.size(), words.size());
+        for (std::size_t k = 0; auto const& word : words) {
+            story += word;
+            EXPECT_EQ(text(found.notes[k++]), word);
+            EXPECT_TRUE(found.tags.contains(word));
+            ASSERT_TRUE(found.bag.contains(word));
+            EXPECT_EQ(found.bag.find(word)->value(), 2 * std::ranges::count(words, word));
+        }
+        EXPECT_EQ(found.story.str(), story);
+        EXPECT_EQ(found.tags.size(), std::set(words.begin(), words.end()).size());
+        EXPECT_FALSE(found.is_active.value());
+    }
+
+    awaitable<void> count_into(dunlin::node& n, std::shared_ptr<std::optional<std::size_t>> sum) const {
+        std::size_t members = 0, letters = 0;
+        if (!shards_members_) members = co_await n.count<fellow>();
+        if (!shards_letters_) letters = co_await n.count<letter>();
+        *sum = members + letters;
+    }
+
+    template <class V, class T, class M> std::map<text, V> values(std::size_t i, bool is_sharded, M T::*field) {
+        auto const query = (is_sharded ? shards_.at(i).first.all<T>() : node(i).all<T>()).order_by(field);
+        std::map<text, V> found;
+        for (auto const& row : run(i, [&](dunlin::node&) { return query.read(boost::asio::use_awaitable); }))
+            found[row.key] = row.value;
+        return found;
+    }
+
+    error_code outcome(std::size_t i, text const& what, text const& key, text const& value,
+                       std::optional<std::chrono::microseconds> cancel_after) {
+        bool const travels = what.ends_with("_child") ? shards_letters_ : shards_members_;
+        auto work = travels ? shards_.at(i).second(key, what, value) : act(node(i).space("main"), key, what, value);
+        auto const result = std::make_shared<std::optional<error_code>>();
+        auto const signal = std::make_shared<boost::asio::cancellation_signal>();
+        auto const ended = [result, signal](std::exception_ptr const& thrown) {
+            result->emplace();
+            try {
+                if (thrown) std::rethrow_exception(thrown);
+            } catch (boost::system::system_error const& e) { *result = e.code(); }
+        };
+        boost::asio::co_spawn(node(i).executor(), std::move(work),
+                              boost::asio::bind_cancellation_slot(signal->slot(), ended));
+        if (cancel_after) advance(*cancel_after);
+        if (cancel_after && !*result) signal->emit(boost::asio::cancellation_type::terminal);
+        EXPECT_TRUE(time().run_until([&] { return result->has_value(); }, 2min));
+        return result->value_or(error_code());
+    }
+};
+
+void use_feature(club& c, std::size_t i, text const& feature, std::mt19937_64& chance) {
+    auto const drawn = [&](char const* prefix) { return prefix + std::to_string(chance() % 4); };
+    auto const key = drawn("m"), other = drawn("m"), email = drawn("e"), child = drawn("l");
+    if (feature.ends_with("_child")) return c.call(i, feature, child, key);
+    if (feature == "move_and_erase") {
+        for (auto const& [moved, to] : std::map(c.expected.letters))
+            if (to == key) c.call(i, "move_child", moved, other);
+        return c.call(i, "erase", key);
+    }
+    if (feature != "expire_and_take") return c.call(i, feature, key, email);
+    if (!c.expected.members.contains(key)) return c.call(i, "expire", key);
+    auto const freed = c.expected.members[key].email;
+    c.call(i, "expire", key);
+    c.advance(3s);
+    c.call(i, "create", "heir", freed);
+    c.call(i, "erase", "heir");
+}
+
+/// Most features need something to work on.
+void top_up(club& c, std::mt19937_64& chance) {
+    for (int k = 0; k < 3; ++k) use_feature(c, 0, k ? "create_child" : "create", chance), c.advance(1s);
+}
+
+void use_during(club& c, text const& feature, text const& event, std::mt19937_64& chance) {
+    auto const i = chance() % 3, other = (i + 1 + chance() % 2) % 3;
+    if (event == "away") c.stop(other), c.advance(10s);
+    if (event == "pause") c.hold(other), c.advance(1min);
+    if (event == "lag_in_main") c.lag_in_main(other, true);
+    if (event == "clock") c.clock(other).jump(-2s);
+    if (event == "cancel") c.cancel_a_create(i, std::chrono::microseconds(chance() % 30'000));
+    use_feature(c, i, feature, chance);
+    for (std::size_t k = 0; k < c.size() && event == "power_cut"; ++k) c.crash(k);
+    if (event == "restart") c.kill(i);
+    c.advance(8s);
+    if (event == "away") c.compare(i); // a missing node holds up nothing
+    if (event == "pause") c.release(other);
+    if (event == "lag_in_main") c.lag_in_main(other, false);
+    if (event == "clock") c.clock(other).jump(2s);
+    if (event == "join") c.join_slowly();
+    for (std::size_t k = 0; k < c.size(); ++k)
+        if (!c.running(k)) c.restart(k);
+    c.advance(45s);
+}
+
+void play_seeds(std::uint64_t first, std::uint64_t count) {
+    std::set<std::pair<text, text>> reached;
+    for (auto one = first; one < first + count && !testing::Test::HasFailure(); ++one) {
+        club c(one, one & 1, one & 2);
+        std::mt19937_64 chance(one);
+        for (int step = 0; step < 16 && !testing::Test::HasFailure(); ++step) {
+            text const feature = features.at(chance() % features.size());
+            text const event = events.at(chance() % (events.size() - (c.size() > 3)));
+            SCOPED_TRACE(testing::Message() << "seed " << one << ", step " << step << ": " << feature << ", " << event);
+            top_up(c, chance);
+            use_during(c, feature, event, chance);
+            for (std::size_t i = 0; i < c.size(); ++i) c.compare(i);
+            reached.emplace(feature, event);
+        }
+    }
+    for (auto const* const feature : features)
+        for (auto const* const event : events)
+            if (!reached.contains({feature, event}))
+                std::cout << "never reached: " << feature << " with " << event << "\n";
+}
+
+TEST(crossings, each_node_reads_what_the_model_says) { play_seeds(seed(1), 4); }
+
+TEST(heavy_crossings, each_node_reads_what_the_model_says) {
+    auto const* const wanted = std::getenv("DUNLIN_RULE_HISTORIES"); // NOLINT(concurrency-mt-unsafe)
+    play_seeds(seed(100), wanted ? std::stoull(wanted) : 32);
+}
+
+/// The pairs that have lost data, whatever the seeds draw.
+TEST(crossings, a_node_that_lags_in_main_erases_no_moved_child) {
+    club c(seed(1), true, false);
+    c.call(0, "create", "old", "a"), c.call(0, "create", "new", "b");
+    c.call(0, "create_child", "moved", "old"), c.call(0, "create_child", "left", "old");
+    c.advance(5s);
+    c.lag_in_main(2, true);
+    c.call(0, "move_child", "moved", "new"), c.call(0, "erase", "old");
+    c.advance(1s);
+    c.partition({2}, {0, 1});
+    c.advance(2min);
+    c.heal();
+    c.lag_in_main(2, false);
+    c.advance(2min);
+    c.compare(0);
+}
+
+TEST(crossings, a_new_node_answers_only_when_it_has_its_first_data) {
+    club c(seed(1), false, false);
+    c.call(0, "create", "ada", "a");
+    c.join_slowly();
+}
+
+TEST(crossings, a_receipt_covers_a_create) {
+    club c(seed(1), false, false);
+    c.call(0, "create", "ada", "a"), c.call(0, "create_child", "first", "ada");
+    for (std::size_t i = 0; i < 3; ++i) c.crash(i);
+    for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+    c.advance(30s);
+    c.compare(0);
+}
+
+TEST(crossings, a_cancelled_create_frees_its_value_at_any_step) {
+    club c(seed(1), false, false);
+    for (int steps = 0; steps < 40; ++steps) c.cancel_a_create(1, steps * 700us), c.advance(1s);
+}
+
+TEST(crossings, a_value_is_free_once_its_only_copy_is_removed_and_not_before) {
+    club c(seed(1), false, false);
+    c.lag_in_main(0, true), c.lag_in_main(1, true);
+    c.call(2, "create", "lost", "a");
+    auto const lost = dunlin::hex_of(c.node(2).id());
+    c.kill(2);
+    c.advance(10s);
+    c.lag_in_main(0, false), c.lag_in_main(1, false);
+    c.call(0, "create", "early", "a");
+    c.run(0, [&](dunlin::node& n) { return n.force_remove(lost, boost::asio::use_awaitable); });
+    c.advance(30s);
+    c.expected.members.clear();
+    c.call(0, "create", "heir", "a");
+    c.advance(1s);
+    c.compare(1);
+}
+
+} // namespace
+} // namespace crossings
