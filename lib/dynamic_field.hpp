@@ -55,7 +55,7 @@ public:
     /// These are about the whole object, see pinned.hpp.
     using pinned::is_frozen, pinned::json, pinned::key, pinned::life, pinned::synced;
     dynamic_field tied(std::optional<std::uint64_t> to_life = {}) const {
-        return {pinned(*this).tied(to_life), form()};
+        return {pinned(*this).tied(to_life), form()}; // NOLINT(cppcoreguidelines-slicing)
     }
     /// The same field in a snapshot of its object.
     dynamic_field frozen() const;
