@@ -70,16 +70,9 @@ awaitable<bool> lives_elsewhere(space in, query_scope here, note_content note) {
     auto const& key = note.target.key;
     if (auto const& shards = here.shards())
         if (in.name() != sharding::space_of_shard(shards->name, sharding::shard_of(*shards, key))) co_return true;
-    auto const scopes = co_await scopes_of_target(in, note.type);
     if (note.target.exists) co_return false;
-    for (auto const& scope : scopes) {
-        if (name_of(scope) == name_of(here)) continue;
-        holding const any{.key = key};
-        co_await standing_of(in, scope, note.type, any, std::string(), std::string(), true); // its holder catches up
-        auto const life = co_await find_life(in, scope, note.type, key);
-        if (life) co_return true;
-    }
-    co_return false;
+    auto const twin = co_await space_of_twin(in, note.type, key);
+    co_return !twin.empty();
 }
 
 /// Takes the lives out that go on. A large turn has several entries, and a crash may have lost the one with the erase.

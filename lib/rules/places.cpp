@@ -141,9 +141,11 @@ awaitable<std::vector<query_scope>> scopes_of_target(space in, std::string type)
     auto found = co_await on_node(in, find);
     bool is_beside = found.empty();
     if (!is_beside) is_beside = co_await run_at(in, beside.executor(), is_declared_in(beside, type));
-    if (is_beside) found.emplace_back(beside);
+    if (is_beside) found.emplace(is_named(in) ? found.begin() : found.end(), beside);
     co_return found;
 }
+
+bool is_named(space const& in) { return in.name() != "main" && !in.body()->context().setup.is_shard; }
 
 awaitable<bool> is_sharded_by_others(space in, std::string type) {
     auto const find = [&](node_body& node) {
@@ -199,6 +201,21 @@ awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string va
 
 awaitable<deciding::result> decide(space in, deciding::request what, instant deadline) {
     return run_at(in, living_node(in)->context.executor, ask_decider(in, std::move(what), deadline));
+}
+
+awaitable<void> require_first_data(space in) {
+    auto& body = *in.body();
+    if (in.synced() || !is_named(in) || !body.context().state.is(start_stage::done) || body.machine().counted().empty())
+        co_return;
+    auto const is_awaited = [&](node_body& node) {
+        return !node.file.store() || node.spaces.first_syncs().is_awaited(in.name());
+    };
+    bool const is_new = co_await on_node(in, is_awaited);
+    if (!is_new) co_return;
+    throw boost::system::system_error(
+        reworded(node_errc::timed_out, "this node has never received the data of the space '" + printable(in.name()) +
+                                           "', so the object may exist; try again when one of its other holders runs "
+                                           "and has it open"));
 }
 
 // ---- waits

@@ -44,6 +44,8 @@ private:
 awaitable<query_scope> scope_of(space in);
 /// Where the objects of a type may be. There is at least one place, and the first is the usual one.
 awaitable<std::vector<query_scope>> scopes_of_target(space in, std::string type);
+/// True for a space other than `main` and the shards. No cascade reaches it from outside.
+bool is_named(space const& in);
 /// True if only the programs of other nodes declare the type in some sharded space.
 awaitable<bool> is_sharded_by_others(space in, std::string type);
 std::string name_of(query_scope const& in);
@@ -67,6 +69,10 @@ awaitable<followers> followers_of(space in, std::string target);
 awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string value, std::size_t limit,
                                               std::string after = "");
 awaitable<deciding::result> decide(space in, deciding::request what, instant deadline);
+
+/// Throws timed_out if this node has never had the data of a space that other members hold. It cannot tell then that an
+/// object does not exist.
+awaitable<void> require_first_data(space in);
 
 // ---- waits. They throw when the space stops
 awaitable<void> pause(space in, std::chrono::nanoseconds time);

@@ -78,6 +78,7 @@ step const snapshot_step{"dunlin.snapshot", send_snapshot};
 
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key) {
     auto object = co_await find(in, type, key);
+    if (!object && !in.shards()) co_await require_first_data(in.in());
     if (!object) throw_not_found(type.name(), key);
     co_return std::move(*object);
 }
@@ -95,6 +96,7 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
             if (object && has_value(*object, *m, value)) co_return std::move(*object);
         }
     }
+    if (!in.shards()) co_await require_first_data(in.in());
     throw boost::system::system_error(node_errc::not_found,
                                       printable(type.name() + "." + field) + " " + value_text(*m, value));
 }

@@ -1,6 +1,7 @@
 #include "references.hpp"
 #include "../../crdt/erase_wins.hpp"
 #include "../../crdt/type/register_ops.hpp"
+#include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
 #include "../service/shard_survey.hpp"
@@ -144,6 +145,37 @@ awaitable<parent> find_parent(space in, std::string type, std::string key, bool 
         if (life) co_return parent{scope, std::move(life)};
     }
     co_return parent{scopes.front(), std::nullopt};
+}
+
+awaitable<std::string> space_of_twin(space in, std::string type, std::string key) {
+    auto const here = co_await scope_of(in);
+    auto const scopes = co_await scopes_of_target(in, type);
+    for (auto const& scope : scopes) {
+        if (name_of(scope) == name_of(here) && is_named(in)) break;
+        if (name_of(scope) == name_of(here)) continue;
+        holding const any{.key = key};
+        co_await standing_of(in, scope, type, any, std::string(), std::string(), true); // its holder catches up
+        auto const life = co_await find_life(in, scope, type, key);
+        if (life) co_return name_of(scope);
+    }
+    co_return std::string();
+}
+
+awaitable<void> require_no_heritage(space in, std::string type, std::string key) {
+    auto const scopes = co_await scopes_of_target(in, type);
+    if (scopes.size() < 2) co_return;
+    auto const children = co_await followers_of(in, type);
+    for (auto const& one : children.known) {
+        auto const keys = co_await run_at(in, one.in.executor(), keys_with(one, reference_to(*one.member, key), 1));
+        if (keys.empty()) continue;
+        auto const twin = co_await space_of_twin(in, type, key);
+        if (twin.empty()) co_return;
+        throw boost::system::system_error(
+            reworded(node_errc::taken, "the space '" + printable(twin) +
+                                           "' still has an object of this key, with children; erase it there first, "
+                                           "as `dunlin copy --prune` does"),
+            printable(type) + " '" + printable(key) + "'");
+    }
 }
 
 void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::string const& space,

@@ -20,6 +20,10 @@ struct parent {
 };
 /// Looks in each of scopes_of_target().
 awaitable<parent> find_parent(space in, std::string type, std::string key, bool also_expired = false);
+/// The other space in which the object exists while its type moves. Empty if there is none.
+awaitable<std::string> space_of_twin(space in, std::string type, std::string key);
+/// Throws `taken` if a new object would inherit the children that such a twin keeps.
+awaitable<void> require_no_heritage(space in, std::string type, std::string key);
 /// This is a change of the running turn. Without a target, it removes the binding.
 void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target);

@@ -318,6 +318,8 @@ awaitable<receipt> writing::attempt() {
 awaitable<std::pair<receipt, std::uint64_t>> write_object(space in, change what) {
     constexpr int attempts = 8;
     auto const o = co_await held_object::open(in, what.type, what.key);
+    if (what.creates && !what.is_import && o->has_lives() && !o->shows())
+        co_await require_no_heritage(in, what.type, what.key);
     auto const one = std::make_shared<writing>(in, o, what);
     for (int k = 0; k < attempts; ++k) {
         auto made = co_await one->attempt();

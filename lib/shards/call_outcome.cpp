@@ -4,6 +4,15 @@
 
 namespace dunlin::sharding {
 
+/// The caller's error has the usual text, "NAME: MEANING", anyway. So "NAME: DETAIL: MEANING" travels as its detail.
+static std::string addition_to(std::string const& usual, std::string const& text) {
+    if (text == usual) return {};
+    auto const colon = usual.find(": ");
+    bool const has_detail = colon != std::string::npos && text.size() > usual.size() + 2 &&
+                            text.starts_with(usual.substr(0, colon + 2)) && text.ends_with(usual.substr(colon));
+    return has_detail ? text.substr(colon + 2, text.size() - usual.size() - 2) : text;
+}
+
 call_message failure_of(std::exception_ptr const& thrown) {
     constexpr std::size_t text_max = 1000;
     call_message m{call_message::failed};
@@ -13,8 +22,8 @@ call_message failure_of(std::exception_ptr const& thrown) {
     } catch (boost::system::system_error const& e) {
         m.error = call_message::read(call_message{.kind = m.kind, .error = e.code()}.bytes())->error;
         m.payload = subject_of(e);
-        auto const text = code_of(e).message();
-        if (text != m.error.message()) m.payload += (m.payload.empty() ? "" : ": ") + text;
+        auto const text = addition_to(m.error.message(), code_of(e).message());
+        if (!text.empty()) m.payload += (m.payload.empty() ? "" : ": ") + text;
     } catch (std::exception const& e) { m.payload = e.what(); } catch (...) {
         m.payload = "no std::exception";
     }

@@ -128,7 +128,7 @@ void shard_cleaner::look_into(std::string const& stray, std::string const& shard
     bool const is_only_copy = !node_.members.links()->lines.has_other_holders(stray);
     boost::asio::post(body->executor(), [body, answer, is_only_copy, to = node_.context.executor] {
         bool const has_started = !body->stopped() && body->context().state.is(start_stage::done);
-        bool const is_known = has_started && (is_only_copy || body->synced());
+        bool const is_known = has_started && (is_only_copy || (body->synced() && body->gossip().is_level()));
         boost::asio::post(to, [answer, is_known, has_objects = has_started && may_have_objects(*body)] {
             answer(is_known, has_objects);
         });

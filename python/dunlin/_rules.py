@@ -113,7 +113,9 @@ def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object])
         field = scope.local(kind, name) if name and isinstance(scope, _native.Space) else None
         field = field and _native.tied(field, None)
         if field and not field.exists():
-            raise error("not_found", f"{cls._name} {name!r:.80}: there is no such object")
+            if isinstance(scope, _native.Space) and scope.is_synced():
+                raise error("not_found", f"{cls._name} {name!r:.80}: there is no such object")
+            field = None
         return object_of(cls, scope, field or (yield _native.get_by_key(scope, kind, name)))
     [(by, value)] = values.items()
     form = cls._forms.get(by)

@@ -169,11 +169,14 @@ class History:
         return key, user
 
     def recreate(self):
-        orders = self.orders
+        parents = set(self.orders.values())
         key, old = self.erase()
+        if self.stage == "moving" and key in parents:  # its copy still has the children
+            with pytest.raises(dunlin.Taken, match="--prune"):
+                self.create(key)
+            tool("copy", self.node.address, "User", "--to=users", "--prune", "--replace")
+            eventually(lambda: not self.node.all(self.shop.Order).where(user=key).count())
         self.create(key)
-        if self.stage == "moving":  # the key was never gone from both places
-            self.orders = orders
         for late in (lambda: self.node.update(old, days=1), lambda: old.put("late", 1)):
             with pytest.raises(dunlin.NotFound):
                 late()
@@ -328,6 +331,7 @@ def play(seed, steps):
     "steps",
     [
         "method jsonl, recreate csv, recreate verify",
+        "method worker, create jsonl, recreate shard",
         "swap shard, recreate restart, erase kill",
         "expire backup, edit shard, child lose_shards, erase verify, recreate verify",
     ],

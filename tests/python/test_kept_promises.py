@@ -63,8 +63,9 @@ def test_a_receipt_covers_sharded_classes_in_a_method_and_after_it(nodes):
     with pytest.raises(dunlin.TimedOut):
         account.deposit(2)
     in_other_thread(lambda: account.deposit(1))
-    with pytest.raises(dunlin.TimedOut):
+    with pytest.raises(dunlin.TimedOut, match="^1 of 2 copies") as late:
         a.receipt().copies(2, 1)
+    assert str(late.value).count("nothing was undone") == 1
     assert len(a.receipt().token) < 64
 
 
@@ -120,6 +121,47 @@ while node.load(Reply, ["b"]):
 print(node.get(Thread, "a").cents, node.all(Reply).keys())
 """
     assert run_script(MOVING.format("shards", PROGRAMS / "dunlin") + erasing) == "3 ['a']"
+
+
+def threads_that_move(node):
+    thread = node.declare(declared("Thread", {"title": str}, erase_wins=True))
+    reply = node.declare(declared("Reply", {"to": Ref[thread]}, {"to": dunlin.field(cascade=True)}))
+    node.sharded("threads", shards=2).declare(thread)
+    node.create(reply, to=node.create(thread, "a"))
+    tool("copy", node.address, "Thread", "--to=threads")
+    return thread, reply
+
+
+def test_a_key_that_is_created_again_during_a_move_inherits_no_children(nodes):
+    [node] = nodes(1)
+    thread, reply = threads_that_move(node)
+    node.erase(node.get(thread, "a"))
+    with pytest.raises(dunlin.Taken, match="'threads' still has"):
+        node.create(thread, "a")
+    tool("copy", node.address, "Thread", "--to=threads", "--replace", "--prune")
+    eventually(lambda: node.all(reply).count() == 0)
+    node.create(thread, "a")
+
+
+def test_a_named_space_cascades_although_a_shard_has_the_same_key(nodes):
+    [node] = nodes(1)
+    thread, reply = threads_that_move(node)
+    tenant = node.space("tenant")
+    tenant.create(reply, to=tenant.create(thread, "a"))
+    tenant.erase(tenant.get(thread, "a"))
+    eventually(lambda: tenant.all(reply).count() == 0)
+    assert node.all(reply).count() == 1
+
+
+def test_get_does_not_deny_an_object_of_a_space_that_it_has_never_received(nodes):
+    a, b = nodes(2)
+    setting = declared("Setting", {"value": int})
+    a.space("tenant").create(setting, "k", value=7)
+    b.next_number("joined")
+    a.stop()
+    for _ in "cold", "warm":
+        with pytest.raises(dunlin.TimedOut, match="never received"):
+            b.space("tenant").get(setting, "k")
 
 
 def test_a_worker_that_cannot_reach_the_data_of_its_folder_does_not_start(monkeypatch):

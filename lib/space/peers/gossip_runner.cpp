@@ -1,4 +1,5 @@
 #include "gossip_runner.hpp"
+#include "../../../net/gossip/rounds.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../context/space_texts.hpp"
 
@@ -31,8 +32,14 @@ bool gossip_runner::shares_disk(node_id const& member) const {
 
 bool gossip_runner::lacks_first_state() const {
     if (!is_new_copy_ || !machine_ || synced()) return false;
-    return !machine_->first_sources().empty() ||
-           std::ranges::any_of(context_.cluster.members, [this](node_id const& n) { return shares_disk(n); });
+    auto const& setup = context_.setup;
+    auto const& members = context_.cluster.members;
+    if (!machine_->first_sources().empty() || std::ranges::any_of(members, [this](auto& n) { return shares_disk(n); }))
+        return true;
+    // After a restart, only the roster tells that this node has met others. One that has written has served before.
+    if (!setup.store || setup.name != "main" || machine_->counted().empty()) return false;
+    return std::ranges::none_of(named_entries(space_->known(), space_->known().applied()),
+                                [&](auto const& last) { return last.writer.node == setup.node && last.number; });
 }
 
 void gossip_runner::update_first_sources() {

@@ -333,6 +333,23 @@ TEST(crossings, a_new_node_answers_only_when_it_has_its_first_data) {
     c.join_slowly();
 }
 
+TEST(crossings, a_new_node_that_restarts_before_its_first_data_still_waits_for_them) {
+    club c(seed(1), false, false);
+    c.call(0, "create", "ada", "a");
+    auto const i = c.add();
+    c.restart(i);
+    c.lag_in_main(i, true);
+    c.advance(8s);
+    c.kill(i);
+    c.partition({i}, {0, 1, 2});
+    c.restart(i);
+    EXPECT_THROW(c.run(i, [](dunlin::node& n) { return n.count<fellow>(boost::asio::use_awaitable); }),
+                 boost::system::system_error);
+    c.heal();
+    c.advance(1min);
+    c.compare(i);
+}
+
 TEST(crossings, a_receipt_covers_a_create) {
     club c(seed(1), false, false);
     c.call(0, "create", "ada", "a"), c.call(0, "create_child", "first", "ada");
