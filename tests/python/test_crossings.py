@@ -23,7 +23,8 @@ from dunlin import Indexed, Ref, Unique
 FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
-EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify"]
+FEATURES += ["stock", "job", "tenant", "erase_by_tool"]
+EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
 DEFAULTS = {"days": 30, "active": True, "title": "none"}
 
@@ -75,10 +76,17 @@ class Shop:
         self.User, self.Order, self.Cart, self.Wish = map(node.declare, (User, Order, Cart, Wish))
         if stage == "moving":
             shards.declare(User)
+        self.tenant, self.gifts = node.space("tenant"), node.queue("gifts")
+        self.tenant.declare(Cart)
+
+        @self.gifts.work()
+        def give(job):
+            node.get(Cart, job.payload).things.add("gift")
+
         node.start()
 
-    def read(self, cls):
-        return {dunlin.key(one): dunlin.plain(one) for one in self.node.all(cls).objects()}
+    def read(self, cls, space=None):
+        return {dunlin.key(one): dunlin.plain(one) for one in (space or self.node).all(cls).objects()}
 
 
 class History:
@@ -86,8 +94,10 @@ class History:
         self.dice = random.Random(seed)
         self.names = (f"{seed}-{n}" for n in itertools.count())
         self.users, self.orders, self.carts, self.wishes, self.claims = {}, {}, {}, {}, {}
+        self.tenants, self.left = {}, 0
         self.stage, self.folder = "main", next(self.names)
         self.shop = Shop(self.stage, data=self.folder)
+        self.tenant()
 
     @property
     def node(self):
@@ -96,6 +106,9 @@ class History:
     def compare(self, shop):
         node = shop.node
         assert shop.read(shop.User) == self.users
+        assert shop.read(shop.Cart, shop.tenant) == self.tenants
+        gifted = [key for key, cart in self.carts.items() if "gift" in cart["things"]]
+        eventually(lambda: all("gift" in node.get(shop.Cart, key).things for key in gifted))
         assert (shop.read(shop.Cart), shop.read(shop.Wish)) == (self.carts, self.wishes)
         eventually(lambda: node.all(shop.Order).count() <= len(self.orders))
         assert {key: one["user"] for key, one in shop.read(shop.Order).items()} == self.orders
@@ -213,6 +226,30 @@ class History:
         seat, holder = str(self.dice.randrange(2)), next(self.names)
         assert bool(self.node.claim("seat", seat, holder)) == (self.claims.setdefault(seat, holder) == holder)
 
+    def stock(self):
+        tea, wanted = self.node.stock("tea"), self.dice.randint(1, 4)
+        tea.add(2, next(self.names))
+        self.left += 2
+        assert bool(tea.take(wanted, next(self.names))) == (wanted <= self.left)
+        self.left -= wanted if wanted <= self.left else 0
+
+    def job(self):
+        key = self.dice.choice(sorted(self.carts))
+        with self.node.atomic():
+            self.node.open(self.shop.Cart, key).things.add("card")
+            self.shop.gifts.push(key, delay=0.2)
+        self.carts[key]["things"] |= {"card", "gift"}
+
+    def tenant(self):
+        key, values = next(self.names), self.some_values()
+        self.shop.tenant.create(self.shop.Cart, key, **values)
+        self.tenants[key] = {"things": set(), **DEFAULTS, **values}
+
+    def erase_by_tool(self):
+        key = self.some_user()[0]
+        tool("erase", self.node.address, "User", key, f"--space={'users' if self.stage == 'shards' else 'main'}")
+        self.forget(key)
+
     # ---- events. Each uses the feature at its most delicate moment, and returns False if it does not apply
 
     def reopen(self):
@@ -250,17 +287,18 @@ class History:
         self.folder = next(self.names)
         tool("restore", self.back_up(), f"{self.folder}/", "--new-cluster")
         self.reopen()
+        tool("jobs", "start", self.node.address)
 
     def through_files(self, use, suffix):
         use()
         self.compare(self.shop)
-        files = {}
+        files = {f"{next(self.names)}.{suffix}": ("--type=Cart", "--space=tenant")}
         for name in self.dice.sample(["User", "Order", "Cart", "Wish"], 4):
             space = "users" if (name, self.stage) == ("User", "shards") else "main"
             files[f"{next(self.names)}.{suffix}"] = f"--type={name}", f"--space={space}"
         for file, options in files.items():
             tool("export", self.node.address, file, *options)
-        self.folder, self.claims = next(self.names), {}
+        self.folder, self.claims, self.left = next(self.names), {}, 0
         self.reopen()
         for file, options in files.items():
             tool("import", self.node.address, file, *options)
@@ -309,6 +347,21 @@ class History:
         spaces = [one.node.status()["sharded"]["users"] for one in (self.shop, *others)]
         return not any(one["moving"] for one in spaces) and any(one["here"] for one in spaces[1:])
 
+    def purge(self, use):
+        use()
+        tool("purge", self.node.address)
+
+    def leave(self, use):
+        self.folder = next(self.names)
+        heir = Shop(self.stage, data=self.folder, join=self.node.address)
+        try:
+            self.compare(heir)
+            use()
+            self.node.leave(60)
+        finally:
+            self.node.stop()
+            self.shop = heir
+
     def verify(self, use):
         use()
         self.compare(self.shop)
@@ -332,6 +385,7 @@ def play(seed, steps):
     [
         "method jsonl, recreate csv, recreate verify",
         "method worker, create jsonl, recreate shard",
+        "stock leave, job backup, tenant csv, erase_by_tool purge",
         "swap shard, recreate restart, erase kill",
         "expire backup, edit shard, child lose_shards, erase verify, recreate verify",
     ],

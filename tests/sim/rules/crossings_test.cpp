@@ -35,9 +35,15 @@ struct letter {
 };
 DUNLIN_OBJECT(letter, to, life)
 
+struct ballast {
+    dunlin::latest<text> bytes;
+};
+DUNLIN_OBJECT(ballast, bytes)
+
 std::array const features{"create",          "rename",       "edit",       "erase",
                           "expire_and_take", "create_child", "move_child", "move_and_erase"};
-std::array const events{"none", "power_cut", "restart", "away", "pause", "lag_in_main", "cancel", "clock", "join"};
+std::array const events{"none",   "power_cut", "restart", "away",      "pause", "lag_in_main",
+                        "cancel", "clock",     "cut",     "full_disk", "join"};
 
 void edit(fellow& m, text word) {
     m.is_active = false;
@@ -146,6 +152,18 @@ public:
     void lag_in_main(std::size_t i, bool lags) {
         auto const main = node(i).space("main").body();
         main->gossip().run([&](auto& m, auto& out) { m.refuse_entries(lags, main->context().now(), out); });
+    }
+
+    void cut_off(std::size_t i) {
+        auto const a = (i + 1) % 3, b = (i + 2) % 3;
+        size() > 3 ? partition({i}, {a, b, 3}) : partition({i}, {a, b});
+    }
+
+    /// The node notices it at its next commit.
+    void fill_disk(std::size_t i) {
+        disk(i).set_room(0);
+        node(i).open_now<ballast>("b")->bytes = text(1 << 16, 'x') + std::to_string(clock(i).steady_now().count());
+        advance(1min);
     }
 
     /// The new node needs longer for its first data than sync_deadline.
@@ -265,6 +283,8 @@ void use_during(club& c, text const& feature, text const& event, std::mt19937_64
     auto const i = chance() % 3, other = (i + 1 + chance() % 2) % 3;
     if (event == "away") c.stop(other), c.advance(10s);
     if (event == "pause") c.hold(other), c.advance(1min);
+    if (event == "cut") c.cut_off(other), c.advance(1min);
+    if (event == "full_disk") c.fill_disk(other);
     if (event == "lag_in_main") c.lag_in_main(other, true);
     if (event == "clock") c.clock(other).jump(-2s);
     if (event == "cancel") c.cancel_a_create(i, std::chrono::microseconds(chance() % 30'000));
@@ -274,6 +294,8 @@ void use_during(club& c, text const& feature, text const& event, std::mt19937_64
     c.advance(8s);
     if (event == "away") c.compare(i); // a missing node holds up nothing
     if (event == "pause") c.release(other);
+    if (event == "cut") c.heal(), c.advance(1min);
+    if (event == "full_disk") c.disk(other).set_room(UINT64_MAX), c.advance(1min);
     if (event == "lag_in_main") c.lag_in_main(other, false);
     if (event == "clock") c.clock(other).jump(2s);
     if (event == "join") c.join_slowly();
