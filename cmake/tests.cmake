@@ -191,6 +191,7 @@ dunlin_test_program(quick cli_tests ${tests} $<TARGET_OBJECTS:dunlin_table>)
 # tidy_tests reads the whole tree once for all of its tests, so CTest runs it as a single test.
 dunlin_gtest_program(tidy_tests tests/tidy_test.cpp tests/tidy_rules_test.cpp)
 dunlin_test(quick tidy tidy_tests)
+set_tests_properties(tidy PROPERTIES COST 1000) # it takes longest, so it starts first
 dunlin_test(extended working_loop python3 -B ${PROJECT_SOURCE_DIR}/tests/loop/loop_test.py)
 set_tests_properties(working_loop PROPERTIES SKIP_RETURN_CODE 77)
 dunlin_test(quick mutants_are_listed bash ${PROJECT_SOURCE_DIR}/tests/mutants.sh --check)

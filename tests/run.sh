@@ -59,7 +59,12 @@ run_pytest() { # LOG ARGUMENTS...
 
 # ---- the long tests. A part takes at most 20 minutes on two cores, after those before it; split one that takes longer.
 
-long_parts=(simulator suites points processes benchmarks hosts tidy includes fuzz_inputs asan_layers tsan)
+long_parts=(simulator orders seeds histories suites points processes benchmarks hosts tidy includes fuzz_inputs asan_layers tsan)
+
+# These parts take some tests of the label long_simulator, and `simulator` takes all others.
+orders_tests='/heavy_(exhaustive|[a-z]+_model)\.'
+seeds_tests='/heavy_seeds\.keep'
+histories_tests='/heavy_([a-z]+_histories|crossings)\.'
 
 # Without these, tests are skipped, and say so.
 install_for() { # PART
@@ -84,6 +89,12 @@ long_part() { # PART
         built quick test_programs
         tested asan_layers asan_layers test_programs
         ;;
+    simulator | orders | seeds | histories)
+        local own=$1_tests which=(-E "$orders_tests|$seeds_tests|$histories_tests|of_[12]00_nodes")
+        if [ "$1" != simulator ]; then which=(-R "${!own}"); fi
+        built quick long_simulator
+        run_ctest "$1" quick --preset long -L '^long_simulator$' "${which[@]}" -j "$jobs"
+        ;;
     tsan) tested tsan tsan net_tests lib_tests dunlin ;;
     *)
         built quick "long_$1"
@@ -93,12 +104,13 @@ long_part() { # PART
 }
 
 long_tests() { # [--again] [PART...]
-    local name
+    local name names=()
     . tests/loop/resume.sh
-    if [ "${1:-}" = --again ]; then rm -rf build/passed && shift; fi
-    if [ $# = 0 ]; then set -- "${long_parts[@]}"; fi
     for name; do
-        [[ " ${long_parts[*]} " = *" $name "* ]] || die "The long tests have no part '$name'. They have: ${long_parts[*]}"
+        [[ " --again ${long_parts[*]} " = *" $name "* ]] || die "The long tests have no part '$name'. They have: ${long_parts[*]}"
+        if [ "$name" != --again ]; then names+=("$name"); fi
     done
-    for name; do remembered_part "$name" ./run tests "$name"; done
+    if [ ${#names[@]} = 0 ]; then names=("${long_parts[@]}"); fi
+    if [[ " $* " = *" --again "* ]]; then rm -f "${names[@]/#/build/passed/}"; fi
+    for name in "${names[@]}"; do remembered_part "$name" ./run tests "$name"; done
 }

@@ -44,7 +44,7 @@ def all_tests(build):
             yield Test(kind, name, " ".join(files), tuple(targets), rest[0] not in ("quick", "extended"))
             continue
         for file in rest:
-            for suite, case in re.findall(r"^(?:TYPED_)?TEST(?:_[FP])?\(\s*(\w+),\s*(\w+)\)", read(file), re.MULTILINE):
+            for suite, case in re.findall(r"^ *(?:TYPED_)?TEST(?:_[FP])?\(\s*(\w+),\s*(\w+)\)", read(file), re.MULTILINE):
                 yield Test(kind, f"{suite}.{case}", file, (name,), suite.startswith("heavy_") or name in SLOW_PROGRAMS)
     for file in sorted(Path("tests/python").rglob("test_*.py")):
         for name in re.findall(r"^(?:(?:async )?def (?=test)|(?:class )?(?=Test))(\w+)", read(file), re.MULTILINE):
@@ -54,11 +54,17 @@ def all_tests(build):
 def without_parameters(pattern):
     """A failure is reported as `test_x[2]` or `program/all/suite.name/2`, but the source has only the plain name."""
     gtest = re.match(r"(?:\w+/)*?([a-z]\w*)(?:/\d+)?\.(?!cpp$|py$)(\w+)(?:[/<]|$)", pattern)
-    return f"{gtest[1]}.{gtest[2]}" if gtest else pattern.split("[")[0] or pattern
+    return f"{gtest[1]}.{gtest[2]}" if gtest else re.sub(r"(test\w*[^\W_])\[.*\]$", r"\1", pattern)
+
+
+def without_remarks(pattern):
+    """A pasted failure may have a whole path, a line number, or its cause."""
+    return re.sub(r"( \([\w ]+\)| - .*|:\d+:?)$", "", pattern).removeprefix(f"{Path.cwd()}/").removeprefix("./")
 
 
 def matching(tests, pattern):
-    for text in (pattern.removeprefix("./"), without_parameters(pattern)):
+    plain = without_remarks(pattern)
+    for text in filter(None, (plain, without_parameters(plain))):
         regex = re.compile(".*".join(map(re.escape, text.split("*"))))
         found = [test for test in tests if test.name == text] or [test for test in tests if test.matches(regex)]
         if found:
@@ -130,7 +136,7 @@ def main(build, *patterns):
         found.update(matches)
         chosen.update([test for test in matches if not test.is_slow] or matches)
     if slow := sorted(test.name for test in found - chosen):
-        print(f"Slow tests run only if no other test matches. Left out: {len(slow)}, such as {slow[0]}", file=sys.stderr)
+        print(f"Long tests and upgrades run only if no other matches. Left out: {len(slow)}, such as {slow[0]}", file=sys.stderr)
     lines = [*needs([test for test in tests if test in chosen]), *(("edited", file) for file in edited_sources())]
     for kind, value in dict.fromkeys(lines):
         print(kind, value)

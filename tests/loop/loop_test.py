@@ -171,6 +171,13 @@ class Choice(InTree):
         self.shell("python3 -B tests/loop/choose.py build elsewhere/a_test.cpp", fails=True)
         self.assertIn("'nothing('", self.shell("python3 -B tests/loop/choose.py build sets 'nothing('", fails=True))
 
+    def test_a_pasted_remark_is_ignored_but_no_other_part_of_a_pattern(self):
+        self.assertEqual(self.choose("sim_tests/sets.merge (Failed)", "gtest")[0], "sets.merge")
+        self.assertEqual(self.choose("a_test.cpp:5", "gtest"), ["sets.merge", "sets.merge_twice"])
+        self.assertEqual(self.choose("test_c.py::test_lists[1] - assert 0", "python"), ["tests/python/test_c.py::test_lists"])
+        for pattern in "", "s[ae]ts":
+            self.shell(f"python3 -B tests/loop/choose.py build '{pattern}'", fails=True)
+
     def test_only_what_they_need_is_built(self):
         self.assertEqual(self.choose("sets", ("source", "target")), ["a_test.cpp", "chosen_sim_tests"])
         self.assertEqual(self.choose("nest", ("source", "target")), ["b_test.cpp", "sim_parts", "chosen_sim_tests", "dunlin"])

@@ -15,9 +15,9 @@ list_gtests() {
                 name = plain = suite $1
                 sub(/\/[0-9]+\./, ".", plain); sub(/^[^.]*\//, "", plain); sub(/\/.*/, "", plain)
                 if (!(plain in wanted)) next
-                print "add_test(" program "/" name " [[" file "]] --gtest_filter=" name ")"
+                print "add_test(" program "/" name " [[" file "]] --gtest_filter=" name " --gtest_also_run_disabled_tests)"
                 print "set_tests_properties(" program "/" name " PROPERTIES SKIP_REGULAR_EXPRESSION [=[\\[  SKIPPED \\]]=])"
-            }' <(chosen "gtest $program") -
+            }' <(chosen "gtest $program") - || die "build/quick/$program has failed at its start, so no test has run."
     done
 }
 

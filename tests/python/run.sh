@@ -14,4 +14,4 @@ if [ "$1" = hosts ]; then
     return
 fi
 check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin python/_dunlin_command examples/python/pages.py examples/python/conduit/*.py
-run_pytest python tests/python --ignore tests/python/hosts --numprocesses "$jobs" --dist loadfile
+run_pytest python tests/python --ignore tests/python/hosts --numprocesses $((jobs + jobs / 2)) --dist loadfile # many tests wait
