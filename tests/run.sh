@@ -63,7 +63,7 @@ long_parts=(simulator orders seeds histories suites points processes benchmarks 
 
 # These parts take some tests of the label long_simulator, and `simulator` takes all others.
 orders_tests='/heavy_(exhaustive|[a-z]+_model)\.'
-seeds_tests='/heavy_seeds\.keep'
+seeds_tests='/heavy_seeds\.keep_every_promise_[0-9]'
 histories_tests='/heavy_([a-z]+_histories|crossings)\.'
 
 # Without these, tests are skipped, and say so.

@@ -241,7 +241,14 @@ TEST(procedures, of_a_damaged_wal_take_the_tail_from_peers_and_use_no_dot_twice)
         count_by_total(t.c, 1, m);
         lost += m[1] < t.confirmed;
         EXPECT_EQ(compare(t.c, 1, m), "") << "a prefix, at " << at;
-        for (int k = 0; k < 5; ++k) change(t.c, 1, "after", [](player& p) { p.score += 1; }, true);
+        // A file that has lost all of its own changes may be back before its first data. Only then may a read fail.
+        if (m[1]) { EXPECT_EQ(score(t.c, 1, "after"), 0); }
+        for (int k = 0; k < 5; ++k)
+            t.c.run(1, [](dunlin::node& n) -> awaitable<void> {
+                dunlin::ref<player> p = co_await n.open<player>("after", 0s);
+                p->score += 1;
+                co_await n.seal().saved();
+            });
         EXPECT_EQ(t.c.digest(0), before);
         t.c.heal();
         t.expect_all("a bit of the WAL, at " + std::to_string(at));

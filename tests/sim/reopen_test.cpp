@@ -123,6 +123,7 @@ TEST(reopen, opens_again_later_if_the_disk_stays_away) {
 TEST(reopen, refuses_changes_above_the_bound_of_what_is_not_saved) {
     cluster c(2, seed(42), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); });
     ASSERT_SETTLES(c);
+    ASSERT_EQ(score(c, 0, "a") + score(c, 1, "b"), 0); // both have had their first data
     c.disk(0).add(disk_fault(dunlin::sim::on_sync, 1).for_good());
     bool refused = false;
     int done = 0;
