@@ -80,6 +80,14 @@ awaitable<void> remove_traces(space in) {
     co_await blank_replies(any_objects(in));
 }
 
+/// A shard or a named space may have come from another member since remove_traces().
+awaitable<std::string> type_with_traces(space in, std::int64_t before_ms) {
+    auto const type = co_await rules::oldest_unfinished(in, before_ms);
+    if (type.empty() || in.name() == "main") co_return type;
+    co_await rules::await_cleanup(in);
+    co_return co_await rules::oldest_unfinished(in, before_ms);
+}
+
 [[noreturn]] void fail_purge(std::string const& why) {
     throw boost::system::system_error(reworded(node_errc::purge_failed, why));
 }
@@ -218,7 +226,7 @@ awaitable<std::vector<std::string>> node_purge::unfinished_erases() {
     auto const find = [node = node_.context.body, before = blanked_at_ms_](std::shared_ptr<space_body> const& s,
                                                                            auto const& done) {
         boost::asio::co_spawn(
-            s->executor(), rules::oldest_unfinished(space(s, node), before),
+            s->executor(), type_with_traces(space(s, node), before),
             [done](std::exception_ptr const& e, std::string type) { done(e ? std::nullopt : std::optional(type)); });
     };
     auto const found = co_await node_.spaces.ask<std::optional<std::string>>(find);

@@ -107,6 +107,7 @@ private:
 
     guarded_values make_change();
     awaitable<void> find_target(guarded_value wanted);
+    awaitable<void> catch_up_on(query_scope scope, std::string key);
     awaitable<void> take_name(guarded_value wanted);
     bool is_as_before() const;
     receipt commit(guarded_values const& wanted);
@@ -165,6 +166,16 @@ awaitable<void> writing::find_target(guarded_value wanted) {
     targets_.push_back({wanted.member, std::move(found.in), std::move(found.life)});
 }
 
+/// The caller may just have freed the value at another holder of that object's shard.
+awaitable<void> writing::catch_up_on(query_scope scope, std::string key) {
+    holding const other{.key = std::move(key)};
+    try {
+        co_await standing_of(in_, scope, what_.type, other, std::string(), std::string(), true);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == boost::asio::error::operation_aborted) throw; // otherwise the value counts as taken
+    }
+}
+
 /// The index knows the objects from before the rule, which have no holdings.
 awaitable<void> writing::take_name(guarded_value wanted) {
     auto const& m = *wanted.member;
@@ -180,8 +191,13 @@ awaitable<void> writing::take_name(guarded_value wanted) {
                  .token = token_of(body_, what_.creates ? dot() : life->beginning())};
     auto const scope = co_await scope_of(in_);
     scoped_field const where{scope, o_->made_by, &m};
-    auto const keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.value, 2));
-    if (std::ranges::count(keys, what_.key) < std::ssize(keys)) throw_taken(wanted);
+    for (bool is_sure = !scope.shards() || what_.is_import;; is_sure = true) {
+        auto keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.value, 2));
+        std::erase(keys, what_.key);
+        if (keys.empty()) break;
+        if (is_sure) throw_taken(wanted);
+        co_await catch_up_on(scope, keys.front());
+    }
     for (auto const& hash : hashes) {
         auto& claim = own.claims.emplace_back(in_, scope, what_.type, m.name, hash, deadline_);
         bool const is_ours = co_await claim.take(mine);

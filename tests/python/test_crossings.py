@@ -387,6 +387,7 @@ def play(seed, steps):
         "method worker, create jsonl, recreate shard",
         "stock leave, job backup, tenant csv, erase_by_tool purge",
         "swap shard, recreate restart, erase kill",
+        "create worker, create shard, erase verify, erase purge",  # shards move during the purge
         "expire backup, edit shard, child lose_shards, erase verify, recreate verify",
     ],
 )

@@ -207,14 +207,16 @@ TEST(reopen, lets_a_stop_end_if_the_log_cannot_be_read) {
 TEST(reopen, lets_a_stop_end_if_the_file_fails_twice_during_a_join) {
     for (std::uint64_t sync = 1; sync < 8; ++sync) {
         cluster c(2, seed(3343), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); });
-        change(c, 1, "a", [](player& p) { p.score += 1; }, true);
+        change(
+            c, 1, "a", [](player& p) { p.score += 1; }, true);
         ASSERT_SETTLES(c);
         c.stop(1); // now it has rows, so a state is not written in place
         c.restart(1);
         c.partition({0}, {1});
         c.advance(2min);
         cut_log(c, 0);
-        change(c, 1, "a", [](player& p) { p.score += 1; }, true); // so there is a log to read
+        change(
+            c, 1, "a", [](player& p) { p.score += 1; }, true); // so there is a log to read
         c.heal();
         auto& state = c.node(1).space("main").body()->context().state;
         ASSERT_TRUE(c.time().run_until([&] { return state.is_rebuilding(); }, 2min));
@@ -233,7 +235,9 @@ TEST(reopen, lets_a_stop_end_if_the_file_fails_twice_during_a_join) {
 // node writes them again before any later change counts as saved.
 TEST(reopen, loses_no_dropped_pages_if_the_power_goes_soon) {
     cluster c(1, seed(49));
-    for (int k = 0; k < 3; ++k) change(c, 0, "a", [](player& p) { p.score += 1; }, true);
+    for (int k = 0; k < 3; ++k)
+        change(
+            c, 0, "a", [](player& p) { p.score += 1; }, true);
     c.disk(0).add(dunlin::sim::disk_fault(dunlin::sim::on_sync, 1).dropping());
     change(c, 0, "b", [](player& p) { p.score += 1; });
     auto again = [&] {
@@ -242,7 +246,8 @@ TEST(reopen, loses_no_dropped_pages_if_the_power_goes_soon) {
     };
     for (int k = 0; k < 1000 && !again(); ++k) c.advance(10ms);
     ASSERT_TRUE(again());
-    change(c, 0, "c", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "c", [](player& p) { p.score += 1; }, true);
     c.crash(0);
     c.restart(0);
     EXPECT_EQ(score(c, 0, "a"), 3);

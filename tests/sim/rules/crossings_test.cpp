@@ -372,6 +372,18 @@ TEST(crossings, a_new_node_that_restarts_before_its_first_data_still_waits_for_t
     c.compare(i);
 }
 
+TEST(crossings, a_value_is_free_at_once_at_another_holder_of_its_shard) {
+    club c(seed(1), true, false);
+    c.call(0, "create", "ada", "a");
+    c.advance(1s);
+    dunlin::sim::faults slow;
+    slow.delay_min = 100ms;
+    for (auto const* const to : {"n1", "n2"}) c.wire().set_faults("n0", to, slow);
+    c.call(0, "erase", "ada");
+    c.call(1, "create", "bob", "a");
+    c.call(2, "create", "eve", "a");
+}
+
 TEST(crossings, a_receipt_covers_a_create) {
     club c(seed(1), false, false);
     c.call(0, "create", "ada", "a"), c.call(0, "create_child", "first", "ada");
