@@ -37,7 +37,7 @@ build_wheel() { # PYTHON
     rm -rf "$plain"
     gather_licenses "$tools" "$plain/licenses"
 
-    say "Building the wheel in build/wheel. The first time, this takes about eight minutes on two cores."
+    say "Building the wheel in build/wheel. The first time, this takes about ten minutes on two slow cores."
     # Without CXX, each Python would name its own compiler, and the library would be compiled again.
     CXX=${CXX:-$(g++ -dumpmachine)-g++} CMAKE_CXX_COMPILER_LAUNCHER=$launcher CMAKE_BUILD_PARALLEL_LEVEL=$jobs \
         "$tools/bin/pip" wheel -q --disable-pip-version-check --no-build-isolation --wheel-dir "$plain" \
