@@ -20,13 +20,14 @@ server=$!
 read -r url <said
 
 # Random names would only get 404. A watch never ends, so its parameter is left out.
-# The node has no file, so a wait for copies rightly ends with 504.
+# The node has no file, so a change that waits for copies rightly ends with 504.
 cat >schemathesis.toml <<'TEXT'
-[checks.not_a_server_error]
-expected-statuses = ["2xx", "3xx", "4xx", "504"]
 [parameters]
 "path.space" = "main"
 "path.type" = "page"
+[[operations]]
+exclude-method = "GET"
+checks.not_a_server_error.expected-statuses = ["2xx", "3xx", "4xx", "504"]
 TEXT
 python3 - "$url" <<'TEXT'
 import json, sys, urllib.request
