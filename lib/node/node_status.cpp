@@ -176,10 +176,10 @@ std::string status_of(node_body& node) {
     }
     if (auto stored = indexes_json(node); !stored.empty()) out["indexes"] = std::move(stored);
     out["alarms"] = alarms_json(node.context.alarms.recent);
-    // Adding a key may move the others, so both are added before a reference is taken.
+    // operator[] may move all members, even if it finds its key.
     out["roster"].emplace_array();
     auto& list = out["links"].emplace_array();
-    auto& roster = out["roster"].as_array();
+    auto& roster = out.at("roster").as_array();
     if (!links) return json_text(std::move(out));
     for (auto& p : links->roster.nodes()) {
         auto& one = roster.emplace_back(boost::json::object()).as_object();
