@@ -98,6 +98,7 @@ void replication::congested(peer_number n, bool is, instant, actions& out) {
     if (is) return;
     offer(*p, out);
     hurry(*p, out);
+    read_owed_piece(*p);
 }
 
 std::size_t replication::counted_links() const {
@@ -185,12 +186,16 @@ void replication::pull_from(peer& asked, instant now, actions& out) {
     if (pull_.ticket || alone || now < asked.not_before || space_.full()) return;
     auto& p = best_to_pull_from(asked);
     pull_ = {p.number, ++last_request_, now + bounds_.pull_deadline};
-    send(p, word::pull{pull_.ticket, have(p), bounds_.range_bytes}, out);
+    send(p, word::pull{pull_.ticket, have(p), bounds_.range_bytes * (p.is_far ? 2 : 1)}, out);
 }
 
 void replication::on(peer& p, word::range& w, instant now, actions& out) {
     bool asked = pull_.ticket && pull_.from == p.number && pull_.ticket == w.ticket;
     if (asked) pull_.ticket = 0;
+    for (auto const& s : w.list) pulled_bytes_ += s.size();
+    // Each range costs a round trip, but a state does not. A space that is still empty takes a state most cheaply.
+    bool const is_slow = asked && w.more && now - (pull_.deadline - bounds_.pull_deadline) >= bounds_.far_pull;
+    if (is_slow && !std::exchange(p.is_far, true) && w.basis.empty()) return pull_from(p, now, out);
     auto& known = space_.known();
     for (auto& x : w.basis)
         // `basis` is the vector at which the range begins. Ignore the range if we lack some of these entries.

@@ -47,6 +47,7 @@
 #include "fork_detector.hpp"
 #include "push_pace.hpp"
 #include "reorder_buffer.hpp"
+#include <list>
 #include <set>
 
 namespace dunlin {
@@ -59,7 +60,11 @@ struct log_range {
     bool more = false;
     bool behind = false;        // some of the requested entries were dropped from the log
     bool state_is_less = false; // the state is much smaller than all entries that were asked for
+    bool is_long = false;       // these are most entries, they fill many ranges, and the state could be sent
 };
+
+/// A token with this bit lets the receiver ask for pieces in advance: an empty cursor stands for the next piece.
+constexpr std::uint64_t token_allows_window = std::uint64_t(1) << 40;
 
 struct state_piece {
     std::uint64_t token = 0; // names this transfer; chosen by the space at the first piece; never 0
@@ -184,6 +189,8 @@ struct replication_bounds {
     std::chrono::milliseconds withdrawal_patience{30'000}; // see await_withdrawal()
     std::size_t state_bytes_s = 4096;                      // bytes per second; a slower state transfer may be given up
     std::size_t range_bytes = 256 << 10;
+    std::size_t window_bytes = 8 << 20;     // of the pieces of a state that are requested, and not yet being written
+    std::chrono::milliseconds far_pull{50}; // a peer whose full range takes so long is asked for its state instead
     std::size_t buffer_entries = 1024;
     std::size_t buffer_bytes = 1 << 20;
     std::size_t held_bytes = 64 << 10;
@@ -206,6 +213,7 @@ class replication {
         node_id node{};
         bool counted = false, congested = false, synced = false;
         bool is_whole = false;     // its heads have said so, see become_whole()
+        bool is_far = false;       // see far_pull
         bool heard = false;        // we know all heads of the peer
         bool unknown_more = false; // the peer has entries of a writer that has no slot here
         /// Set if the peer has entries that this node refuses (replica::most_of()). We then do not take its state.
@@ -245,8 +253,11 @@ class replication {
         instant deadline{};
     };
     struct transfer_in {
-        bool active = false, asked = false, last = false;
-        unsigned staging = 0, staged = 0; // number of pieces: being written to disk, and already on disk
+        bool active = false, last = false;
+        std::size_t asked = 0, window = 1; // pieces that are requested now, and that may be
+        std::size_t largest = 1;           // bytes of a piece
+        std::list<std::string> arrived;    // they wait until earlier ones are on disk
+        unsigned staging = 0, staged = 0;  // number of pieces: being written to disk, and already on disk
         peer_number from = 0;
         std::uint64_t token = 0;
         std::string next;
@@ -257,8 +268,9 @@ class replication {
         peer_number to = 0;
         std::uint64_t request = 0; // id of the running read_state() call; 0: none
         std::uint64_t token = 0;   // names the transfer; chosen by the space
-        std::string cursor;        // the cursor that the peer asked for
+        std::string cursor;        // of the piece that is being read, or else of the next one
         instant deadline{};
+        std::size_t owed = 0; // pieces that the peer has requested in advance
     };
     struct handover_round {
         version_vector wanted;
@@ -278,6 +290,7 @@ class replication {
     dunlin::confirmed confirmed_{bounds_.holders};
     pull_under_way pull_;
     transfer_in in_;
+    std::uint64_t pulled_bytes_ = 0;
     std::vector<transfer_out> serving_;
     reorder_buffer waiting_;
     std::vector<series> held_; // own entries that are sent when they are durable
@@ -424,6 +437,8 @@ public:
     bool awaits_refill() const { return source_.has_value(); }
     /// The bytes of the incoming state that have arrived so far.
     std::uint64_t state_bytes() const { return in_.bytes; }
+    /// Of all ranges and states that this node has pulled.
+    std::uint64_t pulled_bytes() const { return pulled_bytes_; }
 
     std::size_t waiting_entries() const { return waiting_.entries(); }
     std::size_t waiting_bytes() const { return waiting_.bytes(); }
@@ -473,7 +488,9 @@ private:
     void send_digest(peer& p, std::uint64_t digest, actions& out);
     void pull_from(peer& p, instant now, actions& out);
     void take_state_from(peer& p, instant now, actions& out);
-    void ask_for_piece(peer& p, actions& out);
+    void ask_for_pieces(peer& p, actions& out);
+    void stage_next();
+    void read_owed_piece(peer const& p);
     bool can_vouch(peer const& p) const {
         return p.synced && (first_sources_.empty() || first_sources_.contains(p.node));
     }

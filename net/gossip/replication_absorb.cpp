@@ -166,30 +166,45 @@ void replication::take_state_from(peer& p, instant now, actions& out) {
     encoder which;
     which.u(++last_request_);
     in_.next = which.take();
-    ask_for_piece(p, out);
+    ask_for_pieces(p, out);
 }
 
-void replication::ask_for_piece(peer& p, actions& out) {
+void replication::ask_for_pieces(peer& p, actions& out) {
+    constexpr std::size_t window_max = 512;
     require(in_.active && in_.from == p.number, "replication: a piece is requested outside its transfer");
-    require(!in_.asked && !in_.last, "replication: a piece is requested twice, or after the last one");
-    in_.asked = true;
-    send(p, word::state_pull{in_.token, in_.next}, out);
+    if (in_.last) return;
+    if (!(in_.token & token_allows_window)) {
+        if (in_.asked || in_.staging >= pieces_max) return;
+        in_.asked = 1;
+        return send(p, word::state_pull{in_.token, in_.next}, out);
+    }
+    in_.window = std::min({in_.window, window_max, bounds_.window_bytes / in_.largest + 1});
+    for (; in_.asked + in_.arrived.size() < in_.window; ++in_.asked) send(p, word::state_pull{in_.token, {}}, out);
+}
+
+void replication::stage_next() {
+    if (in_.arrived.empty() || in_.staging >= pieces_max) return;
+    auto piece = std::move(in_.arrived.front());
+    in_.arrived.pop_front();
+    ++in_.staging;
+    space_.stage_state(std::move(piece));
 }
 
 /// Once the first piece is on disk, further pieces are requested while earlier ones are still being written.
 void replication::on(peer& p, word::state_chunk& w, instant now, actions& out) {
     if (!in_.active || !in_.asked || in_.from != p.number || !w.token) return;
     if ((in_.token && in_.token != w.token) || in_.next != w.cursor) return;
-    in_.asked = false;
-    ++in_.staging;
-    require(in_.staging <= pieces_max, "replication: too many pieces of a state wait for the disk");
+    in_.asked = w.last ? 0 : in_.asked - 1;
     in_.token = w.token;
     in_.next = std::move(w.next);
     in_.last = w.last;
     in_.deadline = now + bounds_.state_deadline;
     in_.bytes += w.bytes.size();
-    if (!in_.last && in_.staged && in_.staging < pieces_max) ask_for_piece(p, out);
-    space_.stage_state(std::move(w.bytes));
+    pulled_bytes_ += w.bytes.size();
+    in_.largest = std::max(in_.largest, w.bytes.size());
+    in_.arrived.push_back(std::move(w.bytes));
+    stage_next();
+    if (in_.staged) ask_for_pieces(p, out);
 }
 
 /// Whether the incoming state transfer is so slow that we may give it up and ask another peer.
@@ -206,8 +221,10 @@ void replication::state_staged(bool ok, instant now, actions& out) {
     in_.deadline = now + bounds_.state_deadline;
     --in_.staging;
     ++in_.staged;
+    stage_next();
     if (in_.last && !in_.staging) return space_.finish_state();
-    if (auto p = find(in_.from); p && !in_.last && !in_.asked) ask_for_piece(*p, out);
+    if (!in_.staging) in_.window *= 4; // the disk waits for the network
+    if (auto p = find(in_.from); p && in_.active) ask_for_pieces(*p, out);
 }
 
 void replication::state_finished(bool ok, instant now, actions& out) {

@@ -53,7 +53,8 @@ void replication::log_read(std::uint64_t request, log_range&& read, instant now,
     p.reading = 0;
     if (read.behind) return send(p, word::behind{p.pulled.ticket, {}}, out);
     bool patient = p.states_advised < bounds_.advices;
-    if (read.state_is_less && patient && may_give_state(p)) {
+    bool const is_far = p.pulled.budget_bytes > bounds_.range_bytes;
+    if ((read.state_is_less || (is_far && read.is_long)) && patient && may_give_state(p)) {
         ++p.states_advised;
         return send(p, word::behind{p.pulled.ticket, {}}, out);
     }
@@ -88,6 +89,12 @@ bool replication::may_give_state(peer const& p) const {
 
 void replication::on(peer& p, word::state_pull& w, instant now, actions& out) {
     auto it = std::find_if(serving_.begin(), serving_.end(), [&](auto& t) { return t.to == p.number; });
+    if ((w.token & token_allows_window) && w.cursor.empty()) {
+        if (it == serving_.end() || it->token != w.token) return; // the peer has asked beyond the last piece
+        ++it->owed;
+        it->deadline = now + 3 * bounds_.state_deadline;
+        return read_owed_piece(p);
+    }
     if (it == serving_.end()) {
         if (!may_give_state(p)) return send(p, word::busy{0, std::chrono::milliseconds(holding() ? 100 : 1000)}, out);
         it = serving_.insert(it, transfer_out{p.number, 0, 0, {}, {}});
@@ -98,9 +105,19 @@ void replication::on(peer& p, word::state_pull& w, instant now, actions& out) {
     if (!w.token) end_transfer(*it);
     it->request = ++last_request_;
     it->cursor = w.cursor;
+    it->owed = 0;
     it->deadline = now + 3 * bounds_.state_deadline;
     auto request = it->request;
     space_.read_state(request, w.token, w.token ? w.cursor : std::string());
+}
+
+/// A congested link would drop it.
+void replication::read_owed_piece(peer const& p) {
+    auto const it = std::ranges::find(serving_, p.number, &transfer_out::to);
+    if (it == serving_.end() || !it->owed || it->request || p.congested) return;
+    --it->owed;
+    it->request = ++last_request_;
+    space_.read_state(it->request, it->token, std::string(it->cursor));
 }
 
 void replication::state_read(std::uint64_t request, state_piece&& piece, instant now, actions& out) {
@@ -110,7 +127,7 @@ void replication::state_read(std::uint64_t request, state_piece&& piece, instant
     it->deadline = now + 3 * bounds_.state_deadline;
     if (piece.token) it->token = piece.token;
     auto p = find(it->to);
-    auto cursor = std::move(it->cursor);
+    auto cursor = std::exchange(it->cursor, piece.next);
     // While our own entries are held back, end the transfer, because the state may include them.
     piece.gone = piece.gone || holding();
     if (handover_) piece.gone = true;
@@ -123,6 +140,7 @@ void replication::state_read(std::uint64_t request, state_piece&& piece, instant
     send(*p,
          word::state_chunk{piece.token, std::move(cursor), std::move(piece.bytes), std::move(piece.next), piece.last},
          out);
+    read_owed_piece(*p);
 }
 
 } // namespace dunlin

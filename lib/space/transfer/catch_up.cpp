@@ -36,8 +36,9 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
     for (std::uint32_t s = 0; known.closed().closing() && s < table.size(); ++s)
         if (known.is_closed(s)) all.push_back({table.id(s), dot::number_max});
     // A new holder takes many shards, so what it gets needlessly adds up, even if each log is short.
-    bool const is_strict = context_.setup.is_shard && lacking > half;
-    collect_log(all, budget_bytes, [this, request, lacking, is_strict](log_range&& range) {
+    // And the log of the roster would pass from each replaced machine to the next.
+    bool const is_strict = (context_.setup.is_shard || context_.setup.name.starts_with("dunlin")) && lacking > half;
+    collect_log(all, budget_bytes, [this, request, lacking, half, is_strict](log_range&& range) {
         auto shared = std::make_shared<log_range>(std::move(range));
         auto answer = [this, request, shared](bool state_is_less) {
             shared->state_is_less = state_is_less;
@@ -51,15 +52,20 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
             read.bytes += double(s.size());
         }
         if (!shared->more || !read.count) return answer(false);
+        constexpr double many_ranges = 8;
+        shared->is_long = lacking > half && double(lacking) > many_ranges * read.count && can_send_state();
         weigh_state({double(lacking), read.bytes / read.count * double(lacking)}, is_strict, answer);
     });
+}
+
+bool catch_up::can_send_state() const {
+    return context_.state.allows(activity::read_rows) && !objects_.cold().has_unknown();
 }
 
 /// Finds out whether sending the state is faster than sending this much of the log: much faster, unless `is_strict`.
 /// May call `answer` at once.
 void catch_up::weigh_state(load_of_a_peer const& log, bool is_strict, std::function<void(bool is_less)> answer) {
-    bool can_send_state = context_.state.allows(activity::read_rows) && !objects_.cold().has_unknown();
-    if (!can_send_state || (!is_strict && !state_size::is_worth_a_look(log))) return answer(false);
+    if (!can_send_state() || (!is_strict && !state_size::is_worth_a_look(log))) return answer(false);
     auto const is_less = [this, log, is_strict] {
         return is_strict ? size_.is_less_than(log) : size_.is_much_less_than(log);
     };

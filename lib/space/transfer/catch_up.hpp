@@ -38,6 +38,7 @@ private:
     state_sender sender_;
     state_size size_;
 
+    bool can_send_state() const;
     void weigh_state(load_of_a_peer const& log, bool is_strict, std::function<void(bool is_less)> answer);
     void state_is_read(std::uint64_t request, state_piece&& piece);
 

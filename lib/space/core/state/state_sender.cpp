@@ -68,7 +68,7 @@ void state_sender::read(std::uint64_t request, std::uint64_t token, std::string 
 void state_sender::begin(std::uint64_t request, instant now) {
     if (transfers_.size() >= transfers_max) transfers_.erase(transfers_.begin());
     auto& t = *transfers_.emplace_back(std::make_unique<transfer>());
-    t.token = ++last_token_;
+    t.token = ++last_token_ | token_allows_window;
     t.used = now;
     t.have = known_.applied();
     t.closing = known_.closed().closing();
@@ -115,7 +115,7 @@ void state_sender::give_tail(std::uint64_t request, std::uint64_t token, log_ran
     state_piece piece;
     piece.bytes = out.take();
     piece.last = !range.more;
-    piece.next = cursor_of(piece_kind::entries);
+    piece.next = cursor_of(piece_kind::entries, ++t->counted);
     give(request, *t, std::move(piece));
 }
 
@@ -139,7 +139,7 @@ void state_sender::give_part(std::uint64_t request, transfer& t) {
     state_piece part;
     part.token = t.token;
     part.bytes = out.take();
-    part.next = more ? cursor_of(piece_kind::part) : t.whole.next;
+    part.next = more ? cursor_of(piece_kind::part, ++t.counted) : t.whole.next;
     part.last = !more && t.whole.last;
     t.given += given.size();
     if (!more) t.whole = {};

@@ -77,6 +77,7 @@ private:
         instant used{};
         state_piece whole; // a large piece that is sent in parts
         std::size_t given = 0;
+        std::int64_t counted = 0; // makes each cursor unique, so that the peer notices a lost piece
     };
     heads const& known_;
     state_source& source_;
