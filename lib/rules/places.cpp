@@ -257,8 +257,9 @@ awaitable<std::optional<std::set<node_id>>> poll_until_had(space in, id_vector e
         if (!poll) poll = std::make_shared<heads_poll>(context.setup.chance->next());
         if (!needs_theirs) poll->waive_tickets();
         auto const found = poll->look(*in.body(), false);
-        bool const is_answered = found.silent.empty() && (found.ahead.empty() || !needs_theirs);
-        if (is_answered && poll->all_had(entries)) co_return found.level;
+        bool const is_answered = needs_theirs ? found.silent.empty() && found.ahead.empty() : !found.awaits_answer;
+        if (is_answered && poll->all_had(entries))
+            co_return found.silent.empty() ? std::optional(found.level) : std::nullopt;
         if (is_answered) poll.reset();
         co_await pause(in, poll_pause(context.now() - began));
     }
@@ -272,7 +273,7 @@ awaitable<bool> catch_up(space in) {
     for (auto const began = context.now();;) {
         auto const found = poll->look(*in.body(), false);
         auto const waited = context.now() - began;
-        if (found.ahead.empty() && (found.silent.empty() || waited >= 1s)) co_return true;
+        if (found.ahead.empty() && (!found.awaits_answer || waited >= 1s)) co_return true;
         if (waited >= 3s) co_return false;
         co_await pause(in, poll_pause(waited));
     }

@@ -18,6 +18,7 @@ heads_poll::standing heads_poll::look(space_body& s, bool repeats) {
         auto const node = s.machine().node_at(p);
         if (!node || (now.level.contains(*node) && !shows_who_is_alive)) continue;
         if (!answers_.contains(*node)) now.silent.insert(*node);
+        if (!answers_.contains(*node) && !s.gossip().contact().is_suspected(p)) now.awaits_answer = true;
         if (!asked_.insert(p).second && !repeats) continue;
         if (!answers_.contains(*node)) s.context().setup.send(p, word::keep{ticket_, 0, {}});
         s.context().setup.send(p, word::digest{~s.known().digest(), 0, s.synced()});

@@ -14,10 +14,11 @@ namespace dunlin {
 class heads_poll final : public space_observer, public std::enable_shared_from_this<heads_poll> {
 public:
     struct standing {
-        std::set<node_id> level;  // we have all that they had
-        std::set<node_id> ahead;  // we lack entries that they had
-        std::set<node_id> silent; // they are linked in this space, and have not answered
-        std::set<node_id> heard;  // they have sent any message since the last look
+        std::set<node_id> level;    // we have all that they had
+        std::set<node_id> ahead;    // we lack entries that they had
+        std::set<node_id> silent;   // they are linked in this space, and have not answered
+        std::set<node_id> heard;    // they have sent any message since the last look
+        bool awaits_answer = false; // some silent node is not suspected
     };
 
     /// `ticket` is random.

@@ -29,6 +29,7 @@ public:
     bool is_synced() const { return others_ && machine_ && machine_->synced(); }
     /// A peer that the failure detector suspects is not reached.
     void suspect(peer_number p, bool is);
+    bool is_suspected(peer_number p) const { return std::ranges::count(suspected_, p) > 0; }
 
     /// How long this process was suspended since the last call. 0 if there are no links: then no link has missed data.
     nanoseconds missed(nanoseconds steady, std::chrono::milliseconds wall);
