@@ -61,7 +61,7 @@ void print_members(json::array const& all) {
 }
 
 void print_status(json::value const& s) {
-    for (auto const* name : {"node", "name", "address", "file", "ready", "cluster", "digest"})
+    for (auto const* name : {"node", "name", "address", "file", "ready", "cluster", "identity", "digest"})
         if (auto const text = plain_text(member_of(s, name)); !text.empty())
             std::cout << name << ":" << std::string(9 - std::strlen(name), ' ') << shown_text(text) << "\n";
     std::cout << "\n";

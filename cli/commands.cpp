@@ -165,6 +165,9 @@ std::vector<command> const& commands() {
           {"--prune", nullptr, "erases the objects of this type that the source does not have"}, ignore},
          "Pause the writers of the type, or repeat it with --replace when you have paused them. The source stays.\n"
          "The exit status is 3 if the two spaces differ in the end."},
+        {"join", "ADDRESS OTHER", "merges the cluster of this node with that of the node at OTHER, for good", 2, 2, join, {},
+         "Both need the same key. All objects are merged, and the later of the two gives up its decisions.\n"
+         "A new node needs only DUNLIN_JOIN."},
         {"leave", "ADDRESS", "lets this node hand everything over, and leave the cluster for good", 1, 1, leave,
          {{"--timeout", "SECONDS", "after this time, the node goes on as a member; the default is 3600"},
           {"--cancel", nullptr, "lets a node that is leaving go on as a member"}},

@@ -67,7 +67,8 @@ int members(call const& c);
 int schema(call const& c);
 int remove_member(call const& c);
 int purge(call const& c);
-// leave.cpp
+// join.cpp, leave.cpp
+int join(call const& c);
 int leave(call const& c);
 // decisions.cpp
 int decisions(call const& c);

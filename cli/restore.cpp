@@ -11,6 +11,7 @@
 #include "copy.hpp"
 #include <boost/json.hpp>
 #include <dunlin/crdt/bounded_counter.hpp>
+#include <dunlin/lib/decide/epoch.hpp>
 #include <dunlin/lib/decide/pause.hpp>
 #include <dunlin/lib/decide/space_values.hpp>
 #include <dunlin/lib/purge/file_purge.hpp>
@@ -98,7 +99,7 @@ void dismiss_voters(deciding::group_entry& group) {
          p.index + jump,
          true,
          0,
-         p.epoch + 1,
+         deciding::epoch_after(p.epoch, machine_clock().wall_now()),
          {},
          {},
          std::move(p.writes)};

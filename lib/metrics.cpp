@@ -188,7 +188,8 @@ probe_answer ready_answer(readiness r) {
     case readiness::starting:
         return {false, "the node has not opened its data file yet\n"};
     case readiness::awaiting_cluster:
-        return {false, "the node waits until it hears from the cluster, at most for sync_deadline\n"};
+        return {false, "the node waits until it hears from the cluster, at most for sync_deadline unless it needs its "
+                       "first data\n"};
     case readiness::file_failed:
         return {false, "the data file has failed; the alarms of the node say why\n"};
     case readiness::left:

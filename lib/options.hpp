@@ -38,6 +38,18 @@ public:
     /// The addresses of the first members, written like `join`, to which they are added. Only a majority of these can
     /// found the cluster, and later nodes never do. Default: the nodes at the `join` addresses found it.
     options& founders(std::string const& addresses);
+    /// For machines that all have the same settings, and a DNS name in `join`: how many of them found the cluster. An
+    /// empty node is then not ready until it has founded one, or has the data of its cluster. Default 0: not used.
+    options& expect(std::size_t machines) {
+        expect_ = machines;
+        return *this;
+    }
+    /// Says that the disk of this node ends with it. The stop of its last process is then a leave, and a majority
+    /// removes the node some minutes after a crash. Default: off.
+    options& disposable(bool is) {
+        disposable_ = is;
+        return *this;
+    }
     /// The file with the cluster's key, made by `dunlin key new`. Needed to listen beyond loopback.
     options& key_file(std::string path) {
         key_file_ = std::move(path);
@@ -135,7 +147,8 @@ public:
         return *this;
     }
 
-    /// How long stop() lets running jobs and periodic work go on, before it cancels them. Up to a day. Default 1 s.
+    /// How long stop() lets running jobs, periodic work and shard calls go on, before it cancels them. It also hands
+    /// data over for so long, but at least for 20 s. Up to a day. Default 1 s.
     options& stop_grace(time_span<std::chrono::milliseconds> d) {
         stop_grace_ = d;
         return *this;
@@ -143,8 +156,8 @@ public:
 
     /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _FOUNDERS, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
     /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE, _SAVE_DELAY, _PUSH_DELAY and _STOP_GRACE (milliseconds);
-    /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _DETECT_FAILURES, _TRUST_CLEAN_STOP and _RELEASE_AFTER_CRASH
-    /// (0 or 1); and _VOTERS. Throws bad_option with the variable's name.
+    /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _EXPECT; _DISPOSABLE, _DETECT_FAILURES, _TRUST_CLEAN_STOP and
+    /// _RELEASE_AFTER_CRASH (0 or 1); and _VOTERS. Throws bad_option with the variable's name.
     static options from_env();
 
     ///@{
@@ -154,6 +167,8 @@ public:
     std::string const& announce() const { return announce_; }
     std::vector<std::string> const& join() const { return join_; }
     std::vector<std::string> const& founders() const { return founders_; }
+    std::size_t expect() const { return expect_; }
+    bool disposable() const { return disposable_; }
     std::string const& key_file() const { return key_file_; }
     std::string const& name() const { return name_; }
     std::size_t memory() const { return memory_; }
@@ -184,7 +199,8 @@ private:
     std::chrono::milliseconds save_delay_{100}, push_delay_{5}, stop_grace_{1000};
     std::chrono::seconds presence_timeout_{90};
     bool detect_failures_ = false, release_after_crash_ = false, trust_clean_stop_ = false, all_spaces_ = false;
-    std::size_t voters_ = 0;
+    bool disposable_ = false;
+    std::size_t voters_ = 0, expect_ = 0;
 };
 
 } // namespace dunlin

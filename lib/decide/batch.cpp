@@ -1,5 +1,6 @@
 #include "batch.hpp"
 #include "../../net/system/crypto.hpp"
+#include "epoch.hpp"
 
 namespace dunlin::deciding {
 
@@ -119,10 +120,9 @@ result batch::replace(request const& r) {
 
 /// Returns the first of `count` numbers that were never given before.
 std::uint64_t batch::take_numbers(std::string const& key, std::uint64_t count) {
-    constexpr int jump_bits = 32;
     decoder in(get(key));
     auto const epoch = in.u();
-    auto const last = in.u() + (epoch < epoch_ ? (epoch_ - epoch) << jump_bits : 0);
+    auto const last = number_after_jump(in.u(), epoch, epoch_);
     encoder out;
     out.u(std::max(epoch, epoch_));
     out.u(last + count);

@@ -28,7 +28,7 @@ public:
     /// Returns the confirmed bytes of a record that a request names.
     using reader = std::function<bytes_view(std::string const& key)>;
 
-    /// After each new `epoch`, tokens and sequences jump by 2^32.
+    /// After each new `epoch`, tokens and sequences jump (epoch.hpp).
     batch(reader confirmed, std::uint64_t epoch);
 
     result decide(request const& r);

@@ -197,6 +197,7 @@ void consensus::take_office(instant now) {
     p.is_inherited = true;
     if (p.voters.empty() && p.next_voters.empty()) {
         p.founding = values_.new_rank();
+        if (roster_.is_restored && !p.epoch) p.epoch = values_.next_epoch(); // the backup is older than all decisions
         if (p.index < lowest_rank) p.index = p.founding;
         p.next_voters = wanted_voters({own_.node}, now);
     }
@@ -244,7 +245,7 @@ void consensus::force() {
     term_ = {values_.greatest_term().number + jump, own_};
     auto const founding = values_.new_rank();
     auto const index = std::max(p.index, p.voters.empty() && !values_.rank() ? founding : values_.rank()) + jump;
-    p = {term_, index, true, founding, p.epoch + 1, {own_.node}, {}, std::move(p.writes)};
+    p = {term_, index, true, founding, values_.next_epoch(), {own_.node}, {}, std::move(p.writes)};
     values_.write(term_);
     values_.write(p);
     follow();

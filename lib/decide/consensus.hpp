@@ -35,6 +35,7 @@ public:
     virtual std::uint64_t rank() const = 0;
     /// For a group that is founded now.
     virtual std::uint64_t new_rank() = 0;
+    virtual std::uint64_t next_epoch() const = 0;
 
     /// Each of these three makes one entry. If one throws, the consensus goes on as if it was not called.
     virtual void announce_run() = 0;

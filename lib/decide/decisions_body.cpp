@@ -77,7 +77,7 @@ awaitable<void> decisions_body::end_duties(procedures& tasks, std::chrono::milli
     }
 }
 
-awaitable<void> decisions_body::stop(procedures& tasks) {
+awaitable<void> decisions_body::release_names(procedures& tasks) {
     // If a job still runs, the other nodes must wait until the lease is over.
     bool const may_release = std::ranges::none_of(duties_, &duty::is_busy);
     // The next owner of a queue should see which jobs are done.
@@ -88,6 +88,10 @@ awaitable<void> decisions_body::stop(procedures& tasks) {
     request const release{.operation = operation::end_lease, .lease = owned_.close(node_errc::stopped)};
     if (release.lease && may_release)
         co_await tasks.call<error_and<result>>(&decisions_body::ask, this, release, deadline_after(1s));
+}
+
+awaitable<void> decisions_body::stop(procedures& tasks) {
+    co_await release_names(tasks);
     for (auto const until = context().now() + 1s;
          has_vote() && group_->has_peer_on_disk() && context().now() < until;) {
         co_await tasks.call<error_and<result>>(&decisions_body::probe, this, 100ms); // a round tells the decider
@@ -101,9 +105,19 @@ bool decisions_body::has_vote() const {
     return group_ && (group_->values().latest().names(context().setup.node) || group_->votes().leads());
 }
 
+bool decisions_body::can_pass_vote(node_set const& sound) const {
+    if (!has_vote() || refusal() || sound.empty() || group_->trouble().lacks_majority) return false;
+    auto const& all = facts_.electorate;
+    auto const& latest = group_->values().latest();
+    auto const is_spare = [&](node_id const& n) {
+        auto const votes_for_it = [&](node_id const& v) { return v != context().setup.node && all.share_disk(n, v); };
+        return all.candidates.contains(n) && std::ranges::none_of(latest.voters, votes_for_it);
+    };
+    return !latest.next_voters.empty() || !latest.names(context().setup.node) || std::ranges::any_of(sound, is_spare);
+}
+
 void decisions_body::leave(bool leaves) {
-    if (is_stopping_) return;
-    plan_ = leaves ? intent::leaves : intent::stays;
+    plan_ = leaves ? intent::leaves : is_stopping_ ? intent::pauses : intent::stays;
     check_duties();
     if (leaves && has_vote()) probe(1s, [](error_code, result const&) {});
 }
@@ -344,6 +358,9 @@ bool decisions_body::are_answered() const {
 }
 
 bool decisions_body::is_catching_up() const {
+    if (space_ && !refusal() && voters().empty() && space_->gossip().contact().links() && !space_->synced() &&
+        !space_->gossip().is_level())
+        return true;
     return has_vote() && group_->votes().is() == consensus::role::recovering && group_->trouble().missing.empty();
 }
 

@@ -48,19 +48,24 @@ public:
     bool begin_stop();
     /// Gives the coroutines of the duties `grace` to end. Then it cancels them, and waits for at most a second.
     awaitable<void> end_duties(procedures& tasks, std::chrono::milliseconds grace);
-    /// After end_duties(): releases all names, and gives up the office. If a member on the same disk runs, that
+    /// After end_duties(): releases all names. It takes at most a second.
+    awaitable<void> release_names(procedures& tasks);
+    /// The same, and then it gives up the office. If a member on the same disk runs, that
     /// gets the vote. It takes at most two seconds.
     awaitable<void> stop(procedures& tasks);
     void drop();
     /// While this is set, the node gives up its duties, the office and its vote.
     void leave(bool leaves);
     bool has_left() const;
+    /// True if this node has a vote that the leader can give to one of these members.
+    bool can_pass_vote(node_set const& sound) const;
     decision_stats stats() const;
 
     // ---- health
     bool are_answered() const;
     bool hears_decider() const { return group_ && group_->votes().own_vote(context().now()).has_decider; }
-    /// True for a voter that doubts its file, while all that it needs to recover answer.
+    /// True for a voter that doubts its file, while all that it needs to recover answer. Also true while the first
+    /// records arrive at a node, because it cannot take over a vote before.
     bool is_catching_up() const;
 
     // ---- for the program

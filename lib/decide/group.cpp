@@ -1,4 +1,5 @@
 #include "group.hpp"
+#include "epoch.hpp"
 #include "yield_report.hpp"
 
 namespace dunlin::deciding {
@@ -141,6 +142,10 @@ void group::check_own_past() {
 std::uint64_t group::new_rank() {
     auto const& setup = space_->context().setup;
     return rank_of_founding(setup.clock->wall_now(), setup.chance->next());
+}
+
+std::uint64_t group::next_epoch() const {
+    return epoch_after(latest().epoch, space_->context().setup.clock->wall_now());
 }
 
 void group::step_consensus() {

@@ -96,6 +96,7 @@ private:
     bool knows_later_run(writer_id const& than) const override { return values_.knows_later_run(than); }
     std::uint64_t rank() const override { return values_.rank(); }
     std::uint64_t new_rank() override;
+    std::uint64_t next_epoch() const override;
     void announce_run() override { values_.announce_run(); }
     void write(term const& t) override { values_.write(t); }
     void write(proposal const& p) override { values_.write(p); }

@@ -5,22 +5,6 @@
 
 namespace dunlin {
 
-namespace {
-/// A machine that has lost its disk returns as a new member, at the address of the old one.
-deciding::node_set displaced_members(node_roster const& roster) {
-    auto const& absent = roster.view().absent;
-    deciding::node_set found;
-    for (auto const& p : roster.nodes()) {
-        auto const has_its_address = [&](known_peer const& other) {
-            return other.addresses == p.addresses && !absent.contains(other.node) &&
-                   roster.members().contains(other.node);
-        };
-        if (absent.contains(p.node) && std::ranges::any_of(roster.nodes(), has_its_address)) found.insert(p.node);
-    }
-    return found;
-}
-} // namespace
-
 std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     thread_check::scope const inside(*node_.context.threads);
     if (decisions_) return decisions_;
@@ -39,12 +23,18 @@ std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     return decisions_;
 }
 
+void node_decisions::foresee() {
+    if (!std::exchange(are_foreseen_, true)) wake();
+}
+
 void node_decisions::wake() {
     if (!node_.context.state.is(node_stage::running)) return;
     auto* const links = node_.members.links();
+    // A lone node waits for its first call, because it may be about to meet its cluster.
+    bool const begins = are_foreseen_ && node_.members.is_founded() && node_.members.view().members.size() > 1;
     // Every member with a file takes part once any node has begun, because it may have to vote.
     if (links && node_.context.has_file() &&
-        (node_.context.settings.voters() || !links->lines.directory().holders(deciding::space_name).empty()))
+        (begins || node_.context.settings.voters() || !links->lines.directory().holders(deciding::space_name).empty()))
         body();
     if (!decisions_) return;
     if (!links) return decide_alone();
@@ -55,7 +45,15 @@ void node_decisions::wake() {
     e.members = view.members;
     e.disks = view.disks;
     e.zones = links->roster.zones();
-    e.displaced = displaced_members(links->roster);
+    e.displaced = links->roster.displaced();
+    // A leader counts silence from its election, and leaders change quickly while machines are replaced.
+    auto const long_ago = node_.context.seams.clock.wall_now() - deciding::voter_choice::silence;
+    for (auto const& n : view.absent)
+        if (links->roster.disposable().contains(n) ||
+            (node_.file.began_empty() && !links->departures.was_heard_since(n, long_ago)))
+            e.displaced.insert(n);
+    e.stopped = links->departures.stopped();
+    e.is_restored = node_.file.cluster().value_or(0) != 0;
     for (auto const& n : view.members)
         if (!view.older_nodes.contains(n) && !view.without_address.contains(n)) e.candidates.insert(n);
     facts.older = view.older_nodes;
@@ -99,6 +97,20 @@ bool node_decisions::begin_stop() { return decisions_ && decisions_->begin_stop(
 
 awaitable<void> node_decisions::end_duties() {
     if (decisions_) co_await decisions_->end_duties(node_.context.tasks, node_.context.settings.stop_grace());
+}
+
+awaitable<void> node_decisions::release_names() {
+    if (decisions_) co_await decisions_->release_names(node_.context.tasks);
+}
+
+bool node_decisions::can_pass_vote() const {
+    auto const* const links = node_.members.links();
+    if (!decisions_ || !links) return false;
+    deciding::node_set sound;
+    for (auto const& [n, flags] : links->mesh.health_of_peers()) sound.insert(n);
+    for (auto const& n : links->health.unable_to_save()) sound.erase(n);
+    for (auto const& n : links->departures.stopped()) sound.erase(n);
+    return decisions_->can_pass_vote(sound);
 }
 
 awaitable<void> node_decisions::stop() {

@@ -18,6 +18,8 @@ public:
     std::shared_ptr<deciding::decisions_body> const& body();
     /// Called when the node has started, or the members may have changed.
     void wake();
+    /// The program will need decisions, so the members choose the first voters while all of them are there.
+    void foresee();
     std::optional<decision_stats> figures() const;
     /// Grows with each call, and follows the wall clock.
     std::uint64_t next_job_stamp();
@@ -25,6 +27,9 @@ public:
     bool begin_stop();
     /// Lets running jobs end. That takes at most a second more than options::stop_grace().
     awaitable<void> end_duties();
+    awaitable<void> release_names();
+    /// True if this node votes, and a sound member that stays does not.
+    bool can_pass_vote() const;
     /// Releases what the node owns. That takes at most two seconds.
     awaitable<void> stop();
     void drop();
@@ -44,7 +49,7 @@ private:
     std::function<void(done_handler)> const start_node_;
     std::shared_ptr<deciding::decisions_body> decisions_;
     std::uint64_t last_job_stamp_ = 0;
-    bool is_leaving_ = false;
+    bool is_leaving_ = false, are_foreseen_ = false;
 
     void set_leaving(bool is);
     void decide_alone();

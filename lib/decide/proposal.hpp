@@ -30,7 +30,7 @@ struct proposal {
     std::uint64_t index = 0;    // grows with each proposal that follows a confirmed one
     bool is_inherited = false;  // an earlier decider has made it, and may have applied it too
     std::uint64_t founding = 0; // a random number that names the group
-    std::uint64_t epoch = 0;    // how often an operator has forced new voters
+    std::uint64_t epoch = 0;    // grows when voters are forced or a backup is restored (epoch.hpp)
     node_set voters;            // empty before the founding: then all members must agree
     node_set next_voters;       // not empty while the voters change: then both sets must agree
     std::string writes;         // the new values of records; an empty value deletes one

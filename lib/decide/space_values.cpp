@@ -96,7 +96,7 @@ void space_values::write(term const& t) {
 
 /// A founding counts from the proposal that completes it. Only one of several rivals gets that far.
 void space_values::write(proposal const& p) {
-    bool const is_forced = p.epoch != latest().epoch;
+    bool const is_forced = p.epoch != latest().epoch && !p.voters.empty();
     if (is_forced) group_->foundings.clear();
     if (is_forced || (latest().voters.empty() && !p.voters.empty())) group_->foundings.insert(p.founding);
     if (auto const given = rank_given_by(latest()); given && !rank() && !p.is_inherited)

@@ -29,7 +29,7 @@ voter_choice::answer voter_choice::last(node_id const& n) const {
 }
 
 bool voter_choice::is_silent(node_id const& n, instant time, instant now) const {
-    return roster_.displaced.contains(n) || now >= std::max(last(n).at, since_) + time;
+    return roster_.displaced.contains(n) || roster_.stopped.contains(n) || now >= std::max(last(n).at, since_) + time;
 }
 
 bool voter_choice::is_paused(node_id const& n, instant now) const {
@@ -48,7 +48,9 @@ node_set voter_choice::wanted(node_set const& present, instant now) const {
     if (!roster_.is_known) return present;
     std::vector<node_id> pool;
     for (auto const& [n, said] : answers_)
-        if (is_fresh(n, now) && said.plan == intent::stays && !is_out(n) && !present.contains(n)) pool.push_back(n);
+        if (is_fresh(n, now) && said.plan == intent::stays && !is_out(n) && !present.contains(n) &&
+            !roster_.stopped.contains(n))
+            pool.push_back(n);
     node_set seated;
     for (auto const& n : present) {
         // The workers of a folder often stop together, so an answer from before the pause says little.
@@ -60,6 +62,8 @@ node_set voter_choice::wanted(node_set const& present, instant now) const {
         else if (!is_out(n))
             seated.insert(n);
     }
+    for (auto const& n : seated)
+        std::erase_if(pool, [&](node_id const& other) { return roster_.share_disk(n, other); });
     pool.insert(pool.end(), seated.begin(), seated.end());
 
     node_set chosen;
@@ -72,8 +76,16 @@ node_set voter_choice::wanted(node_set const& present, instant now) const {
         chosen.insert(best);
         std::erase_if(pool, [&](node_id const& n) { return roster_.share_disk(n, best); });
     }
-    auto const answering = std::ranges::count_if(chosen, [&](node_id const& n) { return is_fresh(n, now); });
-    return 2 * answering > std::ssize(chosen) ? chosen : present;
+    // A change cannot be taken back. A node may have died just before a voter began to go, so only later answers count.
+    auto since = instant::min();
+    for (auto const& n : present)
+        if (!chosen.contains(n) && last(n).plan != intent::stays) since = std::max(since, last(n).plan_since);
+    auto const answers = [&](node_id const& n) { return is_fresh(n, now) && last(n).at >= since; };
+    auto const can_decide = [&] { return 2 * std::ranges::count_if(chosen, answers) > std::ssize(chosen); };
+    auto const leaves = [&](node_id const& n) { return is_fresh(n, now) && last(n).plan == intent::leaves; };
+    if (!can_decide() && std::ranges::any_of(present, leaves))
+        std::erase_if(chosen, [&](node_id const& n) { return !is_fresh(n, now) && is_silent(n, 2 * fresh_for, now); });
+    return can_decide() ? chosen : present;
 }
 
 bool voter_choice::may_need(node_id const& n, node_set const& present, instant now) const {

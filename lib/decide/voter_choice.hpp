@@ -2,7 +2,8 @@
 //
 //   - A disk has one vote, and the votes are spread evenly over the zones.
 //   - Only a node that has just answered gets a vote, and most of the new voters must have just answered.
-//   - A voter that is silent for a minute is replaced, but never dropped. One that leaves is dropped in any case.
+//   - A voter that stops, or is silent for a minute, is replaced but not dropped.
+//   - One that leaves is dropped. So are those that do not answer, if the others would be no majority without it.
 //   - Within one disk, the vote moves as soon as its voter pauses or does not answer.
 #pragma once
 #include "proposal.hpp"
@@ -22,6 +23,8 @@ struct electorate {
     std::size_t voters = 3;
     std::map<node_id, std::string> disks{}, zones{}; // of the nodes that name one
     node_set displaced{};                            // members that are away, and whose address another member has
+    node_set stopped{};                              // members that are stopping, or have stopped in order
+    bool is_restored = false;                        // the cluster has begun from a backup
 
     bool share_disk(node_id const& a, node_id const& b) const;
 };

@@ -36,6 +36,7 @@ void node_leave::begin(std::chrono::nanoseconds deadline) {
     if (!node_.members.links()) refuse_leave(node_errc::last_copy, "it has no links, so nobody can take its data");
     deadline_ = node_.context.now() + std::clamp<std::chrono::nanoseconds>(deadline, 0s, 365 * 24h);
     if (std::exchange(is_under_way_, true)) return;
+    node_.spaces.use_detector("dunlin.leave", true);
     failure_ = {};
     node_.context.tasks.spawn(attempt());
 }
@@ -50,6 +51,7 @@ awaitable<void> node_leave::attempt() {
     auto const& removals = links().departures;
     try {
         while (!removals.is_removing_self()) {
+            if (is_cancelled_) throw boost::system::system_error(node_errc::stopped);
             if (node_.context.now() >= deadline_)
                 refuse_leave(node_errc::timed_out, "it goes on as a member" +
                                                        (waits_for_.empty() ? "" : "; it has waited for " + waits_for_));
@@ -60,6 +62,7 @@ awaitable<void> node_leave::attempt() {
         co_await remove_self();
     } catch (boost::system::system_error const& e) { failure_ = e.code(); }
     is_under_way_ = false;
+    node_.spaces.use_detector("dunlin.leave", false);
     waits_for_.clear();
     if (removals.is_removing_self()) co_return;
     heir_.reset();
@@ -123,7 +126,10 @@ awaitable<std::string> node_leave::hand_over() {
         auto const name = node_.spaces.ended().closed().begin()->first;
         if (node_.spaces.open(name, node_.context.executor)->stopped()) co_return "its file, which has failed";
     }
-    write_request();
+    std::vector<std::string> spaces;
+    for (auto const& [name, s] : node_.spaces.all())
+        if (is_of_program(name) && !node_.spaces.is_shard(name)) spaces.push_back(name);
+    write_request(spaces);
     decisions_.begin_hand_over();
     drain(true);
     auto const is_shard = [this](auto const& one) { return node_.spaces.is_shard(one.first); };
@@ -147,7 +153,6 @@ awaitable<std::string> node_leave::hand_over() {
     co_return obstacle;
 }
 
-/// The best heir shares the disk of this node, and holds most of its spaces already.
 void node_leave::choose_heir() {
     auto const& self = node_.file.id();
     auto const& view = node_.members.view();
@@ -167,11 +172,18 @@ void node_leave::choose_heir() {
     });
     for (auto const& link : links().mesh.links())
         if (link.suspected) others.erase(link.node);
+    for (auto const& n : links().departures.stopped()) others.erase(n);
+    choose_heir_among(std::move(others));
+}
+
+/// The best heir can save, shares the disk of this node, and holds most of its spaces already.
+void node_leave::choose_heir_among(std::set<node_id> others) {
+    if (auto const unable = links().health.unable_to_save(); !std::ranges::includes(unable, others))
+        for (auto const& n : unable) others.erase(n);
     if (heir_ && others.contains(*heir_)) return;
     auto const merit = [&](node_id const& n) {
         auto const is_held = [&](auto const& one) { return links().lines.directory().holders(one.first).contains(n); };
-        return std::pair(view.disks.contains(n) && view.disks.at(n) == node_.context.settings.disk(),
-                         std::ranges::count_if(node_.spaces.all(), is_held));
+        return std::pair(shares_disk(n), std::ranges::count_if(node_.spaces.all(), is_held));
     };
     heir_ = others.empty() ? std::nullopt : std::optional(std::ranges::max(others, {}, merit));
 }
@@ -187,7 +199,7 @@ awaitable<std::string> node_leave::hand_over_spaces(bool is_last) {
         if (!is_of_program(s.name())) return progress::kept;
         if (s.stopped() || !s.features().pockets.has_counted()) return progress::sending;
         if (s.features().pockets.withheld().objects) return progress::withholds;
-        return s.ending().is_kept_by(heir, is_last) ? progress::kept : progress::sending;
+        return s.ending().saved_by({heir}, is_last).contains(heir) ? progress::kept : progress::sending;
     };
     auto const all = co_await node_.spaces.each(advance);
     // The program may have opened or closed a space meanwhile.
@@ -232,14 +244,12 @@ awaitable<void> node_leave::remove_self() {
 // ---- requests
 
 /// A write that fails or is incomplete is continued by the next call.
-void node_leave::write_request() {
+void node_leave::write_request(std::vector<std::string> const& spaces) {
     constexpr std::size_t names_max = 256;
     auto const& written = requests_[node_.file.id()];
     std::vector<std::string> more;
-    for (auto const& [name, s] : node_.spaces.all())
-        if (more.size() < names_max && is_of_program(name) && !node_.spaces.is_shard(name) &&
-            !written.spaces.contains(name))
-            more.push_back(name);
+    for (auto const& name : spaces)
+        if (more.size() < names_max && !written.spaces.contains(name)) more.push_back(name);
     if (more.empty() && written.heir == heir_) return;
     auto const write = [more, heir = hex_of(*heir_)](ref<leaving_entry> const& e) {
         if (e->heir.value() != heir) e->heir = heir;
@@ -273,7 +283,7 @@ awaitable<void> node_leave::follow_requests() {
             for (auto const& name : r.spaces)
                 if (!node_.spaces.all().contains(name)) node_.spaces.take_up(name);
         }
-        if (!is_under_way_ && requests_.contains(node_.file.id())) erase_request();
+        if (!is_under_way_ && !heir_ && requests_.contains(node_.file.id())) erase_request();
         // An opening or an erase may fail, so requests are read again as long as their nodes run.
         auto const runs = [&](auto const& one) {
             return one.first == node_.file.id() || links().roster.linked().contains(one.first);

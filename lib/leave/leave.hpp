@@ -9,6 +9,8 @@
 //
 // Before step 4, a failure or a restart undoes everything. From then on, each start goes on with step 4.
 //
+// A stop hands over less, and deletes nothing, unless the node is disposable (leave_at_stop.cpp).
+//
 // Folder lib/leave/: how a node leaves its cluster. Read next: lib/node/membership/departures.hpp.
 #pragma once
 #include "../decide/node_decisions.hpp"
@@ -36,6 +38,15 @@ public:
     /// Runs as long as a node with links does. It opens the spaces of which this node is the heir.
     awaitable<void> follow_requests();
 
+    // ---- a stop. The peers must have been told of it
+    bool has_work_at_stop() const;
+    /// Leaves, if the disk ends with this node. Otherwise it waits until others have its spaces and its vote.
+    awaitable<void> before_stop(std::chrono::nanoseconds deadline);
+    /// Has the changes confirmed that were made since, such as those of the last shard calls.
+    awaitable<void> after_last_calls();
+    /// True if the disk is disposable, and a member on another disk stays.
+    bool would_leave_with_disk() const;
+
 private:
     struct request {
         node_id heir{};
@@ -48,8 +59,10 @@ private:
     sharding::shard_cleaner const& cleaner_;
     std::map<node_id, request> requests_; // of all nodes that are leaving
     std::optional<node_id> heir_;
-    bool is_under_way_ = false;
+    bool is_under_way_ = false, is_cancelled_ = false;
     std::chrono::nanoseconds deadline_{}, next_report_{};
+    bool has_secured_ = false;                            // members that stay have confirmed all spaces
+    std::map<node_id, std::chrono::nanoseconds> seen_at_; // of the members that have not said that they stop
     std::string waits_for_;
     owned_error failure_; // of the last attempt
 
@@ -60,12 +73,25 @@ private:
     void require_sound() const;
     awaitable<std::string> hand_over();
     void choose_heir();
-    void write_request();
+    void choose_heir_among(std::set<node_id> others);
+    void write_request(std::vector<std::string> const& spaces);
     void erase_request();
     void drain(bool drains);
     awaitable<std::string> hand_over_spaces(bool is_last);
     void resume_spaces();
     awaitable<void> remove_self();
+
+    // leave_at_stop.cpp
+    std::set<node_id> staying() const;
+    bool may_find_heir();
+    bool ends_disk() const;
+    awaitable<void> pass_vote(bool is_for_good, std::chrono::nanoseconds deadline);
+    bool shares_disk(node_id const& n) const;
+    bool has_named_spaces() const;
+    bool is_any_shard(std::string const& space) const;
+    bool has_taker(std::string const& space) const;
+    awaitable<void> secure_last_copies(std::chrono::nanoseconds deadline);
+    awaitable<std::vector<std::string>> find_last_copies();
 };
 
 } // namespace dunlin

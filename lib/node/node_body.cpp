@@ -31,6 +31,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
       shard_cleaner(features_->shard_cleaner), leave(features_->leave) {
     file.on_failed = [this](boost::system::error_code ec) { file_failed(ec); };
     members.on_change = [this] { members_changed(); };
+    spaces.on_unique_field = [this] { decisions.foresee(); };
     members.on_shards = [this] { shards_changed(); };
     members.has_decisions = [this] { return !decisions.figures().value_or(decision_stats()).voters.empty(); };
 }
@@ -63,6 +64,10 @@ readiness node_body::probed_readiness() const {
     auto const own = parts.readiness();
     if (own != readiness::ready) return own;
     if (!stopping_.empty()) return readiness::stopping;
+    // An old machine may stop as soon as this one is ready, and only a member can be its heir.
+    if (context.has_file() && file.began_empty() && !file.is_alone() && members.links() &&
+        !members.links()->roster.linked().empty() && !members.is_member(file.id()))
+        return readiness::awaiting_cluster;
     auto const among_peers = members.links() ? members.links()->health.standing() : own;
     return among_peers == readiness::ready && sharded_ ? sharded_->standing() : among_peers;
 }
@@ -178,13 +183,21 @@ void node_body::stop(done_handler handler) {
         context.tasks.spawn(shut_down(may_have_changes));
     };
     bool const has_duties = decisions.begin_stop();
-    if (!has_duties && !(sharded_ && sharded_->must_hand_over())) return go_on({});
+    if (members.links() && state.is(node_stage::running)) members.links()->health.announce_stop();
+    if (!has_duties && !leave.has_work_at_stop() && !(sharded_ && sharded_->must_hand_over())) return go_on({});
     context.tasks.spawn(end_service(has_duties), context.guarded(go_on));
 }
 
 /// The node runs meanwhile, because jobs may open spaces and call shards.
 awaitable<void> node_body::end_service(bool has_duties) {
+    using namespace std::chrono_literals;
+    // Most platforms kill a program 30 s after they have told it to stop.
+    auto const deadline = context.now() + std::max<std::chrono::nanoseconds>(20s, context.settings.stop_grace());
     if (has_duties) co_await decisions.end_duties();
+    if (leave.has_work_at_stop()) {
+        co_await decisions.release_names();
+        co_await leave.before_stop(std::max<std::chrono::nanoseconds>(deadline, context.now() + 5s));
+    }
     if (sharded_) co_await sharded_->hand_over();
 }
 
@@ -196,8 +209,9 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
                                             "it; what was changed last may not be saved"));
         context.alarm({failure_.message(), severity::error});
     });
-    deadline->expires_after(std::chrono::minutes(2), give_up); // a disk that is only slow must be able to finish
     if (sharded_) co_await sharded_->stop();
+    deadline->expires_after(std::chrono::minutes(2), give_up); // a disk that is only slow must be able to finish
+    co_await leave.after_last_calls();
     co_await decisions.stop();
     co_await spaces.leave_silent();
     members.leave();

@@ -145,6 +145,8 @@ std::string status_of(node_body& node) {
     out["ready"] = node.probed_readiness() == readiness::ready;
     out["cluster"] =
         node.file.cluster().value_or(0) ? boost::json::value(std::to_string(*node.file.cluster())) : nullptr;
+    out["identity"] =
+        links && links->roster.identity() ? boost::json::value(std::to_string(links->roster.identity())) : nullptr;
     std::string key_ids;
     for (auto const& key : node.members.keys().all()) key_ids += view_of(key.id());
     out["keys"] = key_ids_json(key_ids);

@@ -88,6 +88,13 @@ void shard_keeper::place() {
         candidates_ = std::move(all);
         for (auto& s : shards_) s.wanted = wanted_holders(candidates_, s.space, copies_);
     }
+    auto staying = candidates_;
+    std::erase_if(staying, [&](candidate const& c) { return !stays(c.node); });
+    if (staying != staying_) {
+        staying_ = std::move(staying);
+        bool const all_stay = staying_ == candidates_;
+        for (auto& s : shards_) s.wanted_now = all_stay ? s.wanted : wanted_holders(staying_, s.space, copies_);
+    }
     for (auto& s : shards_) s.holders.assign(s.at == stage::whole ? 1 : 0, self());
     for (auto const& [n, r] : records_.of_nodes) {
         if (n == node_.file.id() || r.count != options_.shards() ||
@@ -107,6 +114,39 @@ bool shard_keeper::has_source(shard const& s) const {
 }
 
 bool shard_keeper::is_wanted(shard const& s) const { return has_node(s.wanted, node_.file.id()); }
+
+/// After a start, the links take a moment.
+bool shard_keeper::is_gone(node_id const& n) const {
+    auto const since = absent_since_.find(n);
+    return facts_.stopped.contains(n) ||
+           (since != absent_since_.end() && now() >= since->second + std::chrono::seconds(2));
+}
+
+std::size_t shard_keeper::staying_copies(shard const& s) const {
+    return std::size_t(std::ranges::count_if(
+        s.holders, [&](auto const& n) { return std::ranges::binary_search(staying_, n, {}, &candidate::node); }));
+}
+
+/// True if this is a new machine, and a member that does not stay has left the shard with too few copies.
+bool shard_keeper::is_left_short(shard const& s) const {
+    if (has_had_share_ || !node_.file.began_empty() || !facts_.members.contains(self()) || is_draining()) return false;
+    auto const is_missed = [&](node_id const& n) { return facts_.members.contains(n) && !stays(n); };
+    auto const is_here = [&](node_id const& n) {
+        return facts_.disks.contains(n) && facts_.disks.at(n) == node_.context.settings.disk();
+    };
+    return staying_copies(s) < copies_ && std::ranges::any_of(s.holders, is_missed) &&
+           std::ranges::none_of(s.holders, is_here);
+}
+
+bool shard_keeper::fills_in(shard const& s) const {
+    if (!has_source(s)) return false;
+    auto const is_clear = [&](node_id const& n) { return stays(n) || is_gone(n) || !facts_.members.contains(n); };
+    if (is_left_short(s) && std::ranges::all_of(s.holders, is_clear)) return true;
+    auto const hands_over = [&](node_id const& n) {
+        return is_reached(n) && (records_.of(n).is_draining || (facts_.stopped.contains(n) && !staying_copies(s)));
+    };
+    return has_node(s.wanted_now, self()) && std::ranges::any_of(s.holders, hands_over);
+}
 
 /// If two nodes found a shard, their changes are merged.
 bool shard_keeper::founds(shard const& s) const {
@@ -144,7 +184,11 @@ bool shard_keeper::look(cluster_facts facts) {
     publish_definition();
     note_share();
     note_lost();
-    return awaits_share_ || std::ranges::any_of(shards_, [](shard const& s) { return !s.waits_for.empty(); });
+    auto const is_busy = [&](shard const& s) {
+        bool const awaits_member = s.at == stage::whole && !s.comparing && !is_draining() && s.wanted != s.wanted_now;
+        return !s.waits_for.empty() && !awaits_member;
+    };
+    return awaits_share_ || std::ranges::any_of(shards_, is_busy);
 }
 
 void shard_keeper::serve_own_copies() {
@@ -175,9 +219,9 @@ void shard_keeper::note_share() {
     auto const is_awaited = [&](shard const& s) {
         if (s.comparing && is_early) return true;
         if (!has_source(s)) return is_wanted(s) && is_patient() && !is_lost(s);
-        if (is_wanted(s) && s.at < stage::whole) return true;
+        if ((is_wanted(s) || is_left_short(s)) && s.at < stage::whole) return true;
         return restores_copies && is_early &&
-               !std::ranges::all_of(s.wanted, [&](auto const& n) { return has_node(s.holders, n); });
+               !std::ranges::all_of(s.wanted, [&](auto const& n) { return has_node(s.holders, n) || is_gone(n); });
     };
     awaits_share_ = std::ranges::any_of(shards_, is_awaited);
     // A node without `join` may still be found by its cluster.
@@ -199,19 +243,26 @@ void shard_keeper::note_lost() {
                          severity::error});
 }
 
-/// Only a few at a time, so that the transfers leave room for the work. Those with the fewest copies come first.
-void shard_keeper::take_some() {
+/// Only a few large shards at a time, to leave room for the work. Small ones cost mostly round trips.
+std::ptrdiff_t shard_keeper::transfers_max() const {
     // Each round makes all nodes look at all shards, so a large share must not need more rounds.
-    constexpr std::ptrdiff_t transfers_least = 4, rounds_max = 64;
+    constexpr std::ptrdiff_t least = 4, most = 256, rounds_max = 64;
+    constexpr std::uint64_t bytes_max = 4 << 20; // a link queues no more
     auto const share = std::ranges::count_if(shards_, [&](shard const& s) { return is_wanted(s); });
-    auto const transfers_max = std::max(transfers_least, share / rounds_max);
-    auto room = transfers_max -
+    auto const fitting = std::ptrdiff_t(bytes_max / (shard_bytes_ + 1));
+    return std::max(std::clamp(fitting, least, most), share / rounds_max);
+}
+
+/// Those with the fewest copies come first.
+void shard_keeper::take_some() {
+    auto room = transfers_max() -
                 std::ranges::count_if(shards_, [&](shard const& s) { return s.at == stage::taking && has_source(s); });
     std::vector<shard*> missing;
     for (auto& s : shards_)
-        if (s.at == stage::absent && (is_wanted(s) || !s.visitors.empty())) missing.push_back(&s);
+        if (s.at == stage::absent && (!s.visitors.empty() || (!is_stopping() && (is_wanted(s) || fills_in(s)))))
+            missing.push_back(&s);
     std::ranges::stable_sort(missing, {},
-                             [](shard const* s) { return std::pair(s->visitors.empty(), s->holders.size()); });
+                             [this](shard const* s) { return std::pair(s->visitors.empty(), staying_copies(*s)); });
     for (auto* const s : missing) {
         if (founds(*s) || (has_source(*s) && (room-- > 0 || !s->visitors.empty())))
             take(*s);
@@ -270,11 +321,11 @@ void shard_keeper::release(shard& s) {
 }
 
 void shard_keeper::step(shard& s) {
-    bool const stays = is_wanted(s) || (!is_draining() && (now() < s.visited_until || !s.visitors.empty()));
-    auto const obstacle = stays ? "" : obstacle_to_leaving(s);
+    bool const is_kept = is_wanted(s) || (!is_draining() && (now() < s.visited_until || !s.visitors.empty()));
+    auto const obstacle = is_kept ? "" : obstacle_to_leaving(s);
     if (s.at == stage::dropping) {
         s.waits_for = "the other holders to confirm their copies";
-    } else if (stays || !obstacle.empty()) {
+    } else if (is_kept || !obstacle.empty()) {
         if (s.at == stage::leaving) s.at = stage::taking;
         s.waits_for = s.at == stage::taking ? "the data of a holder"
                       : s.comparing         ? "the changes of the other holders"
@@ -290,14 +341,17 @@ void shard_keeper::step(shard& s) {
 }
 
 std::size_t shard_keeper::copies_to_leave(shard const& s) const {
-    return is_leaving_ ? std::max<std::size_t>(s.wanted.size(), 1) : copies_;
+    return is_leaving_ ? std::max<std::size_t>(s.wanted_now.size(), 1) : copies_;
 }
 
 std::string shard_keeper::obstacle_to_leaving(shard const& s) const {
-    if (s.wanted.size() < copies_to_leave(s)) return "more nodes";
+    if (is_stopping() && !is_leaving_) return "the next start of this node";
+    bool const has_enough = s.wanted_now.size() >= copies_to_leave(s) && !has_node(s.wanted_now, self());
     for (auto const& n : s.wanted)
-        if (!is_reached(n) || !has_node(s.holders, n))
-            return "node " + hex_of(n).substr(0, 8) + (is_reached(n) ? " to take it" : " to answer");
+        if (!stays(n) && !(has_enough && is_gone(n))) return "node " + hex_of(n).substr(0, 8) + " to answer";
+    if (!has_enough) return "more nodes";
+    for (auto const& n : s.wanted_now)
+        if (!has_node(s.holders, n)) return "node " + hex_of(n).substr(0, 8) + " to take it";
     return {};
 }
 
@@ -340,6 +394,7 @@ void shard_keeper::probed(shard& s, probe_result const& found, bool has_founded)
     if (s.at == stage::taking && found.is_whole) {
         s.at = stage::whole;
         begin_grade(s, found.is_new, has_founded);
+        if (found.is_new && !has_founded) shard_bytes_ = std::max(found.pulled_bytes, shard_bytes_ / 2);
         boost::asio::post(s.body->executor(), [body = s.body] {
             if (!body->stopped()) body->gossip().run([](auto& m, auto& out) { m.become_whole(out); });
         });
@@ -411,7 +466,8 @@ sharded_stats shard_keeper::stats() const {
     if (refusal_ && refusal_ != node_errc::stopped) out.problem = refusal_.message();
     for (auto const& s : shards_) {
         auto& one = out.shards.emplace_back(
-            shard_stats{holders(s.number), 0, s.at != stage::absent, s.waits_for, serving(s.number)});
+            shard_stats{holders(s.number), 0, s.at != stage::absent || (!refusal_ && node_.spaces.holds(s.space)),
+                        s.waits_for, serving(s.number)});
         if (one.is_here && one.waits_for.empty() && !is_wanted(s)) one.waits_for = "ten minutes without a ref";
         if (!node_.members.links() && !refusal_ && (!is_founded(s) || node_.spaces.holds(s.space)))
             one = {{self()}, 1, true, {}, {self()}};

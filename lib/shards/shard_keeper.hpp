@@ -9,6 +9,9 @@
 //
 // Only that last step protects the data. So nodes may disagree about who is wanted.
 //
+// A member that stops is still wanted, so that a restart moves nothing. Others take its place only where they must: for
+// the last running holders, for a holder that drains, and on a new machine (fills_in).
+//
 // shard_keeper.cpp has these steps, shard_keeper_records.cpp what the node and the cluster agree on, and
 // shard_keeper_calls.cpp who takes calls (fitness.hpp).
 // Threads  Used only on the executor of the node.
@@ -32,6 +35,7 @@ struct cluster_facts {
     bool reaches_most_members = true;
     std::set<node_id>
         replaced{}; // they are away, and another member has their address, so their disks are probably lost
+    std::set<node_id> stopped{}; // they are stopping, or have stopped in order
 };
 
 /// The other nodes that answer calls now.
@@ -137,6 +141,7 @@ private:
         instant next_step{}, visited_until{};
         std::vector<visitor> visitors;
         std::vector<node_id> wanted, holders;
+        std::vector<node_id> wanted_now; // the same choice as `wanted`, among the nodes that stay
         std::string waits_for;
     };
 
@@ -154,7 +159,8 @@ private:
     shard_records records_;
     shard_definition definition_;
     std::size_t copies_ = options_.copies();
-    std::vector<candidate> candidates_;
+    std::vector<candidate> candidates_, staying_;
+    std::uint64_t shard_bytes_ = 512 << 10;   // about the largest of the last transfers
     std::map<node_id, instant> absent_since_; // of the members that do not serve this space
     std::optional<instant> lost_since_;       // max() after the alarm
     std::optional<bool> drains_;              // empty until the record or the operator has said it
@@ -168,6 +174,15 @@ private:
     node_id const& self() const { return node_.file.id(); }
     bool is_draining() const { return is_leaving_ || drains_.value_or(false); }
     bool is_reached(node_id const& n) const { return n == self() || peers_.contains(n); }
+    bool is_stopping() const { return facts_.stopped.contains(self()); }
+    bool stays(node_id const& n) const {
+        return is_reached(n) && !facts_.unable.contains(n) && !facts_.stopped.contains(n);
+    }
+    bool is_gone(node_id const& n) const;
+    std::size_t staying_copies(shard const& s) const;
+    bool is_left_short(shard const& s) const;
+    bool fills_in(shard const& s) const;
+    std::ptrdiff_t transfers_max() const;
     bool has_source(shard const& s) const;
     std::size_t copies_to_leave(shard const& s) const;
     bool is_wanted(shard const& s) const;

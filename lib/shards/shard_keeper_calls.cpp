@@ -33,7 +33,7 @@ fitness shard_keeper::own_fitness(std::uint32_t number) const {
     if (!node_.file.can_save()) return fitness::unable;
     auto const is_away = [&](node_id const& n) { return !is_reached(n); };
     if (s.grade == fitness::behind && is_patient() && std::ranges::any_of(s.holders, is_away)) return fitness::absent;
-    return s.grade;
+    return is_stopping() ? std::max(s.grade, fitness::alone) : s.grade; // so new calls go to holders that stay
 }
 
 shard_keeper::graded_holders shard_keeper::answering(std::uint32_t number) const {
@@ -109,7 +109,8 @@ void shard_keeper::grade_all() {
     };
     // Nodes without a file are candidates only while they answer.
     auto const silent_guests = facts_.members.empty() ? std::ranges::count_if(records_.of_nodes, is_holder) : 0;
-    is_in_minority_ = 2 * answering < std::ssize(candidates_) + silent_guests;
+    auto const may_run = [&](candidate const& c) { return is_reached(c.node) || !facts_.stopped.contains(c.node); };
+    is_in_minority_ = 2 * answering < std::ranges::count_if(candidates_, may_run) + silent_guests;
     bool const can_save = node_.file.can_save();
     for (auto& s : shards_) {
         auto const others = others_of(s);

@@ -75,7 +75,7 @@ void shard_keeper::follow_records() {
 
     auto const voted = node_.members.links() ? records_.copies(facts_.members) : 0;
     auto const copies = std::exchange(copies_, voted ? voted : options_.copies());
-    if (copies != copies_) candidates_.clear(); // so all shards are placed again
+    if (copies != copies_) candidates_ = staying_ = {}; // so all shards are placed again
     auto const fields = other_fields_;
     learn_fields();
     for (auto& s : shards_) {

@@ -35,6 +35,7 @@ void probe_shard(std::shared_ptr<space_body> const& shard, std::uint64_t stay, b
         if (failed) return done({});
         auto const& self = shard->context().setup.node;
         probe_result found{is_marked(*copies, self, stay), shard->objects().cache().has_refs()};
+        found.pulled_bytes = shard->machine().pulled_bytes();
         bool const was_whole = found.is_whole || shard->machine().is_whole() || is_marked(*copies, self, restored_stay);
         found.is_refused = !was_whole && shard->runs().removed().has_surplus(shard->known());
         try {

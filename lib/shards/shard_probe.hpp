@@ -17,6 +17,7 @@ struct probe_result {
     bool has_refs = false;
     bool is_new = false;     // this probe has found it whole for the first time
     bool is_refused = false; // it has changes of a removed node that no peer takes, so it can never become whole
+    std::uint64_t pulled_bytes = 0;
 };
 
 /// `stay` is the present stay of this node. If it `founds` the shard, it needs no other copy.

@@ -127,7 +127,9 @@ awaitable<void> sharded_spaces::stop() {
         if (!node_.context.has_file())
             node_.members.catalog().change(name, node_.file.id(), nullptr); // it never returns
     }
-    for (auto const deadline = node_.context.now() + std::chrono::seconds(1);;) {
+    auto const grace =
+        std::max<std::chrono::milliseconds>(node_.context.settings.stop_grace(), std::chrono::seconds(1));
+    for (auto const deadline = node_.context.now() + grace;;) {
         calls_->fail_waiting(node_errc::stopped);
         if (calls_->is_idle() || node_.context.now() >= deadline) co_return drop();
         co_await node_.context.tasks.sleep(std::chrono::milliseconds(5));
@@ -175,18 +177,15 @@ cluster_facts sharded_spaces::facts() const {
     auto const* const links = node_.members.links();
     if (!links) return {{node_.file.id()}, {}};
     auto const& view = node_.members.view();
-    cluster_facts found{
-        {}, view.others, links->health.unable_to_save(), view.disks, 2 * view.absent.size() < view.members.size()};
+    cluster_facts found{{}, view.others, links->health.unable_to_save(), view.disks};
     // A node with a file says so before it takes a shard.
     for (auto const& n : view.members) (node_.members.is_member(n) ? found.members : found.guests).insert(n);
     if (std::ranges::includes(found.unable, found.members)) found.unable.clear();
-    std::set<std::string_view> in_use;
-    for (auto const& p : links->roster.nodes())
-        if (found.members.contains(p.node) && !view.absent.contains(p.node) && !p.addresses.empty())
-            in_use.insert(p.addresses.front());
-    for (auto const& p : links->roster.nodes())
-        if (view.absent.contains(p.node) && !p.addresses.empty() && in_use.contains(p.addresses.front()))
-            found.replaced.insert(p.node);
+    found.replaced = links->roster.displaced();
+    found.stopped = links->departures.stopped();
+    auto const may_run = [&](node_id const& n) { return !found.stopped.contains(n); };
+    found.reaches_most_members =
+        2 * std::ranges::count_if(view.absent, may_run) < std::ranges::count_if(view.members, may_run);
     return found;
 }
 

@@ -31,7 +31,7 @@ public:
     bool must_hand_over() const;
     /// Waits until other nodes have these, for at most 20 s.
     awaitable<void> hand_over();
-    /// Gives open calls a second to end.
+    /// Gives open calls options::stop_grace() to end, but at least a second.
     awaitable<void> stop();
     void drop();
 

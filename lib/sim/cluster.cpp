@@ -29,9 +29,6 @@ cluster::cluster(std::size_t nodes, std::uint64_t seed, adjuster const& adjust, 
     auto secret = world_.chance("cluster key");
     key_ = cluster_key::make(secret).text();
     for (std::size_t i = 0; i < nodes; ++i) add(adjust);
-    // SQLite seeds its own random generator from the default VFS. So make a simulated disk the default VFS: then these
-    // random numbers depend on the seed too.
-    if (nodes) registration_ = std::make_unique<disk_registration>(members_.front()->disk);
     for (std::size_t i = 0; started && i < nodes; ++i) restart(i);
 }
 
@@ -46,6 +43,9 @@ std::size_t cluster::add(adjuster const& adjust) {
     auto name = "n" + std::to_string(i);
     auto who = world_.chance("identity", i);
     auto& m = *members_.emplace_back(std::make_unique<member>(world_, name, identity::make(who)));
+    // SQLite seeds its own random generator from the default VFS. So make a simulated disk the default VFS: then these
+    // random numbers depend on the seed too.
+    if (!registration_) registration_ = std::make_unique<disk_registration>(m.disk);
     network_.attach(name);
     m.settings.name(name).data("node.db").listen(name + ":1");
     if (adjust) adjust(i, m.settings);

@@ -177,12 +177,12 @@ void space_ending::take_entries(bool takes) {
 
 bool space_ending::is_in_last_round() const { return !work_ && space_.context().state.is(run_stage::leaving); }
 
-bool space_ending::is_kept_by(node_id const& heir, bool is_last) {
+std::set<node_id> space_ending::saved_by(std::set<node_id> const& awaited, bool is_last) {
     auto& context = space_.context();
     thread_check::scope const inside(context.threads());
-    if (work_ || !context.state.is(start_stage::done) || context.state.is_rebuilding()) return false;
+    if (work_ || !context.state.is(start_stage::done) || context.state.is_rebuilding()) return {};
     if (!is_in_last_round()) {
-        if (!space_.turns().may_housekeep()) return false;
+        if (!space_.turns().may_housekeep()) return {};
         space_.seal();
         if (is_last) {
             context.state.enter(run_stage::leaving);
@@ -192,9 +192,11 @@ bool space_ending::is_kept_by(node_id const& heir, bool is_last) {
     if (is_last) take_entries(false);
     if (!handover_ || (is_last && !handover_->is_about(space_.known())))
         handover_ = std::make_unique<drop_round>(space_.known(), context.setup.chance->next());
-    if (handover_->keepers().contains(heir)) return true;
-    ask(*handover_);
-    return false;
+    auto const is_open = [this](node_id const& n) {
+        return space_.machine().is_linked(n) && !handover_->keepers().contains(n);
+    };
+    if (std::ranges::any_of(awaited, is_open)) ask(*handover_);
+    return handover_->keepers();
 }
 
 void space_ending::end_handover() {

@@ -36,10 +36,10 @@ public:
     explicit space_ending(space_body& space) : space_(space) {}
 
     void begin(order what);
-    /// For a node that leaves. Asks whether the heir has saved all entries of the first call, so call it until it is
-    /// true. Then do the same with `is_last`: the space takes no changes and no entries from then on.
-    bool is_kept_by(node_id const& heir, bool is_last);
-    /// Lets the space go on as before is_kept_by().
+    /// For a node that leaves or stops. Returns the peers that have saved all entries of the first call, and asks again
+    /// while one of `awaited` has not. With `is_last`, the space takes no changes and no entries from then on.
+    std::set<node_id> saved_by(std::set<node_id> const& awaited, bool is_last);
+    /// Lets the space go on as before saved_by().
     void end_handover();
     /// Returns true if the message belongs to a drop.
     bool receive(peer_number from, space_message const& content);

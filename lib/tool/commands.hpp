@@ -38,8 +38,8 @@ command list_types, list_fields, list_objects, show_usage, get_object, set_objec
     watch_object, start_jobs;
 // operator_commands.cpp, health_report.cpp and verify_report.cpp
 command status, quick_status, schema, begin_backup, read_backup, purge, release, repair_status, begin_repair, verify,
-    remove_member, leave_status, begin_leave, show_decisions, force_decisions, trust_files, health, failed_jobs,
-    retry_job;
+    remove_member, leave_status, begin_leave, join_cluster, show_decisions, force_decisions, trust_files, health,
+    failed_jobs, retry_job;
 // query_commands.cpp
 command query_objects, drop_index, check_indexes;
 // rule_commands.cpp

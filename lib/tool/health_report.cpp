@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
+#include "../decide/pause.hpp"
 #include "../leave/leave.hpp"
 #include "../metrics.hpp"
 #include "../node/node_status.hpp"
@@ -42,10 +43,59 @@ void add_peer_problems(problem_list& out, node_stats const& s, membership const&
         auto const name = "member " + members.name_of(p.node);
         if (!p.linked || p.suspected)
             out.add("cluster", name + " does not answer",
-                    "start it, or check the network; if it is gone for good, `dunlin remove` it");
+                    members.links()->roster.disposable().contains(p.node)
+                        ? "a majority removes it after some minutes, unless it is the last holder of some data"
+                        : "start it, or check the network; if it is gone for good, `dunlin remove` it");
         if (unable.contains(p.node)) out.add("cluster", name + " cannot save", disk_advice);
         if (p.differing_objects) out.add("cluster", name + " has objects that differ", "run `dunlin verify`");
     }
+}
+
+/// A member seems replaced if another has its address, or if it went before this new node came. So do several that
+/// have stopped in order.
+void add_replaced_members(problem_list& out, node_body& node) {
+    auto const& links = *node.members.links();
+    auto const& context = node.context;
+    auto const began = context.seams.clock.wall_now() -
+                       std::chrono::ceil<std::chrono::milliseconds>(context.now() - context.started_at);
+    auto away = node.members.view().absent;
+    std::erase_if(away, [&](node_id const& n) { return links.roster.disposable().contains(n); });
+    auto stopped = links.departures.stopped();
+    std::erase_if(stopped, [&](node_id const& n) { return !away.contains(n); });
+    auto const is_replaced = [&, displaced = links.roster.displaced()](node_id const& n) {
+        return displaced.contains(n) || (node.file.began_empty() && !links.departures.was_heard_since(n, began));
+    };
+    if (std::ranges::any_of(away, is_replaced) || node.members.view().disks_of(stopped) > 1)
+        out.add("cluster", "members seem to be replaced by new machines, but stay in the roster",
+                "if disks end with their machines, set DUNLIN_DISPOSABLE=1 on all nodes, and `dunlin remove` the "
+                "members that are gone");
+}
+
+void add_link_problems(problem_list& out, membership const& members) {
+    for (auto const& l : members.links()->mesh.links())
+        if (auto const ahead = std::chrono::round<std::chrono::seconds>(l.clock_ahead).count(); std::abs(ahead) >= 30)
+            out.add("cluster",
+                    "the clock of node " + members.name_of(l.node) + " is " + std::to_string(std::abs(ahead)) +
+                        (ahead > 0 ? " s ahead of" : " s behind") + " that of this node",
+                    "set the clocks of both, best by NTP");
+    for (auto const& address : members.links()->identity.strangers())
+        out.add("cluster", "the node at " + printable(address) + " belongs to another cluster with the same key",
+                "give each cluster its own key, or merge the two for good with `dunlin join`");
+}
+
+/// A disk that hangs must not hold up the report.
+awaitable<bool> are_jobs_paused(node_body& node) {
+    if (!node.file.cluster().value_or(0)) co_return false;
+    auto const limit = node.context.make_timer();
+    auto const read = [&](auto done) {
+        limit->expires_after(std::chrono::seconds(1), [done] { done(false); });
+        auto const main = node.spaces.at("main");
+        main->open(main->type_of(struct_of<deciding::pause_entry>(), true), deciding::pause_key,
+                   [main, done](boost::system::error_code, object* o) {
+                       done(o && ref<deciding::pause_entry>(main, o).exists());
+                   });
+    };
+    co_return co_await node.context.tasks.call<bool>(read);
 }
 
 void add_decision_problems(problem_list& out, decision_stats const& d, bool are_answered) {
@@ -107,7 +157,8 @@ void add_catalog_problems(problem_list& out, node_body& node) {
 
 /// The link to a paused peer stays for minutes. This waits until each peer has sent something, or is suspected.
 awaitable<void> check_peers(node_body& node, std::string asker) {
-    auto const& net = node.members.links()->mesh;
+    auto& net = node.members.links()->mesh;
+    net.ask_for_links(); // the answers tell the clocks
     auto const before = net.links();
     auto const is_unclear = [&](link_status const& l) {
         auto const it = std::ranges::find(before, l.number, &link_status::number);
@@ -120,6 +171,7 @@ awaitable<void> check_peers(node_body& node, std::string asker) {
 } // namespace
 
 awaitable<std::string> health(request const& r) {
+    bool const is_paused = co_await are_jobs_paused(r.node());
     auto const asker = "dunlin.tool " + std::to_string(r.from);
     co_await awaited([&](auto done) { r.node().context.tasks.spawn(check_peers(r.node(), asker), done); });
     auto& node = r.node();
@@ -133,6 +185,11 @@ awaitable<std::string> health(request const& r) {
                   "it leaves as soon as it can; `dunlin leave --cancel` lets it stay");
     bool const belongs = !node.context.state.is(node_health::removed);
     if (belongs) add_peer_problems(found, s, node.members);
+    if (belongs) add_replaced_members(found, node);
+    add_link_problems(found, node.members);
+    if (is_paused)
+        found.add("cluster", "jobs and periodic work are paused since the restore",
+                  "check that the old cluster has stopped, and run `dunlin jobs start`");
     if (!s.health.is_founded) {
         found.add("cluster", "it is not founded", node.members.links()->roster.founding().obstacle());
     } else if (belongs) {

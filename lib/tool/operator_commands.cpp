@@ -1,6 +1,7 @@
 // Operator commands: the commands about a node and its cluster (commands.hpp).
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/address.hpp"
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
 #include "../leave/leave.hpp"
@@ -100,6 +101,14 @@ awaitable<std::string> begin_leave(request const& r) {
     if (error != std::errc() || end != text.data() + text.size()) throw refusal(unknown_question);
     r.node().leave.begin(std::chrono::seconds(seconds));
     return leave_status(r);
+}
+
+awaitable<std::string> join_cluster(request const& r) {
+    node_id other;
+    if (!read_hex(r.words[1], other)) throw refusal(unknown_question);
+    (void)parse_address(r.words[2]);
+    r.node().members.links()->identity.invite(other, r.words[2]);
+    co_return "{}";
 }
 
 awaitable<std::string> show_decisions(request const& r) {

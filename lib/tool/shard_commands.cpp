@@ -97,6 +97,12 @@ awaitable<std::string> show_shards(request const& r) {
 }
 
 awaitable<std::string> drain(request const& r) {
+    co_await catalog_is_read(r);
+    for (auto const& [name, records] : r.node().members.catalog().all())
+        if (r.words[1] == "begin" && !r.node().names_sharded(name) && records.has_data() &&
+            !records.of(r.node().file.id()).shards.empty())
+            throw refusal("this node has shards of '" + printable(name) +
+                          "', which cannot move; let its program name that sharded space, or use `dunlin shards drop`");
     require_shards(r.node());
     auto const& keepers = r.node().sharded_spaces().keepers();
     for (auto const& [name, keeper] : keepers) {
@@ -105,7 +111,7 @@ awaitable<std::string> drain(request const& r) {
         for (auto const& [other, undone] : keepers) undone->drain(false);
         throw boost::system::system_error(failed);
     }
-    return show_shards(r);
+    co_return co_await show_shards(r);
 }
 
 awaitable<std::string> refound(request const& r) {

@@ -29,6 +29,7 @@ constexpr table_row command_table[] = {
     {"remove", 2, remove_member}, // the same, and "force"
     {"leave", 0, leave_status},
     {"leave", 1, begin_leave}, // the deadline in seconds
+    {"join", 2, join_cluster}, // the id and the address of a node of the other cluster
     {"decisions", 0, show_decisions},
     {"decisions", 1, force_decisions}, // "force"
     {"trust", 1, trust_files},         // "on" or "off"

@@ -5,7 +5,7 @@ namespace dunlin {
 void mesh::inside::drop() {
     stopping = true;
     on_tool = nullptr, on_peer = nullptr, on_fault_of_peer = nullptr, on_removed = nullptr, is_refused = nullptr;
-    has_room = nullptr, own_cluster = nullptr, adopt_cluster = nullptr;
+    has_room = nullptr, own_cluster = nullptr, adopt_cluster = nullptr, on_health = nullptr, guard = nullptr;
     dial_again->cancel(), accept_again->cancel(), gathered.due->cancel(), copies.stop();
     next_beat.reset();
     if (door) door->close();
@@ -59,6 +59,7 @@ hello mesh::inside::own_hello() const {
     hello h;
     h.name = options.name.substr(0, wire_bounds::name_max / 2);
     if (door) h.addresses.push_back(options.announce.empty() ? door->local_address() : options.announce);
+    h.tells_affiliation = guard != nullptr;
     if (!options.other_keys.empty()) h.keys = view_of(options.key->id());
     for (auto const& key : options.other_keys) h.keys += view_of(key.id());
     return h;
@@ -86,6 +87,57 @@ bool mesh::inside::still_fits(link const& made) const {
            (!options.key || was_used(*options.key) || std::ranges::any_of(options.other_keys, was_used));
 }
 
+static std::vector<std::string> names_of(hello const& remote, std::string const& dialled, std::string const& from) {
+    std::vector<std::string> all;
+    if (!dialled.empty()) all.push_back(dialled);
+    for (auto const& address : remote.addresses) try {
+            all.push_back(reachable_address(address, from));
+            if (is_name(address)) all.push_back(address_text(host_of(from), parse_address(address).port));
+        } catch (system_error const&) {} // it only cannot be named by that address
+    if (all.empty()) all.emplace_back(host_of(from));
+    return all;
+}
+
+awaitable<bool> mesh::inside::agree_on(link& made, std::string dialled) {
+    hello remote;
+    if (!guard || !remote.read(made.remote_hello()) || !remote.tells_affiliation) co_return true;
+    auto const limit = world.clock.make_timer(executor);
+    limit->expires_after(std::chrono::seconds(5), [&made] { made.drop(); });
+    met_node other{made.remote_node(), names_of(remote, dialled, made.remote_address()), !dialled.empty()};
+    // Nodes whose names lead to the same load balancer name each other. Only the caller knows that it went through one.
+    auto const may_be_balancer = [this](std::string const& address) {
+        return std::ranges::any_of(options.join, [&](std::string const& seed) {
+            return is_name(seed) && whom.stands_for(seed, address) && whom.answers_at(seed).size() == 1;
+        });
+    };
+    if (other.was_dialled) {
+        bool const is_indirect = may_be_balancer(dialled) && !std::ranges::count(remote.addresses, dialled);
+        auto const way = is_indirect ? dialled : std::string("-");
+        co_await made.send(way);
+    } else {
+        auto const way = co_await made.receive();
+        if (may_be_balancer(std::string(way))) other.addresses.emplace_back(way);
+    }
+    if (!guard) co_return false;
+    auto const own = guard->towards(other).write();
+    co_await made.send(own);
+    auto const told = co_await made.receive();
+    auto const theirs = affiliation::read(told);
+    bool const accepts = guard && !stopping && theirs && guard->accepts(other, *theirs);
+    std::string const verdict(1, char(accepts));
+    co_await made.send(verdict);
+    auto const answer = co_await made.receive();
+    bool const is_agreed = accepts && answer == verdict;
+    co_return is_agreed;
+}
+
+/// An answer that was long on its way says little.
+void mesh::inside::note_clock(connection& of, std::uint64_t wall_ms) const {
+    constexpr std::uint64_t time_max = std::uint64_t(1) << 60;
+    if (wall_ms < time_max && now() - of.links_asked < std::chrono::seconds(2))
+        of.clock_ahead = std::chrono::milliseconds(wall_ms) - world.clock.wall_now();
+}
+
 /// Peers without an id learn a new one from their next handshake.
 void mesh::inside::join_cluster_of(link const& made) {
     auto const theirs = made.remote_cluster();
@@ -104,7 +156,10 @@ void mesh::inside::tell_links(connection& to, std::uint64_t id) {
     std::string ids;
     for (auto& [number, c] : links)
         if (!c->remote.tool) ids += view_of(c->over->remote_node());
-    if (!to.congested) send(to, word::tool_answer{id, std::move(ids)});
+    if (to.congested) return;
+    if (to.remote.tells_affiliation)
+        send(to, word::tool_request{std::uint64_t(world.clock.wall_now().count()), clock_notice});
+    send(to, word::tool_answer{id, std::move(ids)});
 }
 
 void mesh::inside::note_links(connection& of, bytes_view ids) {
@@ -261,8 +316,7 @@ void mesh::use_keys(std::vector<cluster_key> const& keys) {
     in_->renew(nanoseconds::max());
     for (auto const all = in_->links; auto const& [number, c] : all)
         if (!in_->still_fits(*c->over)) in_->end(c);
-    in_->whom.try_again(in_->now());
-    in_->poke();
+    dial_again();
 }
 
 void mesh::identify_cluster(std::function<cluster_id()> own, std::function<void(std::uint64_t)> adopt) {
@@ -274,8 +328,30 @@ void mesh::ask_for_links() {
     constexpr std::chrono::milliseconds pause{900};
     if (in_->now() < in_->ask_links_at) return;
     in_->ask_links_at = in_->now() + pause;
-    for (auto& [number, c] : in_->links)
-        if (!c->remote.tool && !c->congested) in_->send(*c, word::tool_request{0, inside::links_question});
+    for (auto& [number, c] : in_->links) {
+        if (c->remote.tool || c->congested) continue;
+        c->links_asked = in_->now();
+        in_->send(*c, word::tool_request{0, inside::links_question});
+    }
+}
+
+void mesh::guard_links(link_guard& guard) { in_->guard = &guard; }
+void mesh::on_health(std::function<void(node_id const&, std::uint64_t)> handler) {
+    in_->on_health = std::move(handler);
+}
+
+bool mesh::leads_to(std::string const& seed, std::vector<std::string> const& addresses) const {
+    return std::ranges::any_of(addresses, [&](auto const& one) { return in_->whom.stands_for(seed, one); });
+}
+
+void mesh::look_up_again() {
+    in_->whom.look_up_again(in_->now());
+    in_->poke();
+}
+
+void mesh::dial_again() {
+    in_->whom.try_again(in_->now());
+    in_->poke();
 }
 
 void mesh::tell_health(std::uint64_t flags) {
@@ -311,6 +387,7 @@ std::vector<link_status> mesh::links() const {
         if (s.secure) s.key = view_of(c->over->key_id());
         s.remote_keys = c->remote.keys.empty() ? s.key : c->remote.keys;
         s.remote_links = c->remote_links;
+        s.clock_ahead = c->clock_ahead;
         list.push_back(std::move(s));
     }
     return list;

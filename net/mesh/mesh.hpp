@@ -27,6 +27,7 @@
 #include "../link/handshake_limiter.hpp"
 #include "../link/link.hpp"
 #include "../wire/message.hpp"
+#include "affiliation.hpp"
 #include "peers.hpp"
 #include <set>
 
@@ -46,6 +47,23 @@ public:
     virtual void idle(peer_number) {}
     /// The failure detector suspects the peer, or does not any more.
     virtual void suspected(peer_number, bool /*is*/) {}
+};
+
+/// The node at the other end of a handshake.
+struct met_node {
+    node_id node{};
+    std::vector<std::string> addresses; // all by which it may be named; never empty
+    bool was_dialled = false;
+};
+
+/// Decides whether a node that has the key gets a link (affiliation.hpp). It is not asked about older releases.
+class link_guard {
+public:
+    virtual affiliation towards(met_node const& other) const = 0;
+    virtual bool accepts(met_node const& other, affiliation const& theirs) = 0;
+
+protected:
+    ~link_guard() = default;
 };
 
 /// Which nodes may use a space.
@@ -84,6 +102,7 @@ struct link_status {
     std::uint64_t messages_in = 0, messages_out = 0;
     std::string key, remote_keys; // the id of the cluster key of the link, and those of all keys of the other node
     std::optional<std::vector<node_id>> remote_links; // its last answer to ask_for_links()
+    std::chrono::milliseconds clock_ahead{};          // of its wall clock, at that answer
 };
 
 struct tool_question {
@@ -162,6 +181,8 @@ public:
     /// `own` is asked before each link. If it has no id yet and a peer has one, `adopt` gets that. Without this call,
     /// the id is 0.
     void identify_cluster(std::function<cluster_id()> own, std::function<void(std::uint64_t)> adopt);
+    /// Call it before start(). The guard is not called after the mesh was destroyed.
+    void guard_links(link_guard& guard);
     /// Asks each peer which nodes it is linked to, but at most once a second. Older releases do not answer.
     void ask_for_links();
 
@@ -169,8 +190,14 @@ public:
     void tell_health(std::uint64_t flags);
     /// What the linked peers that are not suspected have told.
     std::map<node_id, std::uint64_t> health_of_peers() const;
+    void on_health(std::function<void(node_id const&, std::uint64_t flags)> handler);
 
     seed_answers answers_at(std::string const& seed) const;
+    /// True if the seed is one of these addresses, or has resolved to one.
+    bool leads_to(std::string const& seed, std::vector<std::string> const& addresses) const;
+    void look_up_again();
+    /// Ends the pauses after failed dials.
+    void dial_again();
     void learn(known_peer const& p, peers::source from);
     void forget(node_id const& n);
     std::vector<known_peer> known() const;

@@ -26,6 +26,8 @@ struct mesh::connection {
     std::size_t questions = 0; // a tool's questions that are not answered yet
     std::optional<std::vector<node_id>> remote_links;
     std::optional<std::uint64_t> health;
+    std::chrono::milliseconds clock_ahead{};
+    std::chrono::nanoseconds links_asked{};
 
     connection(link_number n, std::unique_ptr<link> made, local_spaces& open, std::set<node_id> const& registered)
         : number(n), over(std::move(made)),

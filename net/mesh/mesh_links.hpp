@@ -65,7 +65,10 @@ public:
     std::function<void(std::uint64_t)> adopt_cluster;
     static constexpr char const* links_question = "links"; // the only question that a peer may ask
     static constexpr char const* health_notice = "health"; // its id has the flags, and it gets no answer
+    static constexpr char const* clock_notice = "clock";   // precedes the answer to `links`; its id has the time
     std::optional<std::uint64_t> health;
+    std::function<void(node_id const&, std::uint64_t)> on_health;
+    link_guard* guard = nullptr;
 
     inside(seams const& w, any_io_executor e, mesh_options o)
         : world(w), executor(e), options(std::move(o)), whom(options.own.node(), options.peers),
@@ -84,6 +87,8 @@ public:
     link_options link_terms() const;
     std::shared_ptr<link_options const> const& answering_terms();
     bool still_fits(link const& made) const;
+    awaitable<bool> agree_on(link& made, std::string dialled);
+    void note_clock(connection& of, std::uint64_t wall_ms) const;
     void join_cluster_of(link const& made);
     void renew(nanoseconds older_than);
     void tell_links(connection& to, std::uint64_t id);
@@ -108,6 +113,7 @@ public:
         error_code failed;
         std::string text;
         std::optional<met_itself> own;
+        bool is_agreed = false;
         auto slow = world.clock.make_timer(executor);
         slow->expires_after(std::chrono::seconds(1), [&] { whom.takes_long(address), poke(); });
         try {
@@ -115,13 +121,16 @@ public:
             slow->cancel();
             auto terms = link_terms();
             if (all.size() == 1 && all.front() == address) made = co_await dial(world.transport, address, terms);
+            if (made) is_agreed = co_await agree_on(*made, address);
         } catch (met_itself const& e) { failed = e.code(), own = e; } catch (...) {
             std::tie(failed, text) = caught_error();
         }
         slow->cancel();
         if (stopping) co_return;
-        if (made) {
+        if (is_agreed) {
             adopt(std::move(made), address);
+        } else if (made && !failed) {
+            whom.failed(address, now(), world.chance);
         } else if (!failed) {
             whom.leads_to(address, all, now(), world.chance);
             if (whom.is_reached(address)) fault(address, {}, {});
@@ -170,15 +179,17 @@ public:
     awaitable<void> answer_one(std::unique_ptr<stream> came, handshake_limiter::pass pass) {
         std::unique_ptr<link> made;
         auto address = came->remote_address();
+        bool is_agreed = false;
         try {
             auto admit = [this, &pass] { return pass.shows_key(now()); };
             made = co_await respond(std::move(came), answering_terms(), admit);
             pass.completed();
+            is_agreed = co_await agree_on(*made, std::string());
         } catch (met_itself const& e) { met_own(e, address); } catch (...) {
             auto [failed, text] = caught_error();
             if (!pass.put_out()) strange(address, failed, text);
         }
-        if (made && !stopping) adopt(std::move(made), {});
+        if (is_agreed && !stopping) adopt(std::move(made), {});
     }
 
     // ---- copies of a node
@@ -390,6 +401,8 @@ public:
     bool on(connection& c, word::tool_request& w) {
         if (!c.remote.tool && w.text == links_question) tell_links(c, w.id);
         if (!c.remote.tool && w.text == health_notice) c.health = w.id;
+        if (!c.remote.tool && w.text == health_notice && on_health) on_health(c.over->remote_node(), w.id);
+        if (!c.remote.tool && w.text == clock_notice) note_clock(c, w.id);
         if (!c.remote.tool || !on_tool) return true;
         // A tool waits a minute for an answer, and asks nothing on a link that was idle for so long. So this question
         // was held up, and its change could undo what the user has done since.

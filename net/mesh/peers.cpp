@@ -206,6 +206,7 @@ void peers::failed(std::string const& address, nanoseconds now, chance& random, 
     auto& p = it->second;
     ended(p);
     p.led_here = false;
+    p.resolved.clear();
     if (hopeless) p.failures = 20;
     rest(p, now, random);
     ++p.failures;
@@ -247,6 +248,16 @@ void peers::try_again(nanoseconds now) {
         p.failures = 0;
         p.due = std::min(p.due, now);
     }
+}
+
+void peers::look_up_again(nanoseconds now) {
+    for (auto& [address, p] : places_)
+        if (p.from == source::seed && (p.leads_on || !p.node)) p.due = std::min(p.due, now);
+}
+
+bool peers::stands_for(std::string const& seed, std::string const& address) const {
+    auto const it = places_.find(seed);
+    return seed == address || (it != places_.end() && std::ranges::count(it->second.resolved, address));
 }
 
 void peers::unlinked(link_number link, nanoseconds now, chance& random) {

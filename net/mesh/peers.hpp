@@ -73,6 +73,8 @@ public:
     void failed(std::string const& address, std::chrono::nanoseconds now, chance& random, bool hopeless = false);
     /// Ends the pauses after failed dials, because what made them fail may have changed.
     void try_again(std::chrono::nanoseconds now);
+    /// Makes the host names in `join` due now.
+    void look_up_again(std::chrono::nanoseconds now);
     /// Reports that the lookup of this name is slow. Another address may then be dialled in its place.
     void takes_long(std::string const& name);
     /// Reports that the host name resolves to these addresses. They are then dialled instead of the name.
@@ -89,6 +91,8 @@ public:
     /// True if each known address has turned out to be this node.
     bool knows_only_itself() const;
 
+    /// True if the seed is this address, or has resolved to it.
+    bool stands_for(std::string const& seed, std::string const& address) const;
     /// The addresses for which this seed stands, each with the node that has answered there. A host name that stands
     /// for one address, or for none yet, is listed itself.
     seed_answers answers_at(std::string const& seed) const;

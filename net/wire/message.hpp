@@ -62,7 +62,8 @@ struct hello {
     std::string name;
     std::vector<std::string> addresses; // where the sender listens
     std::uint64_t kinds = kinds_known;  // which kinds of fields the sender can read
-    std::string keys{}; // the ids of the sender's cluster keys, 4 bytes each; empty unless it has several
+    std::string keys{};             // the ids of the sender's cluster keys, 4 bytes each; empty unless it has several
+    bool tells_affiliation = false; // see net/mesh/affiliation.hpp
     bool operator==(hello const&) const = default;
     std::string write() const;
     [[nodiscard]] bool read(bytes_view bytes);

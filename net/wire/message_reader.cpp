@@ -383,6 +383,7 @@ bool hello::read(bytes_view bytes) {
     kinds = in.left() ? in.u() : 0;
     decoder later = in;
     keys = later.left() ? later.bytes(wire_bounds::key_ids_max) : bytes_view();
+    tells_affiliation = kinds && later.ok() && later.left() && later.u8() == 1;
     if (!later.ok() || keys.size() % 4 || !kinds) keys.clear(); // only people read them, so they never cost a link
     return in.ok();
 }

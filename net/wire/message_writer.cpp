@@ -253,7 +253,8 @@ std::string hello::write() const {
     out.bytes(name);
     write_addresses(out, addresses);
     if (kinds) out.u(kinds);
-    if (kinds && !keys.empty()) out.bytes(keys);
+    if (kinds && (!keys.empty() || tells_affiliation)) out.bytes(keys);
+    if (kinds && tells_affiliation) out.u8(1);
     return out.take();
 }
 

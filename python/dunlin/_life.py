@@ -19,7 +19,7 @@ from ._gathering import gather
 from ._hosts import Hosts
 from ._shard_changes import ShardChanges
 from ._slots import Slot
-from ._stand_ins import StandIns, leave_stage
+from ._stand_ins import StandIns
 from ._waiting import Lasting, Pause, Steps, only, steady_time, wait
 from ._wording import STOPPED
 from ._workers import Folder
@@ -27,6 +27,7 @@ from ._workers import Folder
 N = TypeVar("N")
 Setup = Callable[[_native.Node, Dispatcher], object]
 _CONFIRM_WITHIN = 5
+_OWN_STOP_WITHIN = 8  # the handover of the node may take 20 s, and most platforms kill a process after 30
 _WAIT_FOR_SERVER = 30
 _WAIT_FOR_DATA = 20  # gunicorn kills a worker that is silent for 30 s
 # By process. A child must neither stop nor drop what it shares with its parent, such as the epoll of a loop.
@@ -81,6 +82,19 @@ def _unmark_when_synced(node: _native.Node, slot: Slot, dispatcher: Dispatcher) 
         slot.path("new").unlink(missing_ok=True)
     else:
         dispatcher.call_later(1, lambda: _unmark_when_synced(node, slot, dispatcher))
+
+
+def _let_others_leave(node: _native.Node, folder: Folder, stand_ins: StandIns, until: float) -> Steps[None]:
+    """The last worker of a disposable folder does that for all members but its own, which leaves when it stops."""
+    try:
+        if not node.would_leave_with_disk() or not folder.stops_last():
+            return
+        while len(folder.survey()[1]) > 1 + len(stand_ins.nodes()) and steady_time() < until:
+            yield Pause(0.01)
+        if node.would_leave_with_disk():
+            yield from stand_ins.leave(until)
+    except (Error, OSError, RuntimeError) as failure:  # Python may refuse a new thread while it ends
+        log.warning("some members of this folder have not left, so their files may have the last copies: %s", failure)
 
 
 class Life:
@@ -176,19 +190,24 @@ class Life:
             node = self.node
         if not node:
             return
-        stopping, has_left = None, False
+        stopping, stand_ins, until = None, self._stand_ins, steady_time() + _OWN_STOP_WITHIN
         try:
             try:
-                has_left = not node.is_ready() and leave_stage(node) == "left"
+                has_left = node.has_left()
                 unsaved = None if has_left else (yield from self._confirm(node))
-                if self._stand_ins and not unsaved:
-                    yield from self._stand_ins.stop()
+                if stand_ins and not unsaved:
+                    if self._folder and not has_left:
+                        yield from _let_others_leave(node, self._folder, stand_ins, until)
+                        stand_ins.open_crashed()
+                    yield from stand_ins.stop(until)
             finally:  # also if the caller gives up
                 if undoes_atomic:
                     _native.undo_atomic()
                 stopping = node.stop()
+            if stand_ins and not unsaved:
+                yield from stand_ins.stop()
             yield stopping
-            if has_left and self.node is node and self._folder and self._folder.slot:
+            if self.node is node and self._folder and self._folder.slot and node.has_left():
                 self._folder.slot.erase()
         finally:
             with self._lock:

@@ -25,6 +25,7 @@ F = TypeVar("F", bound=Callable[[], object])
 H = TypeVar("H")
 _RANGES = {  # the C++ node would name the times in milliseconds
     "voters": (0, 9, "a number from 1 to 9"),
+    "expect": (0, 256, "a number of machines from 1 to 256"),
     "save_delay": (0, 10, "seconds between 0 and 10"),
     "push_delay": (0, 0.1, "seconds between 0 and 0.1"),
     "stop_grace": (0, 86400, "seconds between 0 and 86400"),
@@ -45,6 +46,8 @@ class Node(Space, Decisions):
         announce: The "host:port" that peers connect to, if that is not `listen`.
         join: The "host:port" of other nodes, separated by commas. One that answers is enough.
         founders: The "host:port" of the first members. Only these can found the cluster. They are added to `join`.
+        expect: Instead of `founders`, with a DNS name in `join`: how many machines found the cluster.
+        disposable: The folder ends with its machine, so the stop of its last process is a leave; off by default.
         key_file: The file with the cluster's key, from `dunlin key new FILE`.
         name: A name for `dunlin status`.
         zone: Where the node runs. Voters and the copies of a shard go to different zones.
@@ -58,7 +61,7 @@ class Node(Space, Decisions):
         save_delay: How long changes are gathered before they are saved, if nobody waits; 0.1 s, and at most 10 s.
         push_delay: How long a busy node gathers changes before it sends them; 0.005 s, and at most 0.1 s.
         sync_deadline: How long after the start `open` waits for the cluster; by default 3 s.
-        stop_grace: The time that `stop` gives to running jobs; 1 s, and at most a day.
+        stop_grace: The time that `stop` gives to running jobs and shard calls; 1 s, and at most a day.
     """
 
     def __init__(
@@ -70,6 +73,8 @@ class Node(Space, Decisions):
         announce: str | None = None,
         join: str | None = None,
         founders: str | None = None,
+        expect: int | None = None,
+        disposable: bool | None = None,
         key_file: str | os.PathLike[str] | None = None,
         name: str | None = None,
         zone: str | None = None,
@@ -90,9 +95,10 @@ class Node(Space, Decisions):
         texts = {option: found for option, value in given.items() if (found := _text_of(option, value))}
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
         delays = {"save_delay": save_delay, "push_delay": push_delay}
-        amounts = {**delays, "sync_deadline": sync_deadline, "stop_grace": stop_grace, **counts}
+        amounts = {**delays, "sync_deadline": sync_deadline, "stop_grace": stop_grace, "expect": expect, **counts}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
-        for option, flag in {"trust_clean_stop": trust_clean_stop, "release_after_crash": release_after_crash}.items():
+        flags = {"trust_clean_stop": trust_clean_stop, "release_after_crash": release_after_crash}
+        for option, flag in {**flags, "disposable": disposable}.items():
             if flag not in (None, False, True):
                 raise error("bad_option", f"{option}={shown(flag)}: pass True or False")
             if flag is not None:

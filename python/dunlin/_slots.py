@@ -7,6 +7,7 @@
     1.spare     a reload has added it, so its port may be another program's, and it uses a free one
     1.wanted    a new worker waits for the stand-in to end (_stand_ins.py)
     1.leaving   its member may have removed itself, so it is of no use to a worker
+    1.stopping  its worker is stopping, and the folder is disposable
     1.db.peers  addresses of the cluster that the folder has left. With it, a new node joins and founds no other
 """
 
@@ -113,7 +114,7 @@ class Slot:
         self._lock: IO[str] | None = None
         self._opened: os.stat_result | None = None  # the data file of its node
 
-    def path(self, kind: Literal["db", "slot", "home", "new", "spare", "wanted", "leaving"]) -> Path:
+    def path(self, kind: Literal["db", "slot", "home", "new", "spare", "wanted", "leaving", "stopping"]) -> Path:
         return self._folder / f"{self.number}.{kind}"
 
     # ---- its data
@@ -179,6 +180,7 @@ class Slot:
         self._lock = open_private(self.path("slot"))
         fcntl.flock(self._lock, fcntl.LOCK_EX)
         self.path("wanted").unlink(missing_ok=True)
+        self.path("stopping").unlink(missing_ok=True)
         if not self.identity():
             self.path("home").unlink(missing_ok=True)
         self.note_home()
@@ -202,6 +204,10 @@ class Slot:
                 _replace_text(self._lock, "")
         release(self._lock)
         self._lock = None
+
+    def has_crashed(self) -> bool:
+        """For a free slot: its last holder has not freed it."""
+        return bool(self._last_holder().address)
 
     def _last_holder(self) -> Holder:
         try:

@@ -9,6 +9,7 @@ Nothing here blocks. Each stand-in is a generator, which the dispatcher's thread
 
 import contextlib
 import json
+import math
 import threading
 from collections.abc import Callable, Generator
 
@@ -63,9 +64,8 @@ class _StandIn:
             except (Error, OSError) as caught:
                 failure = caught
             self.node = None
-            has_left = leave_stage(node) == "left"
             yield from self._result(node.stop())
-            if has_left:
+            if node.has_left():
                 log.info("no worker has needed '%s', so its member has left the cluster", self.slot.file())
                 self.slot.erase()
             elif failure:
@@ -158,6 +158,16 @@ class StandIns:
         with self._lock:
             self._look(0)
 
+    def open_crashed(self) -> None:
+        """Before a stop: a worker that has just died has handed nothing over."""
+        with self._lock, contextlib.suppress(OSError, Error, RuntimeError):  # Python may refuse a thread while it ends
+            if self._is_closed or not (self._folder.slot and self._folder.slot.is_mine()):
+                return
+            free, held = self._folder.survey()
+            for slot in free:
+                if slot.has_crashed() and self._folder.take_idle(slot):
+                    self._open(slot, held)
+
     def follow(self, dispatcher: Dispatcher) -> None:
         try:
             with self._lock, contextlib.suppress(OSError, Error):  # the next look tries again
@@ -204,6 +214,7 @@ class StandIns:
                     told.update(self._all)
                     for one in told:
                         one.must_leave = True
+                    self.advance()
                 yield Pause(_ADVANCE_EVERY)
         finally:
             for one in told:
@@ -215,10 +226,10 @@ class StandIns:
             for one in self._all:
                 one.must_end = True
 
-    def stop(self) -> Steps[None]:
+    def stop(self, until: float = math.inf) -> Steps[None]:
         self._is_closed = True
         self.recall()
-        while self._all:
+        while self._all and steady_time() < until:
             self.advance()
             yield Pause(0.005)
 

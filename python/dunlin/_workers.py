@@ -3,6 +3,7 @@
     folder        locked while a worker starts, so that the next one finds its address; it has the disk's name
     cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
     written       the last change for which each worker has answered a request (_board.py)
+    last          locked by the worker that stops last, while it lets the members of a disposable folder leave
     alone         the workers have a port that other machines could use, but know only each other
 """
 
@@ -60,6 +61,7 @@ class Folder:
         self._workers = workers
         self._disk = ""
         self._starting: IO[str] | None = None
+        self._last: IO[str] | None = None
         self._wanted: int | None = None
         self._has_warned_of_copy = False
 
@@ -108,6 +110,7 @@ class Folder:
         if self.slot:
             self.slot.free()
         self.slot = None
+        release(self._last)
         self.admit_next()
 
     def survey(self) -> tuple[list[Slot], dict[Slot, Holder]]:
@@ -125,6 +128,16 @@ class Folder:
     def other_workers(self) -> int:
         """How many run beside this one."""
         return len(_workers_in(self.survey()[1])) - bool(self.slot)
+
+    def stops_last(self) -> bool:
+        """Says that this worker stops. If all of them do, one gets True."""
+        if not self.slot:
+            return False
+        self.slot.path("stopping").touch(0o600)
+        if any(not (holder.is_stand_in or slot.path("stopping").exists()) for slot, holder in self.survey()[1].items()):
+            return False
+        self._last = open_private(self._path / "last")
+        return try_lock(self._last)
 
     def take_idle(self, slot: Slot) -> bool:
         """For a stand-in. False if another process was first, or if the original of this folder has the member."""

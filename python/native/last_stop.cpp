@@ -47,7 +47,7 @@ void stop_and_wait(started_nodes& nodes) {
             one.second.get().stop(boost::asio::bind_executor(nodes.of.executor(), done));
         }
     });
-    auto const limit = longest_grace.load() + std::chrono::seconds(9);
+    auto const limit = 2 * longest_grace.load() + std::chrono::seconds(27); // the handover may take 20 s
     if (stopped.wait_for(limit) == std::future_status::timeout)
         report_unsaved("it has not stopped within " + std::to_string(limit.count()) + " s");
 }

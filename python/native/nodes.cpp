@@ -1,6 +1,7 @@
 // Nodes: their options, their life, their decisions and their jobs.
 #include "bindings.hpp"
 #include "last_stop.hpp"
+#include <dunlin/lib/leave/leave.hpp>
 #include <dunlin/lib/metrics.hpp>
 #include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/space/features/ended_pockets.hpp>
@@ -32,6 +33,7 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
     std::map<std::string, options& (options::*)(std::size_t)> const of_count{{"memory", &options::memory},
                                                                              {"node_memory", &options::node_memory},
                                                                              {"log_budget", &options::log_budget},
+                                                                             {"expect", &options::expect},
                                                                              {"voters", &options::voters}};
     for (auto const& [name, text] : texts) {
         if (name == "join")
@@ -48,6 +50,8 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
             o.push_delay(in_ms(number));
         else if (name == "trust_clean_stop")
             o.trust_clean_stop(number != 0);
+        else if (name == "disposable")
+            o.disposable(number != 0);
         else if (name == "release_after_crash")
             o.release_after_crash(number != 0);
         else if (name == "sync_deadline")
@@ -139,6 +143,12 @@ void bind_life(nb::class_<any_node>& c) {
         .def("is_live", [](any_node const& n) { return live_answer(n.read(std::mem_fn(&node::readiness))).ok; })
         .def("meet", meet_node)
         .def("must_keep_rights", [](any_node const& n) { return outside_atomics(n, must_keep_rights); })
+        .def("would_leave_with_disk",
+             [](any_node const& n) {
+                 return n.read([](node const& it) { return it.body()->leave.would_leave_with_disk(); });
+             })
+        .def("has_left",
+             [](any_node const& n) { return n.read([](node const& it) { return it.body()->members.has_left(); }); })
         .def("id", [](any_node const& n) { return n.read([](node const& it) { return hex_of(it.id()); }); })
         .def("address", [](any_node const& n) { return n.read(std::mem_fn(&node::address)); })
         .def("status", [](any_node const& n) { return outside_atomics(n, std::mem_fn(&node::status)); })

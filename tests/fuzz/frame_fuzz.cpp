@@ -2,7 +2,7 @@
 //
 //   input := mode u8 | bytes          mode mod 32
 //     0..15  messages, as the content of one frame             24..27 raw frames of an unencrypted link
-//     16, 17 a hello                                           28     frames, encrypted with the right key and number
+//     16, 17 a hello, and an affiliation                       28     frames, encrypted with the right key and number
 //     18..23 messages that a space receives from a peer        29..31 the same as 24..27
 //
 // Each accepted message is encoded by a new session, and must decode to the same message. After any messages, the state
@@ -13,6 +13,7 @@
 #include "parts.hpp"
 #include <dunlin/lib/space/features/comparison_runner.hpp>
 #include <dunlin/lib/space/features/ephemeral_exchange.hpp>
+#include <dunlin/net/mesh/affiliation.hpp>
 
 namespace {
 using namespace fuzz;
@@ -45,6 +46,8 @@ int messages(bytes_view bytes) {
 }
 
 int hellos(bytes_view bytes) {
+    if (auto const told = affiliation::read(bytes))
+        must(affiliation::read(told->write()) == told, "an affiliation is read as another");
     hello greeting, twice;
     if (!greeting.read(bytes)) return -1;
     auto again = greeting.write();

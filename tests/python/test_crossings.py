@@ -8,6 +8,7 @@ DUNLIN_CROSSING_SECONDS the test draws further ones for that long.
 import asyncio
 import contextlib
 import itertools
+import json
 import os
 import random
 import signal
@@ -25,6 +26,7 @@ SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
 FEATURES += ["stock", "job", "tenant", "erase_by_tool"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
+EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
 DEFAULTS = {"days": 30, "active": True, "title": "none"}
 
@@ -33,6 +35,14 @@ def tool(*words, status=0):
     done = subprocess.run([PROGRAMS / "dunlin", *words], capture_output=True, text=True, timeout=300, check=False)
     assert status is None or done.returncode == status, done.stderr
     return done
+
+
+def status_at(address):
+    return json.loads(tool("status", address, "--quick").stdout)
+
+
+def rests(address):
+    return tool("health", address, status=None).returncode == 0 and not status_at(address)["sharded"]["users"]["moving"]
 
 
 class Shop:
@@ -326,26 +336,22 @@ class History:
     def lose_shards(self, use):
         if self.stage != "shards":
             return False
-        others = [Shop(self.stage, data=next(self.names), join=self.node.address) for _ in range(2)]
-        with contextlib.ExitStack() as stack:
-            for one in others:
-                stack.callback(one.node.stop)
-            eventually(lambda: tool("health", self.node.address, status=None).returncode == 0 and self.rests(others))
+        command = [sys.executable, "-B", __file__, "hold", next(self.names), self.node.address]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as lost, contextlib.ExitStack() as stack:
+            stack.callback(lost.kill)
+            address = lost.stdout.readline().strip()
+            last = Shop(self.stage, data=next(self.names), join=self.node.address)
+            stack.callback(last.node.stop)
+            eventually(lambda: all(map(rests, (self.node.address, address, last.node.address))))
             use()
             self.compare(self.shop)
-            backup = self.back_up()
-            lost, last = sorted(others, key=lambda one: -one.node.status()["sharded"]["users"]["here"])
-            member, has_shards = lost.node.status()["node"], lost.node.status()["sharded"]["users"]["here"] > 0
-            lost.node.stop()
-            eventually(lambda: tool("remove", self.node.address, member, "--force", status=None).returncode == 0)
-            if has_shards:
+            backup, status = self.back_up(), status_at(address)
+            lost.kill()  # a stop would hand the shards over
+            eventually(lambda: tool("remove", self.node.address, status["node"], "--force", status=None).returncode == 0)
+            if has_shards := status["sharded"]["users"]["here"] > 0:
                 tool("shards", "restore", self.node.address, "users", backup)
             last.node.leave(60)
         return has_shards
-
-    def rests(self, others):
-        spaces = [one.node.status()["sharded"]["users"] for one in (self.shop, *others)]
-        return not any(one["moving"] for one in spaces) and any(one["here"] for one in spaces[1:])
 
     def purge(self, use):
         use()
@@ -361,6 +367,19 @@ class History:
         finally:
             self.node.stop()
             self.shop = heir
+
+    def replace(self, use):
+        self.node.stop()
+        self.shop = Shop(self.stage, data=self.folder, disposable=True)
+        self.folder = next(self.names)
+        new = Shop(self.stage, data=self.folder, join=self.node.address)
+        try:
+            eventually(lambda: new.node.status()["ready"])
+            use()
+        finally:
+            self.node.stop()
+            self.shop = new
+        eventually(lambda: len(self.node.status()["roster"]) == 1)
 
     def verify(self, use):
         use()
@@ -387,6 +406,7 @@ def play(seed, steps):
         "method worker, create jsonl, recreate shard",
         "stock leave, job backup, tenant csv, erase_by_tool purge",
         "swap shard, recreate restart, erase kill",
+        "claim worker, stock replace, job shard, tenant worker, erase replace",
         "create worker, create shard, erase verify, erase purge",  # shards move during the purge
         "expire backup, edit shard, child lose_shards, erase verify, recreate verify",
     ],
@@ -405,7 +425,11 @@ def test_random_steps():
     print("never reached:", ", ".join(map(" with ".join, sorted(set(itertools.product(FEATURES, EVENTS)) - reached))))
 
 
-if __name__ == "__main__":
+if __name__ == "__main__" and sys.argv[1] == "hold":
+    holder = Shop("shards", data=sys.argv[2], join=sys.argv[3])
+    print(holder.node.address, flush=True)
+    signal.pause()
+elif __name__ == "__main__":
     doomed = Shop(sys.argv[1], data=sys.argv[2], save_delay=5)
     doomed.node.update(doomed.node.get(doomed.User, sys.argv[3]), title="killed")
     doomed.node.receipt().saved()

@@ -14,7 +14,7 @@ import dunlin
 import pytest
 from conftest import PROGRAMS, eventually, free_port, run_script
 from dunlin import Indexed, Ref, Unique, _life
-from test_crossings import tool
+from test_crossings import status_at, tool
 
 
 def declared(name, fields, defaults=None, **options):
@@ -69,16 +69,25 @@ def test_a_receipt_covers_sharded_classes_in_a_method_and_after_it(nodes):
     assert len(a.receipt().token) < 64
 
 
-def test_a_lost_shard_holds_up_only_the_request_that_has_changed_it(nodes):
-    a, b = nodes(2)
-    account, _ = bank_at(a, 1), bank_at(b, 1)
-    eventually(lambda: b.status()["sharded"]["bank"]["here"] and not any(n.status()["sharded"]["bank"]["moving"] for n in (a, b)))
+def test_a_lost_shard_holds_up_only_the_request_that_has_changed_it(nodes, start):
+    (a,), address = nodes(1), f"127.0.0.1:{free_port()}"
+    account = bank_at(a, 1)
+    program = "import dunlin, signal, test_kept_promises as t; t.bank_at(dunlin.Node(data='b'), 1); print(); signal.pause()"
+    settings = {"DUNLIN_JOIN": a.address, "DUNLIN_LISTEN": address, "PYTHONPATH": str(Path(__file__).parent)}
+    b = start(sys.executable, "-Bu", "-c", program, **settings)
+    b.stdout.readline()
+
+    def banks():
+        return [status_at(one)["sharded"]["bank"] for one in (a.address, address)]
+
+    eventually(lambda: all(one["here"] and not one["moving"] for one in banks()))
 
     async def request():
         await asyncio.gather(*(a.acreate(account) for _ in range(100)))
 
     asyncio.run(request())
-    b.stop()
+    b.kill()  # a stop would hand the shards over
+    b.wait()
     with pytest.raises(dunlin.Error):
         a.receipt().copies(1, 1)
     in_other_thread(lambda: a.receipt().copies(1, 30))
@@ -158,7 +167,9 @@ def test_get_does_not_deny_an_object_of_a_space_that_it_has_never_received(nodes
     setting = declared("Setting", {"value": int})
     a.space("tenant").create(setting, "k", value=7)
     b.next_number("joined")
+    b.stop()  # otherwise it would get the space from the next stop
     a.stop()
+    b.start()
     for _ in "cold", "warm":
         with pytest.raises(dunlin.TimedOut, match="never received"):
             b.space("tenant").get(setting, "k")

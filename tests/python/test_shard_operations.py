@@ -40,11 +40,15 @@ class Server:
         )
         self.url = self.process.stdout.readline().strip().removesuffix("/inspector")
 
-    def stop(self):
+    def stop(self, how=signal.SIGTERM):
         if self.process:
-            self.process.terminate()
+            self.process.send_signal(how)
             self.process.communicate(timeout=60)
         self.process = None
+
+    def kill(self):
+        """A stop would hand its last copies over."""
+        self.stop(signal.SIGKILL)
 
     def run(self, command, *words, status=0):
         return tool(*command.split(), self.address, *words, status=status)
@@ -157,7 +161,7 @@ def test_lost_shards_come_back_from_a_backup(servers):
     lost[0].run("backup", "backup")
     ids = [one.run("status", "--quick")["node"] for one in lost]
     for one in lost:
-        one.stop()
+        one.kill()
     assert first.run("export", "main.jsonl", "--space=main")["exported"] == 5
     assert "remove --force" in first.run("shards restore", "s", "backup", status=1)
     for one in ids:
@@ -181,7 +185,7 @@ def test_lost_shards_wait_for_a_removal_that_has_not_ended(servers, command):
     first.fill("s", 50)
     first.run("backup", "backup")
     gone = lost.run("status", "--quick")["node"]
-    lost.stop()
+    lost.kill()
     second.process.send_signal(signal.SIGSTOP)  # the removal needs its report
     first.run("remove", gone, "--force")
     words = [PROGRAMS / "dunlin", "shards", command, first.address, "s", *(["backup"] if command == "restore" else [])]
@@ -200,10 +204,10 @@ def test_refound_says_what_it_has_done_while_other_holders_are_away(servers):
     first, lost, away = servers.grow(3, "s:32:1")
     first.fill("s", 50)
     gone = lost.run("status", "--quick")["node"]
-    lost.stop()
+    lost.kill()
     first.run("remove", gone, "--force")
     eventually(lambda: first.run("shards list")["s"]["without_holder"])
-    away.stop()
+    away.kill()
     eventually(lambda: first.run("shards list")["s"]["holders_away"])
     words = [PROGRAMS / "dunlin", "shards", "refound", first.address, "s"]
     done = subprocess.run(words, capture_output=True, text=True, timeout=120, check=False)
@@ -232,7 +236,7 @@ def test_a_restore_takes_no_foreign_backup_and_shows_until_it_has_ended(servers)
         first.add(f"s/item/k{k}", 1000)
     first.run("backup", "new")
     gone = lost.run("status", "--quick")["node"]
-    lost.stop()
+    lost.kill()
     first.run("remove", gone, "--force")
     servers.append(stranger := Server("stranger", "s:32:1"))
     stranger.start()

@@ -4,6 +4,7 @@ import json
 import shutil
 import socket
 import subprocess
+import sys
 from pathlib import Path
 
 import dunlin
@@ -387,15 +388,22 @@ def test_health_shows_a_leave_that_waits(worker, start):
     eventually(lambda: "it is leaving" in subprocess.run(command, capture_output=True, text=True, check=False).stdout)
 
 
-def test_the_tool_lets_a_node_leave_and_removes_a_last_holder_only_by_force(worker):
+def test_the_tool_lets_a_node_leave_and_removes_a_last_holder_only_by_force(worker, start):
     def tool(*words):
         return subprocess.run([PROGRAMS / "dunlin", *words], capture_output=True, text=True, timeout=120, check=False)
 
     stays = worker("a", listen="127.0.0.1:0")
-    goes, lost = worker("b", join=stays.address), worker("c", join=stays.address)
-    lost.space("own").open(Till, "t").sales += 1
-    member = lost.id
-    lost.stop()
+    goes = worker("b", join=stays.address)
+    program = f"""import dunlin, signal
+class Till(dunlin.Object): sales: dunlin.Counter
+node = dunlin.Node(data="c", join="{stays.address}")
+node.space("own").open(Till, "t").sales += 1
+print(node.id, flush=True)
+signal.pause()"""
+    lost = start(sys.executable, "-c", program)
+    member = lost.stdout.readline().strip()
+    eventually(lambda: "'own'" in tool("backup", stays.address, "backup").stdout)
+    lost.kill()  # a stop would hand the space over
     eventually(lambda: "last holder of the space 'own'" in tool("remove", stays.address, member).stderr)
     assert tool("remove", stays.address, member, "--force").returncode == 0
     assert not json.loads(tool("leave", goes.address, "--cancel").stdout)["left"]

@@ -55,26 +55,33 @@ def check_systemd():
     start_server(re.findall(r"^ExecStart=(.*)$", unit, re.MULTILINE)[0].split()[1:], settings, ["/readyz"])
 
 
-def check_kubernetes():
-    documents = list(yaml.safe_load_all((DEPLOY / "kubernetes.yaml").read_text()))
+def check_kubernetes(file, kind):
+    documents = list(yaml.safe_load_all((DEPLOY / file).read_text()))
     for document in documents:
         kubernetes_validate.validate(document, "1.37", strict=True)
     spec = {(d["kind"], d["metadata"]["name"]): d["spec"] for d in documents}
-    pods = spec["StatefulSet", "dunlin"]
-    peers, labels = spec["Service", pods["serviceName"]], pods["template"]["metadata"]["labels"]
+    pods = spec[kind, "dunlin"]
+    service = pods.get("serviceName", "dunlin-peers")
+    peers, labels = spec["Service", service], pods["template"]["metadata"]["labels"]
     expect(peers["clusterIP"] == "None" and peers["publishNotReadyAddresses"], "nodes cannot find each other")
     for name, one in spec.items():
         expect(one["selector"].get("matchLabels", one["selector"]) == labels, f"{name} selects other pods")
     expect(2 * spec["PodDisruptionBudget", "dunlin"]["maxUnavailable"] < pods["replicas"], "a majority may go")
     (container,) = pods["template"]["spec"]["containers"]
     settings = {v["name"]: v.get("value", "node-0").replace("$(DUNLIN_NAME)", "node-0") for v in container["env"]}
-    expect(settings["DUNLIN_JOIN"] == f"{pods['serviceName']}:{peers['ports'][0]['port']}", "nodes join nobody")
-    first_pods = [settings["DUNLIN_ANNOUNCE"].replace("node-0", f"dunlin-{k}") for k in range(pods["replicas"])]
-    expect(settings["DUNLIN_FOUNDERS"].split(",") == first_pods, "the founders are not the first pods")
+    joined = settings["DUNLIN_JOIN"].replace(".$(NAMESPACE)", "")
+    expect(joined == f"{service}:{peers['ports'][0]['port']}", "nodes join nobody")
+    if kind == "StatefulSet":
+        first_pods = [settings["DUNLIN_ANNOUNCE"].replace("node-0", f"dunlin-{k}") for k in range(pods["replicas"])]
+        expect(settings["DUNLIN_FOUNDERS"].split(",") == first_pods, "the founders are not the first pods")
+    else:
+        expect(int(settings.pop("DUNLIN_EXPECT")) == pods["replicas"], "the pods would wait for more")
+        expect(pods["strategy"]["rollingUpdate"]["maxUnavailable"] == 0, "a pod may go before its successor is ready")
     probes = [container[f"{kind}Probe"]["httpGet"]["path"] for kind in ("startup", "liveness", "readiness")]
     start_server(container["command"][1:], settings, probes)
 
 
 check_systemd()
-check_kubernetes()
+check_kubernetes("kubernetes.yaml", "StatefulSet")
+check_kubernetes("kubernetes-disposable.yaml", "Deployment")
 print("the files are valid")

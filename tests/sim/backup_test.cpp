@@ -171,7 +171,7 @@ TEST(backup, is_refused_while_a_space_was_never_filled) {
     write_in(c, 0, "orders");
     ASSERT_FALSE(back_up(c, 1, folder.file()));
     EXPECT_TRUE(has_warned(c, 1, "lacks the spaces 'orders'"));
-    c.stop(0);
+    c.kill(0); // a stop would hand the space over
     write_in(c, 1, "orders");
     c.stop(1);
     c.restart(1);

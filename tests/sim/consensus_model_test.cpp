@@ -75,6 +75,7 @@ struct member final : shared_values {
     void write(term const& t) override { memory.greatest = t; }
     std::uint64_t rank() const override { return memory.rank; }
     std::uint64_t new_rank() override;
+    std::uint64_t next_epoch() const override { return latest().epoch + 1; }
     void write(proposal const& p) override {
         if (!memory.rank && !p.is_inherited) memory.rank = rank_given_by(memory.latest);
         memory.latest = p;

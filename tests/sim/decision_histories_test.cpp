@@ -2,6 +2,7 @@
 // cover. Each seed draws its faults and its thresholds. DUNLIN_SEED names the first seed.
 #include "decision_fixture.hpp"
 #include "menu.hpp"
+#include <dunlin/lib/node/node_body.hpp>
 
 namespace decided {
 namespace {
@@ -304,10 +305,11 @@ void run_histories(std::uint64_t count) {
 
 TEST(decision_histories, break_no_promise) { run_histories(6); }
 // A restored voter is outdated only in the space `main`. It must not seem ready, or the other voter is restored too.
-TEST(decision_histories, break_no_promise_if_a_voter_is_about_to_lose_its_file) {
-    history_counts counts;
-    decision_history(200'750, counts).run();
-    EXPECT_GT(counts.old_files, 1U);
+TEST(a_voter, that_is_about_to_lose_its_file_is_not_ready) {
+    voting_cluster c(3, seed(1));
+    ASSERT_TRUE(figures(c, 1).is_ready);
+    c.node(1).body()->context.state.worsen(dunlin::node_health::needs_restart);
+    EXPECT_FALSE(figures(c, 1).is_ready);
 }
 TEST(heavy_decision_histories, break_no_promise) { run_histories(200); }
 

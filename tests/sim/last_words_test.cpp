@@ -57,7 +57,8 @@ TEST(last_words, reach_peers_over_slow_links_too) {
 // One turn is too large to be sent over a link at once. The peer fetches the rest before the node finishes stopping.
 TEST(last_words, that_are_long_are_fetched_in_time) {
     cluster c(2, seed(7300));
-    change(c, 0, "first", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "first", [](player& p) { p.score += 1; }, true);
     ASSERT_SETTLES(c);
     c.run(0, [](dunlin::node& n) -> awaitable<void> {
         std::vector<dunlin::ref<player>> all;
@@ -73,14 +74,15 @@ TEST(last_words, that_are_long_are_fetched_in_time) {
 
 TEST(last_words, wait_for_nobody_who_does_not_listen) {
     cluster c(3, seed(7400));
-    change(c, 0, "a", [](player& p) { p.score += 1; }, true);
+    change(
+        c, 0, "a", [](player& p) { p.score += 1; }, true);
     ASSERT_SETTLES(c);
     c.hold(2);
     c.partition({0, 2}, {1});
     change(c, 0, "a", [](player& p) { p.score += 1; });
     auto begun = c.time().now();
     c.stop(0);
-    EXPECT_LT(c.time().now() - begun, 6s);
+    EXPECT_LT(c.time().now() - begun, 7s) << "two seconds to suspect them, and five for the last messages";
     c.release(2);
     c.heal();
     c.advance(1s);

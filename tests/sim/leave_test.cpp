@@ -142,7 +142,7 @@ TEST(leave, is_undone_by_its_deadline_or_a_restart) {
     ASSERT_RESTS(c);
     auto const share = c.held(2);
     for (bool const restarts : {false, true}) {
-        c.stop(1);
+        for (std::size_t const i : {0, 1}) c.disk(i).hangs = true;
         auto const result = begin_leave(c, 2, 5s);
         c.advance(2s);
         if (restarts) {
@@ -151,7 +151,7 @@ TEST(leave, is_undone_by_its_deadline_or_a_restart) {
         } else {
             EXPECT_SAYS(end_of(c, result), "shards to move");
         }
-        c.restart(1);
+        for (std::size_t const i : {0, 1}) c.disk(i).hangs = false;
         ASSERT_RESTS(c);
         EXPECT_EQ(c.held(2), share);
     }
@@ -281,7 +281,7 @@ TEST(last_holder, is_not_replaced_by_empty_holders_after_a_restart) {
     add_points(c, 2, "own", 1);
     c.advance(2s);
     auto const id = c.node(2).id();
-    c.stop(2);
+    c.kill(2);
     for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(points(c, i, "own"), 0);
     c.stop(1);
     c.restart(1);
@@ -293,8 +293,8 @@ TEST(last_holder, of_a_shard_is_not_removed) {
     fleet c(3, seed(9), shards(16, 2));
     ASSERT_RESTS(c);
     auto const first = c.node(1).id(), second = c.node(2).id();
-    c.stop(1);
-    c.stop(2);
+    c.kill(1);
+    c.kill(2);
     c.advance(2s);
     EXPECT_FALSE(remove(c, 0, first));
     EXPECT_SAYS(remove(c, 0, second), "last holder of the space 'players#");
@@ -305,7 +305,7 @@ TEST(last_holder, of_a_space_is_removed_only_by_force) {
     add_points(c, 2, "own", 1);
     c.advance(2s);
     auto const id = c.node(2).id();
-    c.stop(2);
+    c.kill(2);
     c.advance(12min);
     EXPECT_TRUE(has_alarm(c, 0, "last holder") || has_alarm(c, 1, "last holder"));
     EXPECT_EQ(points(c, 0, "own"), 0);

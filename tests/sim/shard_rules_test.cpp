@@ -96,7 +96,7 @@ TEST(shard_founding, is_repeated_only_by_the_operator_when_all_holders_were_remo
     auto const holder = c.ranked[0], heir = c.ranked[1];
     auto const refound = [&] { return c.node(heir).body()->sharded_spaces().keepers().at("players")->refound(); };
     auto const id = dunlin::hex_of(c.node(holder).id());
-    c.stop(holder);
+    c.kill(holder);
     c.advance(5s);
     EXPECT_EQ(refound(), 0u);
     value_of(call<bool>(c, heir, [&](dunlin::node& n, auto done) { n.force_remove(id, done); }));
@@ -196,6 +196,7 @@ TEST(shard_taking, erases_only_the_marks_of_removed_nodes) {
     c.stop(first);
     c.advance(5s);
     value_of(call<bool>(c, third, [&](dunlin::node& n, auto done) { n.remove(id, done); }));
+    c.advance(1s);
     c.at.at(third).players.drain();
     ASSERT_RESTS(c);
     EXPECT_FALSE(c.marked(c.ranked[3]).contains(id));

@@ -284,7 +284,9 @@ public:
                 for (std::size_t i = 1; i < c_.size(); ++i) ASSERT_EQ(points(c_, i, name, key), first) << name << key;
             }
         for (std::size_t i = 0; i < c_.size(); ++i)
-            for (auto& text : c_.alarms(i)) EXPECT_TRUE(text.starts_with("link ")) << "n" << i << ": " << text;
+            for (auto& text : c_.alarms(i))
+                EXPECT_TRUE(text.starts_with("link ") || text.starts_with("the node stops, and no member"))
+                    << "n" << i << ": " << text;
     }
 };
 

@@ -26,6 +26,8 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_ANNOUNCE",
                                       "DUNLIN_JOIN",
                                       "DUNLIN_FOUNDERS",
+                                      "DUNLIN_EXPECT",
+                                      "DUNLIN_DISPOSABLE",
                                       "DUNLIN_KEY_FILE",
                                       "DUNLIN_NAME",
                                       "DUNLIN_MEMORY",
@@ -181,6 +183,8 @@ options options::from_env() {
     flag("DUNLIN_DETECT_FAILURES", [&](bool on) { o.detect_failures(on); });
     flag("DUNLIN_RELEASE_AFTER_CRASH", [&](bool on) { o.release_after_crash(on); });
     flag("DUNLIN_TRUST_CLEAN_STOP", [&](bool on) { o.trust_clean_stop(on); });
+    flag("DUNLIN_DISPOSABLE", [&](bool on) { o.disposable(on); });
+    text("DUNLIN_EXPECT", [&](std::string const& v) { o.expect(number("DUNLIN_EXPECT", v, "machines, such as 3")); });
     text("DUNLIN_VOTERS", [&](std::string const& v) { o.voters(number("DUNLIN_VOTERS", v, "voters, such as 3")); });
     text("DUNLIN_ZONE", [&](std::string const& v) { o.zone(v); });
     text("DUNLIN_DISK", [&](std::string const& v) { o.disk(v); });

@@ -31,6 +31,12 @@ void check_settings(options const& o) {
     if (auto timeout = o.presence_timeout(); timeout < 5s || timeout > 90s)
         refuse_start(node_errc::bad_option, setting_text("presence_timeout", std::to_string(timeout.count())) +
                                                 " is not between 5 and 90 seconds");
+    auto const expect = setting_text("expect", std::to_string(o.expect()));
+    if (o.expect() > 256) refuse_start(node_errc::bad_option, expect + " is more than 256");
+    if (o.expect() && !o.founders().empty())
+        refuse_start(node_errc::bad_option, expect + " cannot be combined with founders; set only one of the two");
+    if (o.expect() && o.join().empty())
+        refuse_start(node_errc::bad_option, expect + " needs the name of the peers; set DUNLIN_JOIN");
     if (o.voters() > 9)
         refuse_start(node_errc::bad_option, setting_text("voters", std::to_string(o.voters())) + " is more than 9");
 }

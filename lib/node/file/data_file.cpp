@@ -121,6 +121,14 @@ void data_file::note_run(std::uint32_t run) {
     write_number(meta_run, run);
 }
 
+void data_file::note_seed(std::string const& seed) {
+    used_seeds_.push_back(seed);
+    std::string text;
+    for (auto const& one : node_.settings.join())
+        if (has_used_seed(one)) text += one + " ";
+    if (store_) store_->write(meta_write{meta_used_seeds, text});
+}
+
 /// The mark names this node too, because a backup of the file may be restored as another one.
 void data_file::note_heir(node_id const& heir) {
     if (store_) store_->write(meta_write{meta_leaving, hex_of(id()) + hex_of(heir)});
@@ -192,6 +200,7 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (order_) take_order(found->run);
     enter(stage::open);
     began_empty_ = !found->run;
+    used_seeds_ = addresses_in(found->used_seeds);
     auto const own = hex_of(id());
     if (node_id n; found->leaving.starts_with(own) && read_hex(found->leaving.substr(own.size()), n)) heir_ = n;
     if (!found->restored_as.empty()) check_restored(found->restored_as);

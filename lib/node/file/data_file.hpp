@@ -42,6 +42,8 @@ public:
     std::optional<node_id> const& heir() const { return heir_; }
     /// Addresses of the cluster that has removed the node of this path, until its successor has found a cluster.
     std::vector<std::string> const& former_peers() const { return former_peers_; }
+    /// True if this join address has led to a member, in any run since it was set.
+    bool has_used_seed(std::string const& seed) const { return std::ranges::count(used_seeds_, seed) > 0; }
     bool began_empty() const { return began_empty_; }
     /// True if the node expects no peer that fills its file.
     bool is_alone() const;
@@ -60,6 +62,7 @@ public:
     /// The same for a procedure. Returns timed_out after `patience`.
     awaitable<error_code> written(std::optional<std::chrono::seconds> patience = {});
     void note_run(std::uint32_t run);
+    void note_seed(std::string const& seed);
     void note_heir(node_id const& heir);
     /// The next start moves the file aside, and joins these addresses.
     void note_removal(std::vector<std::string> const& peers);
@@ -95,7 +98,7 @@ private:
     std::optional<std::uint64_t> cluster_;
     std::optional<repair_order> order_;
     std::optional<node_id> heir_;
-    std::vector<std::string> former_peers_;
+    std::vector<std::string> former_peers_, used_seeds_;
     bool began_empty_ = true; // no earlier run has used the file
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};

@@ -12,6 +12,8 @@ namespace dunlin {
 constexpr std::uint32_t meta_leaving = 26;
 /// A key of `meta`: the id of the node for which a restore has made the file, in hex. Empty after the first start.
 constexpr std::uint32_t meta_restored_as = 27;
+/// A key of `meta`: the join addresses that have led to a member, separated by spaces.
+constexpr std::uint32_t meta_used_seeds = 28;
 
 /// The name that a dropped space gets in the file. It looks like that of staging rows, which older releases skip.
 std::string dropped_space_name(std::uint32_t number, std::string const& space);
@@ -26,7 +28,7 @@ public:
     std::vector<std::uint32_t> never_synced;      // the numbers of spaces
     std::uint32_t run = 0;
     std::uint64_t cluster = 0;
-    std::string sound_votes, clean_stop, leaving, restored_as; // the values of these rows
+    std::string sound_votes, clean_stop, leaving, restored_as, used_seeds; // the values of these rows
     bool is_removed = false, is_outdated = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called

@@ -11,6 +11,7 @@ using namespace std::chrono_literals;
 
 namespace {
 constexpr auto retry = 1000ms, commit = 50ms, look_interval = 10'000ms;
+constexpr std::chrono::milliseconds disposable_silence = 5min;
 
 auto const erase_if_there = [](auto const& object) {
     if (object.exists()) object.erase();
@@ -186,7 +187,15 @@ void departures::linked(node_id const& n, bool up) {
     if (!up) wake(look_interval);
 }
 
-void departures::look(std::vector<known_peer> const& roster, std::set<node_id> const& members) {
+std::set<node_id> departures::stopped() const {
+    auto all = attendance_.stopped();
+    if (is_stopping_) all.insert(file_.id());
+    return all;
+}
+
+void departures::look(std::vector<known_peer> const& roster, std::set<node_id> const& members,
+                      std::set<node_id> const& disposable) {
+    disposable_ = disposable;
     members_ = members;
     ids_.clear();
     for (auto& p : roster) ids_.insert(p.node);
@@ -197,7 +206,7 @@ void departures::look(std::vector<known_peer> const& roster, std::set<node_id> c
 /// Passes the records of silent nodes ("lines") to attendance_. Each record says since when a node is silent.
 awaitable<void> departures::read_lines() {
     auto line_of = [](silent_entry const& e) {
-        return attendance::line{std::chrono::milliseconds(e.since_ms.value()), e.others.value()};
+        return attendance::line{std::chrono::milliseconds(e.since_ms.value()), e.others.value(), e.stopped.value()};
     };
     auto const lines = co_await read_by_node<silent_entry>(node_.tasks, roster_space_, line_of);
     if (stopped_ || lines.error) co_return;
@@ -211,18 +220,43 @@ void departures::write_lines() {
             if (!line.since.count()) return erase_if_there(e);
             e->since_ms = line.since.count();
             e->others = line.others;
+            if (e->stopped.value() != line.has_stopped) e->stopped = line.has_stopped;
         });
+}
+
+/// Of the disks. Members that have stopped in order do not count.
+bool departures::reaches_majority() const {
+    auto const& view = roster_space_->context().cluster;
+    auto running = members_;
+    for (auto const& n : attendance_.stopped()) running.erase(n);
+    auto reached = running;
+    for (auto const& n : view.absent) reached.erase(n);
+    return view.is_known && 2 * view.disks_of(reached) > view.disks_of(running);
+}
+
+void departures::warn_if_cut_off() {
+    constexpr char const* cause = "cut off";
+    if (!node_.settings.disposable() || !node_.has_file() || !node_.state.is(node_health::sound)) return;
+    if (reaches_majority()) return node_.alarm(end_of_alarm(alarm_kind::membership, cause));
+    node_alarm a("this disposable node reaches no majority of the members. If they run, they will remove it, and never "
+                 "get what is changed here meanwhile; mend the network, or take this node out of service",
+                 severity::error, cause, 20s);
+    a.kind = alarm_kind::membership;
+    node_.alarm(std::move(a));
 }
 
 void departures::remove_silent() {
     std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings.remove_after());
-    if (most == std::chrono::seconds(0)) return;
+    if (most == 0s && disposable_.empty()) return;
+    if (spaces_.at("main")->gossip().lacks_first_state()) return; // the silent nodes may have the only data
     roster_space_->gossip().check_suspension();
     // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
     if (!roster_space_->machine().linked().empty() && !roster_space_->gossip().contact().hears_somebody())
         return wake(retry);
-    for (auto& n : attendance_.gone(now(), most))
-        if (ids_.contains(n) && leaving_.insert(n).second) node_.tasks.spawn(remove_unasked(n));
+    for (auto& n : attendance_.gone(now(), most == 0s ? disposable_silence : most)) {
+        bool const may_go = disposable_.contains(n) ? reaches_majority() : most != 0s;
+        if (may_go && ids_.contains(n) && leaving_.insert(n).second) node_.tasks.spawn(remove_unasked(n));
+    }
 }
 
 /// Only linked members count as holders, because another node may be removing the silent ones. If it fails, the next
@@ -241,8 +275,9 @@ awaitable<void> departures::remove_unasked(node_id n) {
     auto const minutes = std::to_string(std::chrono::duration_cast<std::chrono::minutes>(silence).count());
     node_.alarm(
         {alarm_kind::membership,
-         "node " + hex_of(n) + " was silent for " + minutes + " minutes and is removed from the cluster for good",
-         severity::note});
+         "node " + hex_of(n) + " was silent for " + minutes +
+             " minutes and is removed from the cluster for good; changes that it has not sent are only on its disk",
+         disposable_.contains(n) ? severity::warning : severity::note});
     co_await write_removal(n);
 }
 
@@ -254,6 +289,7 @@ void departures::wake(std::chrono::milliseconds after) {
     timer_->expires_after(after, [this] {
         timer_at_ = std::chrono::nanoseconds::max();
         look_at_clock();
+        warn_if_cut_off();
         if (!roster_space_->synced() || roster_space_->overloaded()) return wake(retry);
         write_lines();
         remove_silent();

@@ -50,6 +50,14 @@ public:
     void stop();
     bool is_removed(node_id const& n) const { return removals_.contains(n); }
     void linked(node_id const& n, bool up);
+    /// The node has said that it stops; it may be this one. Returns true if that is news.
+    bool stops(node_id const& n) { return n == file_.id() ? !std::exchange(is_stopping_, true) : attendance_.stops(n); }
+    /// The nodes that are stopping, or have stopped in order and are not back.
+    std::set<node_id> stopped() const;
+    /// True if the node was linked to this one, or has a record of its silence, since that time of the wall clock.
+    bool was_heard_since(node_id const& n, std::chrono::milliseconds time) const {
+        return attendance_.last_heard(n, now()) >= time;
+    }
     /// Returns the nodes that were silent for `most` or longer. In a cluster where no node has a file, it returns only
     /// those that this side of a network partition may remove (attendance::gone). Otherwise the smaller side would
     /// conclude that the larger side is gone.
@@ -58,7 +66,8 @@ public:
         return members_.empty() ? attendance_.gone(now(), most) : attendance_.silent(now(), most);
     }
     /// Call this after each read of the roster. The arguments must not contain removed nodes.
-    void look(std::vector<known_peer> const& roster, std::set<node_id> const& members);
+    void look(std::vector<known_peer> const& roster, std::set<node_id> const& members,
+              std::set<node_id> const& disposable);
     /// Tells a new space about all removed nodes.
     void inform(std::shared_ptr<space_body> const& s);
     /// Removes a member from the cluster. `member` is a prefix of its id in hex. A problem is a whole sentence.
@@ -81,13 +90,13 @@ private:
     std::map<node_id, node_holdings> accepted_; // the entries of each removed node that spaces may accept, decoded once
     attendance attendance_;
     std::optional<std::chrono::milliseconds> clock_ahead_; // how far the wall clock is ahead of the steady one
-    std::set<node_id> ids_, members_;
+    std::set<node_id> ids_, members_, disposable_;
     std::set<node_id> open_;      // removed nodes whose removal is not complete
     std::set<node_id> under_way_; // open removals whose next step this node is writing
     std::set<node_id> leaving_;   // nodes that this node is removing, until their removal record is read back
     std::unique_ptr<timer> timer_;
     std::chrono::nanoseconds timer_at_ = std::chrono::nanoseconds::max(); // when timer_ fires
-    bool stopped_ = false;
+    bool stopped_ = false, is_stopping_ = false;
     own_removal own_ = own_removal::none;
 
     std::chrono::milliseconds now() const;
@@ -101,6 +110,8 @@ private:
     awaitable<void> read_lines();
     void write_lines();
     void remove_silent();
+    bool reaches_majority() const;
+    void warn_if_cut_off();
     awaitable<void> remove_unasked(node_id n);
     void begin_own_removal();
     awaitable<void> write_own_removal(node_id heir);

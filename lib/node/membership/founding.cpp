@@ -46,8 +46,22 @@ void founding::take(records found, std::set<node_id> const& declared, std::map<n
     if (is_founded_) file_.forget_former_peers();
 }
 
+/// With options::expect, an address may get another node at any time. The workers of a Python folder also join each
+/// other by plain addresses, which say nothing about the cluster.
+seed_answers founding::present_answers() const {
+    auto seeds = node_.settings.join();
+    if (std::ranges::any_of(seeds, is_name)) std::erase_if(seeds, std::not_fn(is_name));
+    seed_answers all;
+    for (auto const& seed : seeds) all.merge(mesh_.answers_at(seed));
+    auto const linked = mesh_.links();
+    for (auto& [address, n] : all)
+        if (n && n != file_.id() && !std::ranges::count(linked, *n, &link_status::node)) n.reset();
+    return all;
+}
+
 /// An answer holds although its node is away now.
 seed_answers founding::own_answers() const {
+    if (node_.settings.expect()) return present_answers();
     auto const& founders = node_.settings.founders();
     seed_answers all;
     if (founders.empty())
@@ -67,7 +81,44 @@ founding_verdict founding::verdict() const {
         return is_name(seed) && !is_loopback(seed);
     });
     now.has_waited = node_.now() - node_.started_at >= std::chrono::minutes(1);
+    now.expected = node_.settings.expect();
     return judge_founding(now);
+}
+
+/// In a restored cluster, only the node with the first part of the backup has the decisions.
+bool founding::knows_of_cluster() const { return file_.cluster().value_or(0) || !file_.former_peers().empty(); }
+
+void founding::look(bool is_lone) {
+    using namespace std::chrono_literals;
+    constexpr auto dns_lag = 1min;
+    auto const now = node_.now();
+    if (now >= next_lookup_) {
+        next_lookup_ = now + 1s;
+        mesh_.look_up_again();
+    }
+    bool const was_paused = now - std::exchange(looked_at_, now) > 10s;
+    bool const may_found = has_read_ && (is_lone || (is_newcomer() && is_declared_)) && !knows_of_cluster();
+    if (was_paused || !may_found || !verdict().founds) return put_off();
+    if (!complete_since_) complete_since_ = now;
+    if (now < *complete_since_ + dns_lag) return;
+    is_founded_ = is_founder_ = true;
+    node_.alarm({alarm_kind::membership,
+                 "no peer has known a cluster for a minute, so this node has founded an empty one", severity::note});
+    for (auto const* const name : {"dunlin", "main"})
+        boost::asio::post(node_.executor, [s = spaces_.at(name)] { s->gossip().await_only({}); });
+}
+
+std::string founding::expected_obstacle() const {
+    auto const now = verdict();
+    if (now.founds) return "no peer knows a cluster. One is founded when that has been so for a minute";
+    if (!now.missing.empty())
+        return "this node has not found its cluster, and these addresses have not answered: " +
+               address_list(now.missing) + ". Check the name, the network and the key";
+    if (now.disks < node_.settings.expect())
+        return "no peer knows a cluster, and a new one needs " + std::to_string(node_.settings.expect()) +
+               " machines, but only " + std::to_string(now.disks) +
+               " have answered. Start more, or lower DUNLIN_EXPECT";
+    return "the name of the peers does not lead to this node. It must also list machines that are not ready";
 }
 
 std::string founding::obstacle() const {
@@ -77,13 +128,14 @@ std::string founding::obstacle() const {
         return "this node has left a cluster, and has not found it again at " +
                address_list({former.begin(), former.end()}) + ". Start those nodes. For a new cluster, delete '" +
                printable(file_.path()) + ".peers' and restart";
+    if (node_.settings.expect()) return expected_obstacle();
     auto const missing = verdict().missing;
     if (missing.empty() && node_.settings.founders().size() == 1)
         return "this node has not reached a member. If it is the only founder, write DUNLIN_FOUNDERS exactly like its "
                "listen or announce address";
     if (missing.empty())
         return "this node has join addresses, and has not reached another member. If it is the only one, start it "
-               "without them";
+               "without them, or with DUNLIN_EXPECT=1";
     return "this node has not found its cluster, and these addresses have not answered: " + address_list(missing) +
            ". Start those nodes, or correct the addresses or the key. For a new cluster, most of them are enough after "
            "a minute";
@@ -91,9 +143,8 @@ std::string founding::obstacle() const {
 
 void founding::write(after_change const& next) {
     auto const key = hex_of(file_.id());
-    // In a restored cluster, only the node with the first part of the backup has the decisions.
-    bool const knows_of_cluster = file_.cluster().value_or(0) || !file_.former_peers().empty();
-    auto const now = is_newcomer() && is_declared_ && !knows_of_cluster ? verdict() : founding_verdict();
+    bool const judges = is_newcomer() && is_declared_ && !knows_of_cluster() && !node_.settings.expect();
+    auto const now = judges ? verdict() : founding_verdict();
     if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
         node_.alarm(
             {alarm_kind::membership,

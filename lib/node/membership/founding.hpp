@@ -25,6 +25,8 @@ public:
     bool is_awaited() const { return has_read_ && !is_founded_; }
     /// True if this node has said in the roster that it knows no cluster, and still knows none.
     bool is_newcomer() const { return !is_founded_ && saved_; }
+    /// True if this run has founded the cluster, with options::expect.
+    bool is_founder() const { return is_founder_; }
     /// For errors. Empty if the cluster is founded.
     std::string obstacle() const;
 
@@ -32,6 +34,10 @@ public:
     /// Adds the entries to `found`. Call it before and after reading the roster, because they come and go meanwhile.
     awaitable<void> read(records& found);
     void take(records found, std::set<node_id> const& declared, std::map<node_id, std::string> const& disks);
+    /// With options::expect, call it each second until the cluster is founded. `is_lone`: there is no roster yet.
+    void look(bool is_lone);
+    /// A member of some cluster is looking for this node, so the wait begins anew.
+    void put_off() { complete_since_.reset(); }
     /// Writes or erases the entry of this node, if that is due. Then calls `next`, which may be empty.
     void write(after_change const& next);
 
@@ -40,10 +46,15 @@ private:
     std::optional<seed_answers> saved_; // the entry of this node
     bool is_founded_ = file_.is_alone();
     bool const is_restored_ = file_.cluster().value_or(0) != 0;
-    bool has_read_ = false, is_declared_ = false;
+    bool has_read_ = false, is_declared_ = false, is_founder_ = false;
+    std::optional<std::chrono::nanoseconds> complete_since_; // since when the rule of options::expect holds
+    std::chrono::nanoseconds looked_at_{}, next_lookup_{};
 
     seed_answers own_answers() const;
     founding_verdict verdict() const;
+    seed_answers present_answers() const;
+    bool knows_of_cluster() const;
+    std::string expected_obstacle() const;
 };
 
 } // namespace dunlin

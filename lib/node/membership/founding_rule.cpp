@@ -27,6 +27,8 @@ founding_verdict judge_founding(founding_facts const& facts) {
     bool const is_complete = verdict.missing.empty() && !may_lack_others;
     verdict.founds =
         (is_named || !facts.has_founders) && disks.size() > verdict.missing.size() && (is_complete || facts.has_waited);
+    verdict.disks = disks.size();
+    if (facts.expected) verdict.founds = is_named && verdict.missing.empty() && disks.size() >= facts.expected;
     return verdict;
 }
 

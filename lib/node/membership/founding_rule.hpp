@@ -5,6 +5,9 @@
 // that lead to one disk count as one.
 //
 // With options::founders, only these addresses count, and this node must be at one of them.
+//
+// With options::expect, each address must have answered, this node must be at one of them, and they must lead to so
+// many disks. The caller then waits until that has been true for longer than DNS may lag.
 // Model  tests/lib/founding_rule_test.cpp
 #pragma once
 #include "../../../net/mesh/peers.hpp"
@@ -19,11 +22,13 @@ struct founding_facts {
     bool has_founders = false;              // the addresses of this node are options::founders
     bool has_host_name = false;             // it may stand for more nodes than it does so far
     bool has_waited = false;
+    std::size_t expected = 0; // options::expect
 };
 
 struct founding_verdict {
     bool founds = false;
     std::set<std::string> missing; // the addresses that have not answered
+    std::size_t disks = 0;         // that have
 };
 
 founding_verdict judge_founding(founding_facts const& facts);

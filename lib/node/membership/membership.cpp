@@ -71,11 +71,16 @@ mesh_options membership::link_options() const {
 }
 
 void membership::start_links() {
-    links_ = std::make_unique<node_links>(node_, file_, spaces_, catalog_, link_options(), on_change);
+    links_ = std::make_unique<node_links>(node_, file_, spaces_, catalog_, link_options(), [this] {
+        links_->identity.note_seeds();
+        on_change();
+    });
     spaces_.links = &links_->lines;
     auto& net = links_->mesh;
     net.keep(node_.machine);
     net.identify_cluster([this] { return cluster_id(); }, [this](std::uint64_t id) { file_.join_cluster(id); });
+    net.guard_links(links_->identity);
+    links_->identity.on_sought = [this] { links_->roster.founding().put_off(); };
     net.refuse([this](node_id const& n) { return links_->departures.is_removed(n); });
     net.limit_nodes([this](node_id const& n) { return links_->roster.has_room_for(n); });
     net.on_peer([this](known_peer const& p, bool up) {
@@ -171,9 +176,33 @@ void membership::was_removed(node_id const& by) {
             peers.insert(p.node == by ? peers.begin() : peers.end(), p.addresses.front());
     file_.note_removal(peers);
     links_->lines.fall_silent();
+    has_left_ = leaves;
     if (leaves) return node_.alarm({alarm_kind::event, "the node has left its cluster", severity::note});
+    if (node_.has_file()) node_.tasks.spawn(report_unsent());
     shut_out();
     node_.alarm({alarm_kind::membership, spaces_.removed_error().message(), severity::error});
+}
+
+awaitable<void> membership::report_unsent() {
+    auto const has_unsent = [](space_body& s) {
+        bool has = false;
+        if (s.name().starts_with("dunlin") || !s.gossip().has_machine()) return has;
+        s.table().each_run(s.context().setup.node, [&](std::uint32_t slot) {
+            auto const last = s.known()[slot].number;
+            has = has || (last && !s.machine().copies(s.table().id(slot), last));
+        });
+        return has;
+    };
+    auto found = co_await spaces_.each(has_unsent);
+    std::erase_if(found, [](auto const& one) { return !one.second; });
+    if (found.empty()) co_return;
+    auto const more = found.size() > 1 ? " and in " + std::to_string(found.size() - 1) + " more" : "";
+    node_.alarm({alarm_kind::membership,
+                 "this removed node has changes that no member has confirmed, in the space '" +
+                     printable(found.begin()->first) + "'" + more +
+                     ". They are lost with its disk. To keep them, copy " + file_.name() +
+                     ", which the next start renames, and use `dunlin export` and `dunlin import`",
+                 severity::error});
 }
 
 void membership::shut_out() {

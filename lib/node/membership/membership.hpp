@@ -5,10 +5,10 @@
 // Folder lib/node/membership/: the links, the roster and the removals of a node. Read next: node_roster.hpp (who is a
 // member), space_lines.hpp (who holds which space) and departures.hpp (removing a node).
 #pragma once
+#include "cluster_identity.hpp"
 #include "cluster_keys.hpp"
 #include "link_alarms.hpp"
 #include "peer_health.hpp"
-#include "space_lines.hpp"
 
 namespace dunlin {
 
@@ -20,13 +20,18 @@ struct node_links {
     link_alarms alarms;
     peer_health health;
     space_lines lines;
+    cluster_identity identity;
 
     node_links(node_context& node, data_file& file, space_set& spaces, shard_catalog const& catalog, mesh_options o,
                std::function<void()> on_change)
         : mesh(node.seams, node.executor, std::move(o)), departures({node, file, spaces, mesh}),
           roster({node, file, spaces, mesh}, departures), alarms(node, mesh, roster.members()),
-          health({node, file, spaces, mesh}, roster),
-          lines({node, file, spaces, mesh}, departures, roster, catalog, std::move(on_change)) {}
+          health({node, file, spaces, mesh}, roster,
+                 [this, on_change](node_id const& n) {
+                     if (departures.stops(n)) on_change();
+                 }),
+          lines({node, file, spaces, mesh}, departures, roster, catalog, std::move(on_change)),
+          identity({node, file, spaces, mesh}, departures, roster, lines) {}
 };
 
 class membership final : space_links {
@@ -48,6 +53,8 @@ public:
     bool is_member(node_id const& n) const { return links_ && links_->roster.members().contains(n); }
     /// Voters and shards wait for this.
     bool is_founded() const { return !links_ || links_->roster.founding().is_founded(); }
+    /// Stays true after the stop.
+    bool has_left() const { return has_left_; }
     std::string address() const { return links_ ? links_->mesh.local_address() : std::string(); }
     /// For people: the beginning of the id, the name and the address.
     std::string name_of(node_id const& n) const;
@@ -72,6 +79,7 @@ private:
     shard_catalog catalog_;
     std::unique_ptr<node_links> links_;
     cluster_view unlinked_view_;
+    bool has_left_ = false;
 
     mesh_options link_options() const;
     void start_links();
@@ -82,6 +90,7 @@ private:
     std::string with_addresses(std::string text) const;
     void was_removed(node_id const& by);
     void shut_out();
+    awaitable<void> report_unsent();
 };
 
 } // namespace dunlin

@@ -131,7 +131,13 @@ awaitable<void> node_roster::refresh() {
         return roster_row{e.name.value(), e.address.value(), bool(e.member)};
     };
     auto const kinds_in = [](reader_entry const& e) { return e.kinds.value(); };
-    auto const place_in = [](disk_entry const& e) { return std::pair(e.name.value(), e.zone.value()); };
+    auto const place_in = [](disk_entry const& e) {
+        return place{e.name.value(), e.zone.value(), e.disposable.value()};
+    };
+    auto const read_identity = [this](auto done) {
+        read_all<cluster_entry>(
+            roster_space_, [](cluster_entry const& e) { return e.identity.value(); }, done);
+    };
     bool const was_synced = roster_space_->synced();
     dunlin::founding::records newcomers;
     co_await founding_.read(newcomers);
@@ -141,7 +147,10 @@ awaitable<void> node_roster::refresh() {
     auto readers = co_await read_by_node<reader_entry>(node_.tasks, roster_space_, kinds_in);
     auto const disks = co_await read_by_node<disk_entry>(node_.tasks, roster_space_, place_in);
     co_await founding_.read(newcomers);
+    auto identities = co_await node_.tasks.call<error_and<std::map<std::string, std::uint64_t>>>(read_identity);
     if (leaving_) co_return;
+    if (!rows.error) identity_ = std::max(identity_, identities.second["cluster"]);
+    if (!std::exchange(was_read_, true)) mesh_.dial_again();
     if (rows.error) co_return roster_unreadable(rows.error);
     for (auto const ec : {guests.error, readers.error, disks.error, newcomers.error})
         if (ec.category() == store_category()) co_return roster_unreadable(ec);
@@ -159,18 +168,51 @@ awaitable<void> node_roster::refresh() {
     has_all_readers_ = !readers.error;
     whole_ = file_.is_alone() || (was_synced && roster_space_->synced());
     read_roster(rows.all);
+    if (node_.settings.expect() && !founding_.is_founded()) {
+        founding_.look(roster_.empty() && linked_.empty());
+        refresh_soon(std::chrono::seconds(1));
+    }
     sponsor();
 }
 
-void node_roster::take_places(node_records<std::pair<std::string, std::string>> const& found) {
+void node_roster::take_places(node_records<place> const& found) {
     if (!found.error) disks_ = zones_ = {};
-    for (auto const& [n, place] : found.all) std::tie(disks_[n], zones_[n]) = place;
+    disposable_.clear();
+    for (auto const& [n, one] : found.all) {
+        disks_[n] = one.disk;
+        zones_[n] = one.zone;
+        if (one.is_disposable) disposable_.insert(n);
+    }
     for (auto* const all : {&disks_, &zones_}) std::erase_if(*all, [](auto const& one) { return one.second.empty(); });
 }
 
 bool node_roster::has_new_place() const {
     auto const own = [this](auto const& all) { return all.contains(file_.id()) ? all.at(file_.id()) : std::string(); };
-    return node_.has_file() && (node_.settings.disk() != own(disks_) || node_.settings.zone() != own(zones_));
+    return node_.has_file() && (node_.settings.disk() != own(disks_) || node_.settings.zone() != own(zones_) ||
+                                node_.settings.disposable() != disposable_.contains(file_.id()));
+}
+
+std::set<node_id> node_roster::displaced() const {
+    std::set<node_id> found;
+    if (view_.absent.empty()) return found;
+    std::set<std::string_view> in_use;
+    for (auto const& p : roster_)
+        if (members_.contains(p.node) && !view_.absent.contains(p.node) && !p.addresses.empty())
+            in_use.insert(p.addresses.front());
+    for (auto const& p : roster_)
+        if (view_.absent.contains(p.node) && !p.addresses.empty() && in_use.contains(p.addresses.front()))
+            found.insert(p.node);
+    return found;
+}
+
+/// An earlier identity is greater, so a member that returns empty does not change it.
+void node_roster::choose_identity() {
+    constexpr int random_bits = 32;
+    auto const second = std::uint32_t(node_.seams.clock.wall_now().count() / 1000);
+    auto const fresh = std::uint64_t(~second) << random_bits | std::uint32_t(node_.seams.chance.next()) | 1;
+    change_object<cluster_entry>(roster_space_, "cluster", [fresh](ref<cluster_entry> const& e) {
+        if (!e.exists()) e->identity.raise(fresh);
+    });
 }
 
 /// Which kinds of fields a node in the roster can read. Only a node of the first release has no reader_entry. But while
@@ -213,15 +255,19 @@ void node_roster::read_roster(std::map<node_id, roster_row> const& rows) {
     for (auto& p : now) all.insert(p.node);
     for (auto& before : roster_)
         if (!all.contains(before.node)) mesh_.forget(before.node);
+    // Dials may have failed before the node was there. An old machine may stop as soon as a new one has one link.
+    bool const has_waited = file_.began_empty() && node_.now() >= node_.started_at + std::chrono::seconds(1);
+    if (now.size() > roster_.size() && has_waited) mesh_.dial_again();
     roster_ = std::move(now);
     members_ = std::move(members);
-    departures_.look(roster_, members_);
+    departures_.look(roster_, members_, disposable_);
     bool is_new = roster_.empty() && !linked_.empty();
     if (!whole_) refresh_when_synced(is_new ? new_cluster_pause : std::chrono::seconds(1));
     if (roster_.size() == 1 && roster_.front().node == file_.id() && linked_.empty()) {
         // Otherwise the file may be an old copy, from before the cluster has grown.
         bool const is_last =
-            founding_.is_founded() && node_.settings.trust_clean_stop() && file_.trust().has_stopped_cleanly();
+            founding_.is_founded() && ((node_.settings.trust_clean_stop() && file_.trust().has_stopped_cleanly()) ||
+                                       (node_.settings.expect() && mesh_.knows_only_itself()));
         spaces_.tell([is_last](space_body& s) {
             s.recovery().nobody_else();
             if (is_last && (s.name() == "dunlin" || s.name() == "main")) s.gossip().await_only({});
@@ -254,14 +300,20 @@ void node_roster::register_nodes() {
 /// True if this node has to found the roster, by adding itself as the first node. If all nodes have `join` addresses,
 /// the node with the smallest id does that.
 bool node_roster::founds_the_roster() const {
-    return file_.is_alone() || (roster_.empty() && !linked_.empty() && file_.id() < linked_.begin()->first);
+    return file_.is_alone() || founding_.is_founder() ||
+           (roster_.empty() && !linked_.empty() && file_.id() < linked_.begin()->first);
 }
 
 /// Adds linked nodes that are not yet in the roster, and keeps this node's own roster_entry up to date.
 void node_roster::sponsor() {
     // Do nothing until the roster is synced, or until this node has all entries of its linked peers. The second case is
     // for a new cluster, in which no node is synced in the first second.
-    if (!roster_space_->synced() && (linked_.empty() || !roster_space_->gossip().is_level())) return;
+    if (!roster_space_->synced() && (linked_.empty() || !roster_space_->gossip().is_level())) {
+        // No event tells that this node has become level.
+        if (!all_registered() && node_.now() < node_.started_at + std::chrono::seconds(1))
+            refresh_soon(new_cluster_pause);
+        return;
+    }
     auto in_roster = [&](node_id const& n) {
         return std::find_if(roster_.begin(), roster_.end(), [&](auto& p) { return p.node == n; });
     };
@@ -288,6 +340,7 @@ void node_roster::sponsor() {
             change_step<guest_entry>(roster_space_, hex_of(self.node), [](auto const& e) { e->here = true; }, {}));
     else if (known)
         founding_.write({});
+    if (known && !identity_ && founding_.is_founded()) choose_identity();
     if (known) on_listed();
     if (!founding_.is_founded() && !linked_.empty()) refresh_soon(std::chrono::seconds(1)); // a dial may end unseen
     if (!known && !founds_the_roster()) return refresh_soon(std::chrono::milliseconds(1000));
@@ -325,9 +378,11 @@ void node_roster::write(known_peer const& who, bool member) {
     };
     auto steps = change_step<roster_entry>(roster_space_, key, fill_in, {});
     if (who.node == file_.id() && has_new_place()) {
-        auto const name_place = [disk = node_.settings.disk(), zone = node_.settings.zone()](ref<disk_entry> const& e) {
+        auto const name_place = [disk = node_.settings.disk(), zone = node_.settings.zone(),
+                                 is_disposable = node_.settings.disposable()](ref<disk_entry> const& e) {
             e->name = disk;
             e->zone = zone;
+            if (e->disposable.value() != is_disposable) e->disposable = is_disposable;
         };
         steps = change_step<disk_entry>(roster_space_, key, name_place, steps);
     }
@@ -376,6 +431,7 @@ void node_roster::tell_cluster() {
 
 void node_roster::name_nodes(cluster_view& view) const {
     view.is_known = true;
+    view.is_founded = founding_.is_founded();
     auto silent = departures_.silent_for(std::chrono::hours(24));
     for (auto& p : roster_) {
         bool member = members_.contains(p.node), here = p.node == file_.id() || linked_.contains(p.node);

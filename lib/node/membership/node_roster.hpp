@@ -23,6 +23,14 @@ public:
     cluster_view const& view() const { return view_; }
     std::map<node_id, std::string> const& zones() const { return zones_; }
     dunlin::founding const& founding() const { return founding_; }
+    dunlin::founding& founding() { return founding_; }
+    std::set<node_id> const& disposable() const { return disposable_; }
+    /// The members that are away while another member has their address. They have probably lost their disks.
+    std::set<node_id> displaced() const;
+    /// Of the cluster (cluster_identity.hpp). 0 if it has none yet.
+    std::uint64_t identity() const { return identity_; }
+    /// True also if the first reading has failed.
+    bool was_read() const { return was_read_; }
     bool has_left() const { return leaving_; }
     bool has_room_for(node_id const& n) const;
 
@@ -39,6 +47,10 @@ private:
         std::string name, address;
         bool member = false;
     };
+    struct place {
+        std::string disk, zone;
+        bool is_disposable = false;
+    };
 
     departures& departures_;
     dunlin::founding founding_{*this};
@@ -47,7 +59,8 @@ private:
     /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster
     /// again. The address may have changed since the last start.
     bool has_moved_ = true;
-    std::set<node_id> members_;
+    std::set<node_id> members_, disposable_;
+    std::uint64_t identity_ = 0;
     std::map<node_id, bool> guests_;
     std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
@@ -58,7 +71,7 @@ private:
     cluster_view view_;
     std::unique_ptr<timer> refresh_ = node_.make_timer();
     std::chrono::nanoseconds refresh_at_ = std::chrono::nanoseconds::max();
-    bool leaving_ = false, reported_unreadable_ = false, whole_ = false, awaits_sync_ = false;
+    bool leaving_ = false, reported_unreadable_ = false, whole_ = false, awaits_sync_ = false, was_read_ = false;
     /// False if damage has hidden some reader_entry from the last reading of the roster.
     bool has_all_readers_ = true;
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
@@ -66,7 +79,7 @@ private:
     void refresh_when_synced(std::chrono::milliseconds at_most);
     void roster_unreadable(boost::system::error_code ec);
     bool all_registered() const;
-    void take_places(node_records<std::pair<std::string, std::string>> const& found);
+    void take_places(node_records<place> const& found);
     bool has_new_place() const;
     std::uint64_t kinds_of(node_id const& n) const;
     void read_roster(std::map<node_id, roster_row> const& rows);
@@ -74,6 +87,7 @@ private:
     void name_nodes(cluster_view& view) const;
     void name_older_nodes(cluster_view& view) const;
     void sponsor();
+    void choose_identity();
     bool founds_the_roster() const;
     void write(known_peer const& who, bool member);
 };

@@ -3,8 +3,21 @@
 namespace dunlin {
 
 namespace {
-constexpr std::uint64_t saves_flag = 1, caught_up_flag = 2, decides_flag = 4; // part of the protocol
+constexpr std::uint64_t saves_flag = 1, caught_up_flag = 2, decides_flag = 4, stops_flag = 8; // part of the protocol
 } // namespace
+
+peer_health::peer_health(link_part const& base, node_roster const& roster, std::function<void(node_id const&)> on_stop)
+    : link_part(base), roster_(roster), on_stop_(std::move(on_stop)) {
+    mesh_.on_health([this](node_id const& n, std::uint64_t flags) {
+        if (flags & stops_flag) on_stop_(n);
+    });
+}
+
+void peer_health::announce_stop() {
+    is_stopping_ = true;
+    mesh_.tell_health(flags_ | stops_flag);
+    on_stop_(file_.id());
+}
 
 void peer_health::start(std::function<health_stats()> own, std::function<bool()> vouches) {
     own_ = std::move(own);
@@ -17,7 +30,7 @@ void peer_health::look() {
     auto const own = own_();
     flags_ = (own.can_save ? saves_flag : 0) | (own.has_caught_up ? caught_up_flag : 0) |
              (own.gets_decisions && vouches_() ? decides_flag : 0);
-    mesh_.tell_health(flags_);
+    mesh_.tell_health(flags_ | (is_stopping_ ? stops_flag : 0));
     unsaved_looks_ = !own.can_save && has_peer_with(saves_flag) ? unsaved_looks_ + 1 : 0;
     undecided_looks_ = !own.gets_decisions && has_peer_with(decides_flag) ? undecided_looks_ + 1 : 0;
     // A peer that is paused or cut off cannot take back what it has told.

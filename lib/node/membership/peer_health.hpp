@@ -8,10 +8,12 @@ namespace dunlin {
 
 class peer_health : link_part {
 public:
-    peer_health(link_part const& base, node_roster const& roster) : link_part(base), roster_(roster) {}
+    /// `on_stop` gets each node that says that it stops, also this one.
+    peer_health(link_part const& base, node_roster const& roster, std::function<void(node_id const&)> on_stop);
 
     /// `own` is asked once a second. `vouches` says whether this node knows first hand that the voters decide.
     void start(std::function<health_stats()> own, std::function<bool()> vouches);
+    void announce_stop();
 
     /// `ready`, or the way in which this node is worse than a peer.
     readiness standing() const;
@@ -22,11 +24,12 @@ public:
 
 private:
     node_roster const& roster_;
+    std::function<void(node_id const&)> on_stop_;
     std::function<health_stats()> own_;
     std::function<bool()> vouches_;
     std::unique_ptr<timer> next_look_ = node_.make_timer();
     std::uint64_t flags_ = 0; // as they were told last
-    bool checks_peers_ = false;
+    bool checks_peers_ = false, is_stopping_ = false;
     std::int64_t unsaved_looks_ = 0, undecided_looks_ = 0; // in a row, at which a peer did better
 
     void look();

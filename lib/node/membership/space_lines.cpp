@@ -228,6 +228,7 @@ void space_lines::tell_holders(std::string const& name) {
     auto& all = basis_.cluster;
     cluster_view view;
     view.is_known = all.is_known;
+    view.is_founded = all.is_founded;
     view.older = all.older;
     view.older_nodes = all.older_nodes;
     view.disks = all.disks;
@@ -251,7 +252,7 @@ void space_lines::tell_holders(std::string const& name) {
         bool const is_doubtful = file_.is_alone() && basis_.unlisted.contains(n);
         if ((view.members.contains(n) || roster_.linked().contains(n)) && !is_doubtful) awaited.insert(n);
     }
-    bool const may_sync = view.is_known && of_space->second.is_listed;
+    bool const may_sync = view.is_known && of_space->second.is_listed && (view.is_founded || !node_.settings.expect());
     of_space->second.side->tell(view, members, guests, may_sync ? std::optional(awaited) : std::nullopt);
     if (may_sync) await_filling(name, *of_space->second.side);
 }

@@ -98,6 +98,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     setup.alone = is_alone_in(name);
     setup.is_shard = is_shard(name);
     setup.has_own_members = name != "main" && name != "dunlin";
+    setup.expects_cluster = node_.settings.expect() != 0;
     setup.presence_timeout = node_.settings.presence_timeout();
     setup.release_after_crash = node_.settings.release_after_crash();
     setup.push_delay = node_.settings.push_delay();
@@ -151,6 +152,7 @@ void space_set::route_to_node(space_setup& setup) {
             if (auto const it = open_.find(name); it != open_.end()) rules::begin_cleanup({it->second, node_.body});
         });
     };
+    setup.needs_decisions = [this, on_node] { on_node([this] { on_unique_field(); }); };
     setup.on_long_log = [this, on_node] {
         on_node([this] {
             if (!node_.state.has_ended()) tell([](space_body& s) { s.checkpoints().log_is_long(); });
@@ -351,11 +353,16 @@ void space_set::end(std::shared_ptr<space_body> const& s, std::optional<drop_opt
     what.refused =
         what.late = [on_node, answer](boost::system::error_code ec) { on_node([answer, ec] { answer(ec); }); };
     what.ended = [this, on_node, answer, drops = what.drops, weak = node_.body, &space = *s](stored_space held) {
-        on_node([this, answer, drops, weak, name = space.name(), run = space.context().writer().run,
+        auto const last = space.known().of(space.context().writer()).number;
+        bool const is_unsent =
+            last && !space.gossip().contact().links() && !space.machine().copies(space.context().writer(), last);
+        on_node([this, answer, drops, is_unsent, weak, name = space.name(), run = space.context().writer().run,
                  held = std::move(held)] {
             auto const alive = weak.lock();
             if (!alive || node_.state.has_ended()) return answer(node_errc::stopped);
             unlink(name, run);
+            if (is_unsent) closed_unsent_.insert(name);
+            if (drops) closed_unsent_.erase(name);
             drops ? ended_.mark_dropped(name) : ended_.mark_closed(name, held);
             node_.tasks.spawn(await_mark(drops), answer);
         });

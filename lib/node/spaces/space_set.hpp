@@ -38,6 +38,7 @@ public:
     space_set(node_context& node, data_file& file);
 
     space_links* links = nullptr;
+    std::function<void()> on_unique_field = [] {};
     /// The executor of a shard, and nothing for other spaces. Empty if the node has no sharded space.
     std::function<std::optional<any_io_executor>(std::string const&)> shard_executor;
 
@@ -47,6 +48,8 @@ public:
     dunlin::first_syncs const& first_syncs() const { return first_syncs_; }
     /// True if the space is open or closed, and not dropped.
     bool holds(std::string const& name) const { return open_.contains(name) || ended_.closed().contains(name); }
+    /// True if this run has closed the space with changes that no peer had.
+    bool has_closed_unsent(std::string const& name) const { return closed_unsent_.contains(name); }
     bool is_shard(std::string const& name) const { return shard_executor && shard_executor(name); }
     /// True if a space of the program has entries, or may have some.
     bool has_data() const;
@@ -117,7 +120,7 @@ private:
     dunlin::first_syncs first_syncs_{node_, file_};
     ended_spaces ended_{node_, file_, first_syncs_, [this](std::string const& name) { links->dropped(name); }};
     by_name<space_figures> figures_;
-    std::set<std::string> detector_users_;
+    std::set<std::string> detector_users_, closed_unsent_;
     std::shared_ptr<memory_pool> memory_; // null without options.node_memory
     std::unique_ptr<timer> divide_timer_;
     std::shared_ptr<comparison_budget> comparing_budget_ = std::make_shared<comparison_budget>();

@@ -30,6 +30,7 @@ struct space_setup {
     std::chrono::milliseconds presence_timeout{90'000};
     bool release_after_crash = false;
     bool trusts_clean_stop = false;    // the option is set, and the run before has stopped cleanly
+    bool expects_cluster = false;      // options::expect is set
     bool is_shard = false;             // it moves between nodes
     std::size_t copies_max = SIZE_MAX; // no wait for more copies can end
     /// False for the spaces that every node holds. The others may sleep, and their holders come and go.
@@ -60,6 +61,8 @@ struct space_setup {
     std::function<void()> on_long_log;
     /// Asks the node to do the work that the feature `cleanups` has.
     std::function<void()> clean_up;
+    /// The program has declared a type with a unique field.
+    std::function<void()> needs_decisions;
     std::shared_ptr<void const> keep; // owns what the pointers above point to, if the space outlives its node
     /// The store calls this to run a function on the space's executor. Empty if store and space share an executor.
     std::function<void(std::function<void()>)> on_executor;

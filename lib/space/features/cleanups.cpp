@@ -134,6 +134,10 @@ void cleanups::hurry() {
 void cleanups::type_declared(object_type& type) {
     if (!type.has_lives) return;
     unchecked_.push_back(type.ops);
+    auto const is_unique = [](struct_ops::member const& m) { return m.rules && m.rules->is_unique; };
+    if (auto const& tell = space_.context.setup.needs_decisions;
+        tell && std::ranges::any_of(type.ops->members(), is_unique))
+        tell();
     if (has_started()) started();
 }
 

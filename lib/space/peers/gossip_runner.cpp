@@ -17,6 +17,7 @@ void gossip_runner::own(replica& space) {
     bounds.push_delay = setup.push_delay;
     bounds.gathered_bytes = setup.thresholds.gathered_bytes;
     bounds.heads_fanout = setup.thresholds.heads_fanout;
+    bounds.window_bytes = std::min(bounds.window_bytes, setup.memory_bytes / (setup.is_shard ? 128 : 32));
     contact_.own(machine_.emplace(space, context_.writer(), bounds));
     if (context_.setup.alone) machine_->set_synced();
     if (!setup.store && !setup.is_shard && !setup.name.starts_with("dunlin")) is_new_copy_ = true;
@@ -34,6 +35,7 @@ bool gossip_runner::lacks_first_state() const {
     if (!is_new_copy_ || !machine_ || synced()) return false;
     auto const& setup = context_.setup;
     auto const& members = context_.cluster.members;
+    if (setup.expects_cluster && (setup.name == "main" || !context_.cluster.is_founded)) return true;
     if (!machine_->first_sources().empty() || std::ranges::any_of(members, [this](auto& n) { return shares_disk(n); }))
         return true;
     // After a restart, only the roster tells that this node has met others. One that has written has served before.
@@ -48,8 +50,12 @@ void gossip_runner::update_first_sources() {
         return cluster.is_known && !machine_->is_linked(n) && !cluster.members.contains(n) &&
                !cluster.others.contains(n);
     });
-    machine_->miss_peer(std::ranges::any_of(
-        cluster.members, [this](node_id const& n) { return shares_disk(n) && !machine_->is_linked(n); }));
+    // New nodes that have only each other must not conclude that the space is empty.
+    bool const is_strict = context_.setup.expects_cluster;
+    auto const is_missed = [&](node_id const& n) {
+        return n != context_.setup.node && (is_strict || shares_disk(n)) && !machine_->is_linked(n);
+    };
+    machine_->miss_peer((is_strict && !cluster.is_founded) || std::ranges::any_of(cluster.members, is_missed));
 }
 
 void gossip_runner::act() {

@@ -42,8 +42,8 @@ DUNLIN_OBJECT(ballast, bytes)
 
 std::array const features{"create",          "rename",       "edit",       "erase",
                           "expire_and_take", "create_child", "move_child", "move_and_erase"};
-std::array const events{"none",   "power_cut", "restart", "away",      "pause", "lag_in_main",
-                        "cancel", "clock",     "cut",     "full_disk", "join"};
+std::array const events{"none",   "power_cut", "restart", "away",      "pause",   "lag_in_main",
+                        "cancel", "clock",     "cut",     "full_disk", "replace", "join"};
 
 void edit(fellow& m, text word) {
     m.is_active = false;
@@ -113,7 +113,8 @@ public:
 
     club(std::uint64_t of_seed, bool shards_members, bool shards_letters)
         : cluster(
-              3, of_seed, [](std::size_t, dunlin::options& o) { o.save_delay(2s); }, false),
+              3, of_seed, [](std::size_t i, dunlin::options& o) { o.save_delay(2s).join(i ? "" : "n1:1 n2:1"); },
+              false),
           shards_members_(shards_members), shards_letters_(shards_letters) {
         before_start([this](std::size_t i, dunlin::node& n) {
             auto const all = n.sharded("club", dunlin::shard_options().shards(2).copies(3));
@@ -164,6 +165,12 @@ public:
         disk(i).set_room(0);
         node(i).open_now<ballast>("b")->bytes = text(1 << 16, 'x') + std::to_string(clock(i).steady_now().count());
         advance(1min);
+    }
+
+    /// It leaves, so its next start is that of a new machine.
+    void replace(std::size_t i) {
+        value_of(decided::call<bool>(*this, i, [](dunlin::node& n, auto done) { n.leave(20s, done); }));
+        stop(i);
     }
 
     /// The new node needs longer for its first data than sync_deadline.
@@ -291,6 +298,7 @@ void use_during(club& c, text const& feature, text const& event, std::mt19937_64
     use_feature(c, i, feature, chance);
     for (std::size_t k = 0; k < c.size() && event == "power_cut"; ++k) c.crash(k);
     if (event == "restart") c.kill(i);
+    if (event == "replace") c.replace(i);
     c.advance(8s);
     if (event == "away") c.compare(i); // a missing node holds up nothing
     if (event == "pause") c.release(other);

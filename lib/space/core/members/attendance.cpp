@@ -1,11 +1,13 @@
 #include "attendance.hpp"
 #include <algorithm>
+#include <utility>
 
 namespace dunlin {
 
 void attendance::linked(node_id const& n, ms now) {
     auto& p = all_[n];
     p.linked = true;
+    p.stops = false;
     p.heard = now;
     p.patience = presence().patience;
 }
@@ -14,6 +16,15 @@ void attendance::unlinked(node_id const& n, ms last_heard) {
     auto& p = all_[n];
     p.linked = false;
     p.heard = last_heard;
+}
+
+bool attendance::stops(node_id const& n) { return !std::exchange(all_[n].stops, true); }
+
+std::set<node_id> attendance::stopped() const {
+    std::set<node_id> list;
+    for (auto const& [n, p] : all_)
+        if (p.stops || (!p.linked && p.in_roster.has_stopped)) list.insert(n);
+    return list;
 }
 
 void attendance::clock_was_set(ms now) {
@@ -30,6 +41,7 @@ void attendance::read_roster(std::set<node_id> const& roster, std::map<node_id, 
         auto it = lines.find(n);
         bool contradicted = !p.linked && p.in_roster.since.count() && it == lines.end();
         if (contradicted) {
+            p.stops = false;
             p.heard = now;
             p.patience = std::min(p.patience * 2, patience_max);
         }
@@ -64,7 +76,7 @@ std::map<node_id, attendance::line> attendance::news(ms now) const {
         if (p.linked && p.in_roster.since.count() && now >= p.heard + std::chrono::seconds(10) * rank()) list[n] = {};
         if (p.linked || p.in_roster.since.count()) continue;
         auto since = p.heard.count() ? p.heard : begun_;
-        if (now - std::max(since, begun_) >= p.patience + turn) list[n] = {since, here()};
+        if (now - std::max(since, begun_) >= p.patience + turn) list[n] = {since, here(), p.stops};
     }
     return list;
 }
@@ -88,7 +100,8 @@ std::set<node_id> attendance::gone(ms now, ms most) const {
         for (auto& [other, q] : all_) {
             auto apart = q.in_roster.since > p.in_roster.since ? q.in_roster.since - p.in_roster.since
                                                                : p.in_roster.since - q.in_roster.since;
-            if (q.linked || !q.in_roster.since.count() || apart > together) continue;
+            bool const is_scaled_in = q.in_roster.has_stopped && q.in_roster.others >= 3;
+            if (q.linked || !q.in_roster.since.count() || is_scaled_in || apart > together) continue;
             ++fallen;
             least = std::min(least, other);
         }

@@ -9,7 +9,7 @@
 //
 // If several nodes become silent within half a minute, the network may be cut. The nodes on the other side then see
 // this side as silent too. So only the larger side removes the other. If both sides have the same size, the side with
-// the smallest node id does.
+// the smallest node id does. Nodes that have said that they stop are on no side, if three or more have stayed.
 //
 // Times are milliseconds since 1970.
 // State    It keeps 100 bytes for each node of the roster.
@@ -29,12 +29,17 @@ public:
         ms since{0};
         /// How many nodes the author of the record reached when it wrote the record, including itself.
         std::uint64_t others = 0;
+        bool has_stopped = false;
     };
 
     attendance(node_id const& self, ms now) : self_(self), begun_(now) {}
 
     void linked(node_id const& n, ms now);
     void unlinked(node_id const& n, ms last_heard);
+    /// The linked node has said that it stops. Returns true if that is news.
+    bool stops(node_id const& n);
+    /// The nodes that have said so, and are not back.
+    std::set<node_id> stopped() const;
     /// Called when the wall clock has jumped. All nodes that are not linked count as last heard at `now`.
     void clock_was_set(ms now);
     /// Call this after each read of the roster. `roster` has its nodes, and `lines` has its records of silent nodes.
@@ -54,7 +59,7 @@ public:
 
 private:
     struct presence {
-        bool linked = false;
+        bool linked = false, stops = false;
         ms heard{0};         // the last contact; 0: none since this node started
         ms patience{60'000}; // how long the peer must be silent before this node records that in the roster
         line in_roster;

@@ -95,6 +95,7 @@ struct cluster_view {
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked
     std::uint64_t stays = 0; // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
+    bool is_founded = false; // false also while the view is not known
 
     /// How many disks these nodes have.
     template <class Nodes> std::size_t disks_of(Nodes const& nodes) const {

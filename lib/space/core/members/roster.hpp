@@ -16,6 +16,7 @@
 #include "../../../../crdt/flag.hpp"
 #include "../../../../crdt/latest.hpp"
 #include "../../../../crdt/map.hpp"
+#include "../../../../crdt/maximum.hpp"
 #include "../../../../crdt/object.hpp"
 #include "../../../../crdt/set.hpp"
 
@@ -48,13 +49,20 @@ struct newcomer_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.newcomer", newcomer_entry, waits, answers)
 
-/// Only for a member with options::disk or options::zone. The node writes this object itself, before it says that it is
-/// a member.
+/// Only for a member with options::disk, zone or disposable. The node writes this object itself, before it says that
+/// it is a member.
 struct disk_entry { // object key: the node id in hex
     latest<std::string> name;
     latest<std::string> zone;
+    flag disposable;
 };
-DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name, zone)
+DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name, zone, disposable)
+
+/// See lib/node/membership/cluster_identity.hpp.
+struct cluster_entry { // object key: "cluster"
+    maximum<std::uint64_t> identity;
+};
+DUNLIN_OBJECT_AS("dunlin.cluster", cluster_entry, identity)
 
 /// Says that a node holds a space (lib/node/membership/space_directory.hpp).
 struct holder_entry {              // object key: the node id, and a hash of the space's name, both in hex
@@ -82,7 +90,8 @@ DUNLIN_OBJECT_AS("dunlin.removed", removed_entry, heir, answers, ends)
 struct silent_entry { // object key: the node id in hex
     latest<std::int64_t> since_ms;
     latest<std::uint64_t> others; // how many nodes were linked to the node that wrote this, plus itself
+    flag stopped;                 // it has said that it stops, so it is not just cut off
 };
-DUNLIN_OBJECT_AS("dunlin.silent", silent_entry, since_ms, others)
+DUNLIN_OBJECT_AS("dunlin.silent", silent_entry, since_ms, others, stopped)
 
 } // namespace dunlin
