@@ -1,17 +1,21 @@
 """What a deployment can do with its machines. It waits only for a process, for /readyz, or for a command's end."""
 
 import json
+import shutil
 import signal
+import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 
 from machines import Machine, Programs, PythonMachine, wait_until_none
-from processes import Failure, clean_environment, run_tool
+from processes import PATIENCE, Failure, clean_environment, run_tool
 from relays import Relays
 from routine_checker import Excuse, Record
 from routine_load import Load
+
+KILL_AFTER = 30  # seconds after SIGTERM
 
 
 class Deployment:
@@ -19,6 +23,7 @@ class Deployment:
         self.programs, self.folder = programs, folder
         self.record = Record()
         self.machines: list[Machine] = []
+        self.lost: list[Machine] = []
         self.environment = clean_environment() | {"DUNLIN_KEY_FILE": str(folder / "cluster.key")}
         self._made = 0
         self._owned = ExitStack()
@@ -87,7 +92,7 @@ class Deployment:
 
     def serve(self, *machines: Machine) -> None:
         for machine in machines:
-            wait_until_none(machine.why_not_ready)
+            wait_until_none(machine.why_not_ready, 2 * PATIENCE)  # a founding may wait for a minute
             self.note(f"{machine.name} is ready")
         for machine in machines:
             self.load.add(machine)
@@ -104,6 +109,23 @@ class Deployment:
             machine.end(signal.SIGTERM)
             if isinstance(machine, PythonMachine):
                 machine.check_workers()
+
+    def dispose(self, *machines: Machine) -> None:
+        """Tells all of them at once to stop, kills them when their time is up, and drops their disks."""
+        self.load.drain(*machines)
+        processes, began = [machine.process for machine in machines if machine.process], time.monotonic()
+        for process in processes:
+            process.terminate()
+        for process in processes:
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(began + KILL_AFTER - time.monotonic())
+        self.note(f"{[machine.name for machine in machines]} have ended after {time.monotonic() - began:.1f} s")
+        for machine in machines:
+            if machine.process and machine.process.returncode:
+                machine.check_alive()
+            machine.kill()
+            shutil.rmtree(machine.folder)
+            self.machines.remove(machine)
 
     def members_of(self, machine: Machine) -> list[str]:
         """Their ids, as another machine knows them."""

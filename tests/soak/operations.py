@@ -20,6 +20,7 @@ MOST_MACHINES, MOST_WORKERS = 5, 4
 OUTAGE = JOB_DELAY + 2  # seconds; it outlasts all deadlines, so that its end cannot hide a stall
 DETECTION = 5  # seconds for which calls may still go to a holder that has failed
 MOST_CRASHES = 5  # of one fatal job; the crash of a node counts only once it is back
+OF_DISPOSABLE = ("replacement", "blue_green", "scaling", "lost_machine")  # they get a cluster of their own
 
 OPERATIONS: dict[str, Callable[["Operations"], None]] = {}
 
@@ -133,6 +134,47 @@ class Operations:
             self.site.start(*(machine for machine in self.machines if machine is not absent))
         time.sleep(OUTAGE)
         self.site.start(absent)
+
+    # ---- disposable machines
+
+    def _start_like(self, machines: list[Machine]) -> None:
+        self.site.start(*(self.site.new_machine(type(one)) for one in machines))
+
+    def found_disposable(self) -> None:
+        self.site.begin("expected_founding")
+        self.site.environment |= {"DUNLIN_DISPOSABLE": "1", "DUNLIN_EXPECT": "3"}
+        self.site.start(*(self.site.new_machine(kind) for kind, count in FEWEST.items() for _ in range(count)))
+        self._linger(3, 5)
+
+    @operation
+    def replacement(self) -> None:
+        for old in self._shuffled():
+            self._start_like([old])
+            self.site.dispose(old)
+
+    @operation
+    def blue_green(self) -> None:
+        blue = self._shuffled()
+        self._start_like(blue)
+        self.site.dispose(*blue)
+
+    @operation
+    def scaling(self) -> None:
+        self._start_like(self.chance.choices(self.machines, k=4))
+        self._linger(0, 3)
+        by_kind = {kind: [one for one in self._shuffled() if type(one) is kind] for kind in FEWEST}
+        self.site.dispose(*(one for kind, count in FEWEST.items() for one in by_kind[kind][count:]))
+
+    @operation
+    def lost_machine(self) -> None:
+        machine = self._victim(self.machines)
+        with self.site.excused(KINDS, machine):
+            self._holder_fails(time.monotonic())
+            machine.kill()
+            self.site.dispose(machine)
+        self.site.record.lost_disks[machine.number] = time.monotonic()
+        self.site.lost.append(machine)
+        self._start_like([machine])
 
     # ---- disks
 

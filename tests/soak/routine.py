@@ -6,6 +6,7 @@ The exit status is 0 if nothing was found, 1 if something was found, and 2 if th
 import argparse
 import dataclasses
 import importlib.util
+import itertools
 import json
 import random
 import shutil
@@ -18,7 +19,7 @@ from pathlib import Path
 from checker import Finding
 from deployment import Deployment
 from machines import Machine, Programs, wait_until_none
-from operations import OPERATIONS, Operations
+from operations import OF_DISPOSABLE, OPERATIONS, Operations
 from processes import Failure
 from routine_checker import Record, check_ids, check_routine, pauses
 from routine_load import SHEETS
@@ -44,6 +45,9 @@ def check_end(site: Deployment) -> None:
     """The cluster must become healthy by itself, and have all that it has confirmed."""
     site.load.drain(*site.machines)
     site.note("== the last checks")
+    for machine in site.lost:  # the cluster would wait for five minutes
+        for member in site.members_of(machine):
+            site.try_command("remove", site.other_than(None).address, member)
     for machine in site.machines:
         wait_until_none(lambda machine=machine: remaining_problem(site, machine), pause=1)
     for k, name in enumerate({call.key for call in site.record.answers if call.kind == "claim"}):
@@ -61,7 +65,10 @@ def play_cluster(site: Deployment, names: list[str], seed: int, end: float) -> l
     operations, found = Operations(site, chance), []
     with closing(site):
         try:
-            operations.found(names_founders=seed % 2 == 1)
+            if names[0] in OF_DISPOSABLE:
+                operations.found_disposable()
+            else:
+                operations.found(names_founders=seed % 2 == 1)
             for name in order:
                 operations.play(name)
                 if time.monotonic() > end:
@@ -101,13 +108,14 @@ def main() -> int:
 
     programs = Programs(arguments.service, arguments.dunlin, arguments.faults)
     end, records = time.monotonic() + arguments.seconds, []
-    while True:
+    groups = [[name for name in arguments.only if (name in OF_DISPOSABLE) == kind] for kind in (True, False)]
+    for names in itertools.cycle(filter(None, groups)):
         seed = arguments.seed + 1001 * len(records)
         folder = Path(tempfile.mkdtemp(prefix="dunlin-routine-"))
         print(f"a cluster with seed {seed}, in {folder}", flush=True)
         site = Deployment(programs, folder, seed)
         records.append(site.record)
-        if found := play_cluster(site, arguments.only, seed, end):
+        if found := play_cluster(site, names, seed, end):
             (folder / "history.json").write_text(json.dumps(dataclasses.asdict(site.record)))
             break
         shutil.rmtree(folder)
