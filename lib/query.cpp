@@ -2,9 +2,12 @@
 #include "../crdt/type/index_values.hpp"
 #include "../net/explain.hpp"
 #include "call/refusal.hpp"
+#include "rules.hpp"
 #include "service/iteration.hpp"
 #include "service/operations.hpp"
 #include "service/page_watch.hpp"
+#include "service/spawned_call.hpp"
+#include "space/core/index/index.hpp"
 #include "space/core/index/index_shape.hpp"
 #include "space/features/indexes.hpp"
 #include "space/space_body.hpp"
@@ -44,6 +47,28 @@ index_range range_for_rank(index_range range, std::string key) {
 
 std::optional<std::size_t> rank_in(index_page const& page) {
     return page.total ? std::optional(page.first) : std::nullopt;
+}
+
+/// For shards and scans, where no single index has all rows: reads the object, and counts the rows up to its own.
+awaitable<std::optional<std::size_t>> count_rank(query_scope in, struct_ops const& type, index_shape shape,
+                                                 query_body query, std::vector<std::string> keys) {
+    auto const found = co_await rules::load(in, type, keys);
+    if (!found.front().is_frozen()) co_return std::nullopt;
+    object_terms terms;
+    read_terms(shape, object_in(found.front()), terms);
+    object_index own;
+    own.put(keys.front(), terms, false);
+    auto& range = query.range();
+    range.after.reset();
+    range.skip = 0;
+    range.limit = 1;
+    range.wants_total = true;
+    auto const rows = own.page(range).rows;
+    if (rows.empty()) co_return std::nullopt;
+    range.after = rows.front();
+    auto const page =
+        co_await wait_for<void(boost::system::error_code, index_page)>(default_token(), query.reading_exactly());
+    co_return page.first ? page.first - 1 : 0; // the object may have moved meanwhile
 }
 
 [[noreturn]] void throw_missing_index(struct_ops const& type, index_shape const& shape) {
@@ -123,10 +148,11 @@ call_start<std::size_t> query_body::counting() const {
 }
 
 call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) const {
-    if (!index_)
-        throw_bad_call("a scan and a query of a sharded space have no ranks: count the rows before the object");
     auto one = *this;
     one.with_json = false;
+    if (!index_)
+        return service::spawned_call<std::optional<std::size_t>>(
+            scope_.executor(), [one, key] { return count_rank(one.scope_, *one.type_, one.plan_.shape, one, {key}); });
     one.range() = range_for_rank(range(), std::move(key));
     return from_exact_page<std::optional<std::size_t>>(one.reading(), rank_in);
 }

@@ -13,7 +13,7 @@ import queue
 import sys
 import threading
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _native
@@ -24,11 +24,13 @@ from ._wording import in_python
 log = logging.getLogger("dunlin")
 _LEVELS = (logging.INFO, logging.WARNING, logging.ERROR)
 _GIVEN_UP_MAX = 1000  # calls of one function that hang, and have lost their place
+_LENT_MAX = 1000  # calls of one function that wait for other calls, and have lent their place
 _TIME_TO_END = 5
 _IDLE_THREAD_LIVES = 60
 _TICK = 0.05
 _BLOCKED_MAX = 600  # seconds that a job gets back because others have blocked its loop
 _TOO_LONG = b"it was cancelled, because it took longer than its time limit"
+_this_thread = threading.local()
 
 
 class Handler(NamedTuple):
@@ -53,21 +55,36 @@ class _Pool:
         self._calls: queue.SimpleQueue[tuple[concurrent.futures.Future[Any], Callable[[], object]] | None]
         self._calls = queue.SimpleQueue()
         self._lock = threading.Lock()
-        self._threads = self._unfinished = 0
+        self._threads = self._unfinished = self._lent = 0
 
     def submit(self, future: concurrent.futures.Future[Any], call: Callable[[], object]) -> None:
         with self._lock:
-            if self._threads < min(self._unfinished + 1, self._threads_max + len(self.given_up)):
-                threading.Thread(target=self._work, name="dunlin worker", daemon=True).start()
-                self._threads += 1
+            self._grow(self._unfinished + 1)
             self._unfinished += 1
         self._calls.put((future, call))
+
+    @contextlib.contextmanager
+    def lending_place(self) -> Iterator[None]:
+        with self._lock, contextlib.suppress(RuntimeError):  # the system may refuse a thread
+            self._lent += 1
+            self._grow(self._unfinished)
+        try:
+            yield
+        finally:
+            with self._lock:
+                self._lent -= 1
+
+    def _grow(self, calls: int) -> None:
+        if self._threads < min(calls, self._threads_max + len(self.given_up) + min(self._lent, _LENT_MAX)):
+            threading.Thread(target=self._work, name="dunlin worker", daemon=True).start()
+            self._threads += 1
 
     def close(self) -> None:
         for _ in range(self._threads):
             self._calls.put(None)
 
     def _work(self) -> None:
+        _this_thread.pool = self
         while next_call := self._next():
             self._run(*next_call)
             del next_call  # its arguments keep a shard open
@@ -91,6 +108,12 @@ class _Pool:
                 future.set_result(contextvars.Context().run(call))
             except BaseException as failure:  # noqa: BLE001
                 future.set_exception(failure)
+
+
+def lending_place() -> contextlib.AbstractContextManager[None]:
+    """For a wait for a shard call, which may need a thread of the very pool that runs its caller."""
+    pool: _Pool | None = getattr(_this_thread, "pool", None)
+    return pool.lending_place() if pool else contextlib.nullcontext()
 
 
 @dataclasses.dataclass

@@ -247,6 +247,8 @@ class _Selection(Generic[T]):
     def _codec_of(self, field: str) -> Codec:
         cls = self._source.cls
         form = cls._forms.get(field)
+        if form and cls._dunlin_declared[field].convert:
+            raise error("not_indexed", f"a query cannot call convert= of '{cls.__name__}.{field}'; loop over objects()")
         if form and form.codec and (self._source.scans or form.name.startswith("indexed<")):
             return form.codec
         if form and form.codec:
@@ -520,9 +522,8 @@ class Query(_Selection[T]):
         return count
 
     def _rank(self, key: str) -> Steps[int | None]:
-        """The place of an object, from 0. None if it is not among the rows, and in a sharded space."""
-        query = yield from self._make()
-        rank: int | None = (yield query.rank(key)) if not self._source.is_sharded else None
+        """The place of an object, from 0. None if it is not among the rows."""
+        rank: int | None = yield (yield from self._make()).rank(key)
         return rank
 
     rows, arows = twins(_rows)

@@ -7,16 +7,16 @@ import typing
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
-from . import _native
+from . import _native, _raised
 from ._arguments import Duration, require_function, seconds, text
-from ._dispatcher import Dispatcher, Handler, log
-from ._errors import Error, error
+from ._dispatcher import Dispatcher, Handler, lending_place, log
+from ._errors import CallFailed, Error, error
 from ._life import Life, Part, running_loop
 from ._object import Object, hints_of, is_snapshot, key, type_of
 from ._origins import origin
 from ._query import Objects, Source
 from ._rules import get_same, life_of
-from ._space import Space
+from ._space import Space, shard_of_method
 from ._values import Codec, Reader, codec_of
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Change, Watch
@@ -95,7 +95,8 @@ class ShardFunction(Generic[P, R]):
     def __call__(self, *arguments: P.args, **named: P.kwargs) -> R:
         if self._is_async and running_loop():
             raise error("bad_call", f"this would block the loop that must run it; use await {self._name}.acall(...)")
-        return wait(self._call(*arguments, **named))
+        with lending_place():
+            return wait(self._call(*arguments, **named))
 
     async def acall(self, *arguments: P.args, **named: P.kwargs) -> R:
         """The call for asyncio."""
@@ -154,7 +155,7 @@ class _RemoteMethod:
                     found, arguments = wait(find(here, key, sent))
                     outcome = self._success(code(found, **arguments))
             except Exception as failure:  # noqa: BLE001
-                outcome = _failure(failure)
+                outcome = _failure(failure, for_older=for_older)
             try:
                 return wait(answer(here, outcome))
             except Error as failure:
@@ -166,7 +167,7 @@ class _RemoteMethod:
                     found, arguments = await await_(find(here, key, sent))
                     outcome = self._success(await code(found, **arguments))
             except Exception as failure:  # noqa: BLE001
-                outcome = _failure(failure)
+                outcome = _failure(failure, for_older=for_older)
             try:
                 return await await_(answer(here, outcome))
             except Error as failure:
@@ -186,6 +187,9 @@ class _RemoteMethod:
         else:
             outcome, token, is_spread = _decoded(_ANSWER, answer)
             self._sharded._note_change((yield from self._sharded._scope()), key(of), token, is_spread)
+        if outcome.startswith(b"y"):
+            described, code, reason = _decoded(_RAISED, outcome)
+            raise _raised.rebuild(described, error(code, reason))
         if outcome.startswith(b"s"):
             raise error(*_decoded(_FAILURE, outcome))
         return next(iter(_decoded(self._result, outcome[1:])), None)
@@ -197,20 +201,25 @@ class _RemoteMethod:
         return dict(zip(self._arguments, _decoded(list(self._arguments.values()), data), strict=True))
 
 
-def _failure(raised: Exception) -> bytes:
-    if isinstance(raised, Error):
-        return _encoded(_FAILURE, [raised.code or "call_failed", str(raised)])
+def _failure(raised: Exception, *, for_older: bool) -> bytes:
+    if isinstance(raised, Error) and raised.code and not isinstance(raised, CallFailed):
+        return _encoded(_FAILURE, [raised.code, str(raised)])
     log.debug("a method has failed", exc_info=raised)
-    reason = f"{type(raised).__name__}: {raised}"[:1000].encode(errors="replace").decode()
-    return _encoded(_FAILURE, ["call_failed", f"{reason}: the method has failed at the holder of its shard"])
+    named = f"{type(raised).__name__}: {raised}"[:1000].encode(errors="replace").decode()
+    reason = str(raised) if isinstance(raised, Error) else f"{named}: the method has failed at the holder of its shard"
+    if for_older:
+        return _encoded(_FAILURE, ["call_failed", reason])
+    return _encoded(_RAISED, [_raised.describe(raised), "call_failed", reason])
 
 
 def _unsaved(raised: Error, *, for_older: bool) -> bytes:
-    return _failure(raised) if for_older else _encoded(_ANSWER, [_failure(raised), "", True])
+    outcome = _failure(raised, for_older=for_older)
+    return outcome if for_older else _encoded(_ANSWER, [outcome, "", True])
 
 
 _VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD, inspect.Parameter.POSITIONAL_ONLY)
 _FAILURE = [codec_of(str)] * 2  # the code and the text
+_RAISED = [codec_of(bytes), *_FAILURE]  # and before them, an exception of the program
 _CALL = [codec_of(str), codec_of(bytes)]  # the life and the arguments
 _ANSWER = [codec_of(bytes), codec_of(str), codec_of(bool)]  # the outcome, the token, and whether all holders have it
 
@@ -224,19 +233,23 @@ def method(code: F) -> F:
     remotes: dict[type, _RemoteMethod] = {}
 
     def stored(of: Object) -> Steps[Object]:
-        return get_same(type(of), origin(of)[0], key(of), life_of(of))
+        return get_same(type(of), shard_of_method(type(of), key(of)) or origin(of)[0], key(of), life_of(of))
+
+    def remote_for(of: Object) -> _RemoteMethod | None:
+        return None if shard_of_method(type(of), key(of)) else remotes.get(type(of))
 
     def plain(self: Object, *arguments: object, **named: object) -> Any:
         if not is_snapshot(self):
             return code(self, *arguments, **named)
-        if remote := remotes.get(type(self)):
-            return wait(remote.call(self, arguments, named))
+        if remote := remote_for(self):
+            with lending_place():
+                return wait(remote.call(self, arguments, named))
         return code(wait(stored(self)), *arguments, **named)
 
     async def coroutine(self: Object, *arguments: object, **named: object) -> Any:
         if not is_snapshot(self):
             return await code(self, *arguments, **named)
-        if remote := remotes.get(type(self)):
+        if remote := remote_for(self):
             return await await_(remote.call(self, arguments, named))
         return await code(await await_(stored(self)), *arguments, **named)
 
@@ -283,6 +296,9 @@ class Sharded:
 
     def _note_change(self, scope: _native.Sharded, key: str, token: str, is_spread: bool) -> None:
         self._part.life.shard_changes.add(scope, key, token, is_spread)
+
+    def _shard_name(self, key: str) -> str:
+        return "{}#{}".format(*self._part.now().place_of(key))
 
     def _scope(self) -> Steps[_native.Sharded]:
         return self._part.get()

@@ -1,6 +1,7 @@
 """Spaces: where objects live."""
 
 import contextlib
+import dataclasses
 from collections.abc import Iterable, Iterator
 from contextvars import ContextVar
 from typing import Any, TypeVar, overload
@@ -22,7 +23,37 @@ T = TypeVar("T", bound=Object)
 _NO_KEYS = (str, type(Object))  # slips in place of the keys of open_many
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
 _SHARD_TOKENS_MAX = 32
-_shard_of_method: ContextVar["Space | None"] = ContextVar("dunlin.shard", default=None)
+
+
+@dataclasses.dataclass
+class _Method:
+    """One call of a method at a holder."""
+
+    shard: _native.Space
+    atomic: Atomic | None = None
+    has_ended: bool = False  # a task that it has begun may live on
+
+    def is_in_atomic(self) -> bool:
+        return self.atomic is not None and self.atomic._open is not None
+
+
+_method: ContextVar[_Method | None] = ContextVar("dunlin.method", default=None)
+
+
+def shard_of_method(cls: type[Object], key: object, *, needs_atomic: bool = True) -> _native.Space | None:
+    """The shard of the running method, if the object is in it. Outside of an atomic, calls give snapshots as usual."""
+    method = _method.get()
+    if not (method and cls._dunlin_sharded and isinstance(key, str)) or method.has_ended:
+        return None
+    if needs_atomic and not method.is_in_atomic():
+        return None
+    if cls._dunlin_sharded._shard_name(key) != method.shard.name():
+        raise error(
+            "bad_call",
+            f"{cls.__name__} {key!r:.80} is in another shard than the object of this method; give both keys the same "
+            "part in braces, as in 'ada' and '{ada}/cart', or use get() and a method of it, outside of an atomic",
+        )
+    return method.shard
 
 
 class Space:
@@ -131,22 +162,25 @@ class Space:
 
     def atomic(self) -> Atomic:
         """For a with statement. Inside, you may open objects, but not wait for anything else."""
-        of, shard = self._of, _shard_of_method.get()
+        of, method = self._of, _method.get()
         space = of.native if isinstance(of, Part) and of.life.node else self._now()
-        if shard and space.name() == "main":  # so a method is the same with shards and without
-            space = shard._now()
+        if method and space.name() == "main":  # so a method is the same with shards and without
+            space = method.shard
         if not space.is_synced():  # open() cannot wait for the cluster inside
             wait(only(space.sync()))
-        return Atomic(space)
+        atomic = Atomic(space)
+        if method and space is method.shard and not method.is_in_atomic():
+            method.atomic = atomic
+        return atomic
 
     def receipt(self) -> Receipt:
         """Stands for all changes that this process has made in the space so far.
 
         That of a node also covers the classes that name a sharded space.
         """
-        of, shard, space = self._of, _shard_of_method.get(), self._now()
-        if isinstance(of, Part) and (shard or of.life.shard_changes) and space.name() == "main":
-            return ReceiptWithShards(space.seal(), shard._now().seal() if shard else None, of.life.shard_changes)
+        of, method, space = self._of, _method.get(), self._now()
+        if isinstance(of, Part) and (method or of.life.shard_changes) and space.name() == "main":
+            return ReceiptWithShards(space.seal(), method.shard.seal() if method else None, of.life.shard_changes)
         return Receipt(space.seal())
 
     @typed
@@ -196,11 +230,12 @@ class Space:
 
     @contextlib.contextmanager
     def _as_shard_of_method(self) -> Iterator[None]:
-        before = _shard_of_method.set(self)
+        before = _method.set(method := _Method(self._now()))
         try:
             yield
         finally:
-            _shard_of_method.reset(before)
+            method.has_ended = True
+            _method.reset(before)
 
     def _is_elsewhere(self, cls: type[Object]) -> bool:
         """A shard itself is no Part."""
@@ -214,14 +249,16 @@ class Space:
                 "and change it with update() or in a method that has @dunlin.method",
             )
 
-    def _scope(self, cls: type[Object]) -> Steps[_rules.Scope]:
+    def _scope(self, cls: type[Object], key: object = None) -> Steps[_rules.Scope]:
         type_of(cls)  # refuses what is no class of objects
+        if cls._dunlin_sharded and (shard := shard_of_method(cls, key)):
+            return shard
         scope: _rules.Scope = yield from (cls._dunlin_sharded._scope() if self._is_elsewhere(cls) else self._get())
         return scope
 
     def _scope_of(self, of: Object, call: str) -> Steps[_rules.Scope]:
         require_object(of, call)
-        scope = yield from self._scope(type(of))
+        scope = yield from self._scope(type(of), of._field.key() if of._dunlin_sharded else None)
         came_from = origin(of)[0]
         if isinstance(scope, _native.Space) and came_from not in (scope, None):
             is_same = isinstance(came_from, _native.Space) and came_from.name() == scope.name()
@@ -230,7 +267,7 @@ class Space:
         return scope
 
     def _create(self, cls: type[T], key: str | None, fields: dict[str, object]) -> Steps[T]:
-        return (yield from _rules.create(cls, (yield from self._scope(cls)), key, fields))
+        return (yield from _rules.create(cls, (yield from self._scope(cls, key)), key, fields))
 
     def _find(self, what: type[T] | Ref[T], key: str | None, unique: dict[str, object]) -> Steps[T]:
         if what is None:
@@ -239,7 +276,7 @@ class Space:
             raise TypeError(f"get() of {what!r} got a Ref[{key.target().__name__}]")
         cls: type[T] = what.target() if isinstance(what, Ref) else what
         key = str(what) if isinstance(what, Ref) else key
-        return (yield from _rules.get(cls, (yield from self._scope(cls)), key, unique))
+        return (yield from _rules.get(cls, (yield from self._scope(cls, key)), key, unique))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         return (yield from _rules.update(of, (yield from self._scope_of(of, "update")), fields))
@@ -300,10 +337,14 @@ class Space:
 
     def _open_together(self, cls: type[T], keys: list[str]) -> Steps[list[T]]:
         kind = type_of(cls)
-        self._refuse_sharded(cls)
         for key in keys:
             require(key, str)
             key.encode()  # names a lone surrogate
+        shards = [shard_of_method(cls, key, needs_atomic=False) for key in keys] if self._is_elsewhere(cls) else []
+        if shard := next(iter(shards), None):
+            here = Space(shard)
+            return (yield from here._open_missing(cls, *here._local_many(cls, keys)))
+        self._refuse_sharded(cls)
         space = yield from self._get()
         opened = []
         for load in [space.open(kind, key) for key in keys]:  # all begin before the first is awaited
