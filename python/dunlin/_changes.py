@@ -12,6 +12,7 @@ from ._dispatcher import log
 from ._errors import error
 from ._forms import CounterForm, TextForm
 from ._object import Object, classes, declare_followers, type_of
+from ._values import codec_of, converts
 from ._waiting import Steps, wait
 
 _SPACE = "dunlin.space"  # in the file of check_classes(), it stands among the fields of a sharded class
@@ -92,6 +93,17 @@ def _moved(cls: type[Object], before: str) -> str:
     )
 
 
+def _misread(cls: type[Object]) -> list[str]:
+    """A line for each field whose `was` gives wrong values."""
+    return [
+        f"'{cls.__name__}.{name}' reads wrong values, because its type in was= cannot be converted to the present one. "
+        "Give it a function with convert=. If that is refused, keep the old field and add one with a new name"
+        for name, declared in cls._dunlin_declared.items()
+        if not declared.convert
+        and not all(converts(old, cls._forms[name].codec or codec_of(str)) for old in declared.earlier())
+    ]
+
+
 def _count(space: _native.Space, name: str) -> Steps[int]:
     """A query would declare the class there, and cascades would then take the old objects for living parents."""
     count: int = yield space.count_stored(name)
@@ -108,6 +120,8 @@ def look_at_stored(node: _native.Node) -> None:
             declare_followers(cls, space)
         if cls and cls._dunlin_sharded and not space.lacks_data() and wait(_count(space, name)):
             log.warning("%s", _moved(cls, "main"))
+        for line in _misread(cls) if cls else ():
+            log.warning("%s", line)
     for one in _hidden(stored, known):
         if one.successor and (one.field or all(cls._name != one.of for cls in classes)):
             log.warning("%s", one.text(known))
@@ -126,7 +140,7 @@ log.addFilter(_reword)
 
 
 def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: bool = False) -> None:
-    """For a test. Raises BadType if the classes would hide values that were stored with the fields in this file.
+    """For a test. Raises BadType if the classes would hide or misread values of the fields in this file.
 
     Otherwise it adds their fields to the file, which you commit. With `accept`, the file forgets what is hidden.
     """
@@ -139,6 +153,7 @@ def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: 
     fields = json.loads(_native.fields_json(types, before))
     lines, noted = [one.text(known) for one in hidden], json.loads(before)
     for name, cls in known.items():
+        lines += _misread(cls)
         [space] = noted.get(name, {}).get(_SPACE, ["main"])
         if name in noted and space != _space_of(cls):
             lines.append(_moved(cls, space))

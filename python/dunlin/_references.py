@@ -3,7 +3,9 @@
 import importlib
 import sys
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, NoReturn, Self, TypeVar
+from uuid import UUID
 
+from ._caller import warn
 from ._plain import Marked
 
 T_co = TypeVar("T_co", covariant=True)
@@ -35,6 +37,8 @@ class Ref(Marked, str, Generic[T_co]):
         """It equals its key, and its object."""
         if isinstance(other, str):
             return str.__eq__(self, other)
+        if isinstance(other, UUID | int) and str.__eq__(self, str(other)):
+            warn(f"a Ref is a string, so it differs from this {type(other).__name__}; compare it with str(...) of that")
         return isinstance(other, self.target()) and str.__eq__(self, key_of(other))
 
     def __ne__(self, other: object) -> bool:

@@ -570,6 +570,26 @@ def inside_optional(codec: Codec) -> Codec | None:
     return codec.of if isinstance(codec, _Optional) else None
 
 
+def _family(codec: Codec) -> str:
+    if isinstance(codec, _Tuple):
+        return f"tuple {codec.of.kind} {_family(inside_optional(codec.of) or codec.of)}"
+    special = {_Time: "time", _Date: "date", _TimeSpan: "span", _Json: "json", _Model: "json", _Struct: "struct"}
+    return special.get(type(codec)) or {"s": "text", "b": "bool", "y": "bytes"}.get(codec.kind, "number")
+
+
+def converts(old: Codec, new: Codec) -> bool:
+    """False if even the values that fit the new type would read as others. The node sees only how they are stored."""
+    old_inner, new_inner = inside_optional(old), inside_optional(new)
+    if old_inner and new_inner and old_inner.kind != new_inner.kind:
+        return False
+    before, after = _family(old_inner or old), _family(new_inner or new)
+    if after in ("text", "json"):
+        return before not in ("time", "date", "span")
+    if before in ("text", "json"):
+        return after not in ("date", "span", "bytes")
+    return before == after or (before, after) == ("date", "time")
+
+
 def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
     origin, arguments = typing.get_origin(annotation), typing.get_args(annotation)
     if annotation in outer:

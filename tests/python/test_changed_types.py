@@ -1,0 +1,64 @@
+"""A changed type gives the right value in reads and queries, or check_classes fails."""
+
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
+from uuid import UUID
+
+import dunlin
+import pytest
+
+DAY, MIDNIGHT, ID = date(2020, 1, 2), datetime(2020, 1, 2, tzinfo=UTC), UUID(int=7)
+CHANGES = [  # the old type and value, the new type and value
+    (int, 5, str, "5"),
+    (int, 5, Decimal | None, 5),
+    (int, 5, dunlin.Counter, 5),
+    (int, 1, bool, True),
+    (int, 1577923200, datetime, MIDNIGHT),
+    (int, 60, timedelta, timedelta(minutes=1)),
+    (int | None, 5, str, "5"),
+    (int | None, 5, str | None, "5"),
+    (float, 2.5, Decimal, Decimal("2.5")),
+    (float | None, 2.5, Decimal | None, Decimal("2.5")),
+    (bool, True, int, 1),
+    (bool, True, dunlin.Counter, 1),
+    (str, "5", int, 5),
+    (str, "a", bytes, b"a"),
+    (str, str(ID), UUID, ID),
+    (str, "2020-01-02", date, DAY),
+    (str, "2020-01-02T00:00:00Z", datetime, MIDNIGHT),
+    (date, DAY, datetime, MIDNIGHT),
+    (date, DAY, str, "2020-01-02"),
+    (datetime, MIDNIGHT.replace(hour=5), date, DAY),
+    (tuple[int, ...], (1,), tuple[str, ...], ("1",)),
+]
+
+
+def with_field(hint, **how):
+    return type("Changing", (dunlin.Object,), {"__annotations__": {"f": hint}, "f": dunlin.field(**how)})
+
+
+@pytest.mark.filterwarnings("ignore:.*was stored with another type")
+@pytest.mark.parametrize(("old", "stored", "new", "meant"), CHANGES)
+def test_the_check_fails_exactly_if_a_value_would_be_wrong(old, stored, new, meant):
+    before, after = with_field(old), with_field(new, was=old)
+    with dunlin.Node(data="state") as node:
+        node.create(before, "k", f=stored)
+    with dunlin.Node(data="state") as node:
+        is_right = node.get(after, "k").f == meant and node.all(after).scan().where(f=meant).count() == 1
+    dunlin.check_classes("fields.json", before)
+    if is_right:
+        dunlin.check_classes("fields.json", after)
+    else:
+        with pytest.raises(dunlin.BadType, match="'Changing.f' reads wrong values"):
+            dunlin.check_classes("fields.json", after)
+
+
+def test_a_scan_refuses_a_field_that_python_converts(node):
+    with pytest.raises(dunlin.BadCall, match="cannot call convert="):
+        node.all(with_field(int, was=str, convert=len)).scan().where(f=1)
+
+
+def test_a_reference_does_not_differ_from_its_uuid_in_silence(node):
+    made = node.create(with_field(int), f=1)
+    with pytest.warns(UserWarning, match="compare it with str"):
+        assert dunlin.ref(made) != UUID(dunlin.key(made))
