@@ -155,6 +155,10 @@ void group::step_consensus() {
     if (rounds_.take_own_answer()) votes_.count(votes_.own_vote(now()));
     votes_.own_state_is(host_.plan, host_.file.can_save());
     votes_.step(now());
+    // The leader may stop before a node that has just started has a link to it.
+    if (auto const& leader = greatest_term().run.node;
+        votes_.is() == consensus::role::following && leader != self() && !peer_of(leader))
+        votes_.asked_by(leader, false, now());
     if (votes_.own_vote(now()).is_ready) host_.file.mark_sound(true);
     if (auto const since = host_.calls.waits_since(); since && now() >= *since + long_wait) votes_.probe(now());
     for (auto& [to, answer] : rounds_.take_due(flags_of(votes_.own_vote(now())))) send(to, std::move(answer));

@@ -232,7 +232,10 @@ void replication::become_whole(actions& out) {
 
 bool replication::has_whole_source() {
     seeks_whole_peer_ = std::ranges::none_of(peers_, [](peer const& p) { return p.is_whole && !p.apart; });
-    return !seeks_whole_peer_ && is_level();
+    // The link to a dead peer stays for minutes.
+    bool const has_waited = now_ >= first_peer_ + std::chrono::seconds(2);
+    return !seeks_whole_peer_ && !source_ &&
+           std::ranges::all_of(peers_, [&](peer const& p) { return p.heard ? !lacks(p) : has_waited; });
 }
 
 } // namespace dunlin

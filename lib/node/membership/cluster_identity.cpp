@@ -91,7 +91,7 @@ bool cluster_identity::may_adopt(met_node const& other, affiliation const& own, 
 }
 
 bool cluster_identity::accepts(met_node const& other, affiliation const& theirs) {
-    if (!roster_.was_read() && !file_.began_empty()) return false; // the roster dials again
+    if (!roster_.was_read() && !file_.began_empty()) return theirs.knows; // otherwise the roster dials again
     auto const own = towards(other);
     if (!belong_together(own, theirs)) {
         if (own_identity()) report(other);
