@@ -114,6 +114,7 @@ nav:
           - Import and export: docs/import.md
           - docs/operating_shards.md
           - docs/deploy.md
+          - docs/disposable.md
           - docs/upgrading.md
           - docs/capacity.md
       - Finding a problem:

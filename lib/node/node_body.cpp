@@ -1,5 +1,6 @@
 #include "node_body.hpp"
 #include "../backup/node_backup.hpp"
+#include "../decide/decider.hpp"
 #include "../leave/leave.hpp"
 #include "../purge/node_purge.hpp"
 #include "../repair/repair.hpp"
@@ -168,6 +169,26 @@ static std::string lost_at_stop(boost::system::error_code why, std::string const
            " before the next start";
 }
 
+/// Each new leader counts leases from its election. So in a quick rollout, that of a crashed member would never end.
+static bool must_outlast_lease(node_body const& node) {
+    auto const* const links = node.members.links();
+    if (!links || !node.context.settings.disposable() || !node.context.state.is(node_stage::running)) return false;
+    auto const since = node.context.seams.clock.wall_now() - deciding::decider::lease_time - std::chrono::seconds(2);
+    auto const has_just_crashed = [&, stopped = links->departures.stopped()](node_id const& n) {
+        return !stopped.contains(n) && links->departures.was_heard_since(n, since);
+    };
+    return std::ranges::any_of(node.members.view().absent, has_just_crashed) &&
+           node.decisions.figures().value_or(decision_stats()).decider == node.file.id();
+}
+
+/// Returns true if a job or periodic work is running.
+static bool announce_stop(node_body& node) {
+    bool const has_duties = node.decisions.begin_stop();
+    if (node.members.links() && node.context.state.is(node_stage::running))
+        node.members.links()->health.announce_stop();
+    return has_duties;
+}
+
 void node_body::stop(done_handler handler) {
     thread_check::scope const inside(*context.threads);
     auto& state = context.state;
@@ -182,8 +203,8 @@ void node_body::stop(done_handler handler) {
         context.tasks.interrupt(); // ends a start, a backup, a purge, a repair and a removal
         context.tasks.spawn(shut_down(may_have_changes));
     };
-    bool const has_duties = decisions.begin_stop();
-    if (members.links() && state.is(node_stage::running)) members.links()->health.announce_stop();
+    if (must_outlast_lease(*this)) return context.tasks.spawn(end_service(false), context.guarded(go_on));
+    bool const has_duties = announce_stop(*this);
     if (!has_duties && !leave.has_work_at_stop() && !(sharded_ && sharded_->must_hand_over())) return go_on({});
     context.tasks.spawn(end_service(has_duties), context.guarded(go_on));
 }
@@ -193,7 +214,9 @@ awaitable<void> node_body::end_service(bool has_duties) {
     using namespace std::chrono_literals;
     // Most platforms kill a program 30 s after they have told it to stop.
     auto const deadline = context.now() + std::max<std::chrono::nanoseconds>(20s, context.settings.stop_grace());
-    if (has_duties) co_await decisions.end_duties();
+    for (auto const until = context.now() + 7s; must_outlast_lease(*this) && context.now() < until;)
+        co_await context.tasks.sleep(50ms);
+    if (announce_stop(*this) || has_duties) co_await decisions.end_duties();
     if (leave.has_work_at_stop()) {
         co_await decisions.release_names();
         co_await leave.before_stop(std::max<std::chrono::nanoseconds>(deadline, context.now() + 5s));

@@ -243,6 +243,21 @@ TEST(disposable_machines, take_the_vote_of_a_lost_one_before_the_next_is_lost) {
     c.expect_everything();
 }
 
+TEST(disposable_machines, free_the_names_of_a_lost_one_while_each_leader_is_replaced) {
+    platform c(seed(23), disposable, shards(2, 3));
+    c.install(3);
+    auto const lost = own(c, 2, "billing");
+    c.kill(2);
+    std::erase(c.live, 2);
+    for (auto const until = c.time().now() + 10s; c.time().now() < until;) {
+        c.start(1);
+        auto const leader = figures(c, c.live.front()).decider;
+        for (auto const i : numbers(c.live))
+            if (c.node(i).id() == leader) c.retire({i});
+    }
+    EXPECT_FALSE(try_own(c, c.live.back(), "billing", 1s).first);
+}
+
 TEST(disposable_machines, that_were_cut_off_say_what_they_lose) {
     platform c(seed(13), disposable, shards(2, 3));
     c.install(3);
