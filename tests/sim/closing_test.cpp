@@ -188,7 +188,12 @@ TEST(closing, asks_a_new_node_that_only_one_member_has_met) {
         c.crash(1);
         c.heal();
         c.partition({0, 1, 2}, {3});
-        change(c, 3, "alice", one_more, true);
+        try {
+            change(c, 3, "alice", one_more, true);
+        } catch (boost::system::system_error const&) { // it has heard of data, but has not got them
+            ASSERT_TRUE(met < 50ms && c.node(3).space("main").body()->gossip().lacks_first_state());
+            continue;
+        }
         c.restart(1);
         for (int k = 0; k < 40; ++k) {
             change(c, 0, "alice", one_more, true);
@@ -355,8 +360,12 @@ void live_for_months(std::uint64_t s, int steps) {
         if (!c.running(i)) {
             if (what < 12) c.restart(i);
         } else if (what < 9) {
-            change_some_player(c, i, chance);
-            ++sum;
+            try {
+                change_some_player(c, i, chance);
+                ++sum;
+            } catch (boost::system::system_error const&) { // all peers of a new node may fail before it has their data
+                if (k > 10 || !c.node(i).space("main").body()->gossip().lacks_first_state()) throw;
+            }
         } else if (what < 14)
             c.renew(i);
         else if (what == 14)
