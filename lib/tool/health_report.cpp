@@ -59,7 +59,8 @@ void add_replaced_members(problem_list& out, node_body& node) {
     auto const began = context.seams.clock.wall_now() -
                        std::chrono::ceil<std::chrono::milliseconds>(context.now() - context.started_at);
     auto away = node.members.view().absent;
-    std::erase_if(away, [&](node_id const& n) { return links.roster.disposable().contains(n); });
+    std::erase_if(
+        away, [&](node_id const& n) { return !node.members.is_member(n) || links.roster.disposable().contains(n); });
     auto stopped = links.departures.stopped();
     std::erase_if(stopped, [&](node_id const& n) { return !away.contains(n); });
     auto const is_replaced = [&, displaced = links.roster.displaced()](node_id const& n) {

@@ -376,6 +376,16 @@ void node_roster::write(known_peer const& who, bool member) {
         if (e->address.value() != address) e->address = address;
         if (member && !e->member) e->member = true;
     };
+    // A script may end at any moment, and erases what it has seen of itself. So it must see both objects, or none.
+    if (who.node != file_.id() && who.kinds && who.addresses.empty()) {
+        auto const write_both = [in = roster_space_, key, fill_in, kinds = who.kinds](ref<reader_entry> const& reader) {
+            change_object<roster_entry>(in, key, [=](ref<roster_entry> const& e) {
+                reader->kinds = kinds;
+                fill_in(e);
+            });
+        };
+        return change_object<reader_entry>(roster_space_, key, write_both);
+    }
     auto steps = change_step<roster_entry>(roster_space_, key, fill_in, {});
     if (who.node == file_.id() && has_new_place()) {
         auto const name_place = [disk = node_.settings.disk(), zone = node_.settings.zone(),
@@ -404,6 +414,8 @@ void node_roster::leave() {
     roster_observer_.reset();
     auto& space = *roster_space_;
     if (node_.has_file() || space.stopped() || space.overloaded()) return;
+    auto* const listed = space.find(space.type_of(struct_of<roster_entry>(), true), hex_of(file_.id()));
+    if (!listed || !listed->live()) return; // it may be on its way
     for (auto const type :
          {struct_of<roster_entry>, struct_of<reader_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>})
         if (auto o = space.find(space.type_of(type(), true), hex_of(file_.id())); o && o->live())
