@@ -22,7 +22,7 @@
 //             unless the index is in memory.
 // Bounds      A page has 100 rows if you set no limit. ranking::has_more() says whether more follow.
 // Errors      Without a data file, a query fails with memory_full if the indexes need more than half of the memory.
-// Shards      In a sharded space, a query merges the rows of all shards. There are no ranks there, and no local().
+// Shards      In a sharded space, a query merges the rows of all shards. local() and rank() give nothing there.
 // Threads     Use it on the executor of the space.
 #pragma once
 #include "../crdt/indexed.hpp"

@@ -22,7 +22,7 @@ struct electorate {
     node_set candidates; // the members that can vote, because they listen and have a release that knows decisions
     std::size_t voters = 3;
     std::map<node_id, std::string> disks{}, zones{}; // of the nodes that name one
-    node_set displaced{};                            // members that are away, and whose address another member has
+    node_set displaced{};                            // members that are away, and will probably not return
     node_set stopped{};                              // members that are stopping, or have stopped in order
     bool is_restored = false;                        // the cluster has begun from a backup
 

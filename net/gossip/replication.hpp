@@ -413,7 +413,7 @@ public:
     /// bring nearly all entries there, so from now on digests, announcements and reports of the disk are rare.
     void become_whole(actions& out);
     bool is_whole() const { return is_whole_; }
-    /// True if this node is level with its peers, and one of them is whole. While none is, it keeps asking them.
+    /// True if this node is level with the peers that answer, and one is whole. While none is, it keeps asking.
     bool has_whole_source();
     /// True if each peer announces its new heads to all others.
     bool hears_all_heads() const { return peers_.size() <= bounds_.heads_fanout; }

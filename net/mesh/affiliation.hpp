@@ -16,7 +16,7 @@ struct affiliation {
     std::uint64_t cluster = 0;   // the identity of its cluster; 0 if it has none yet
     std::uint64_t peer_name = 0; // a hash of the first host name among its join addresses, or 0
     bool knows = false;          // the other is in its roster, or an operator has joined the two
-    bool names = false;          // one of its join addresses leads to the other
+    bool names = false;          // one of its join addresses leads to the other, or it is alone and has none
     bool newly_names = false;    // and that address has never led to a member of its own cluster
     bool is_established = false; // its cluster has several disks, and decisions
     bool is_blank = false;       // it has just begun empty and alone, as a member does that has lost its disk
