@@ -161,6 +161,7 @@ dunlin_batches(dunlin_lib
   "space=lib/space/"
   "store=lib/store/"
   "calls=lib/(call/|rules/|[^/]+$)"
+  "write=lib/write/"
   "shards=lib/(shards|service)/"
   "node=lib/(node/[a-z]+|figures)/"
   "decisions=lib/(decide|jobs)/"
@@ -192,7 +193,7 @@ if(TARGET CLI11::CLI11)
   target_link_libraries(dunlin_table PRIVATE dunlin_lib dunlin_warnings)
   dunlin_ahead(dunlin_table)
   dunlin_program(dunlin ${cli} $<TARGET_OBJECTS:dunlin_table>)
-  target_link_libraries(dunlin PRIVATE CLI11::CLI11)
+  target_link_libraries(dunlin PRIVATE CLI11::CLI11 ${sqlite})
   if(TARGET OpenSSL::SSL) # for `dunlin serve`
     target_link_libraries(dunlin PRIVATE dunlin_gateway)
   else()

@@ -71,6 +71,7 @@ nav:
           - docs/shop.md
   - Tasks:
       - docs/install.md
+      - docs/schema.md
       - Python:
           - Basics: docs/python.md
           - Create, get and erase: docs/python_objects.md

@@ -17,7 +17,7 @@ using dunlin::field_shape;
 class exporter {
     call const& call_;
     std::ostream& out_;
-    bool const is_csv_;
+    bool const is_csv_, has_snapshots_ = call_.option("--format") == "snapshots";
     std::string const space_ = call_.option("--space", is_csv_ ? "main" : ""), type_ = call_.option("--type");
     std::vector<field_shape> columns_; // of a CSV file
     std::uint64_t written_ = 0;
@@ -38,7 +38,9 @@ class exporter {
 
     void write(stored_object& o) {
         ++written_;
-        write(is_csv_ ? csv_line(o.key, columns_, o.value) : exported_line(o.name, o));
+        write(is_csv_          ? csv_line(o.key, columns_, o.value)
+              : has_snapshots_ ? snapshot_line(o)
+                               : exported_line(o.name, o));
     }
 
 public:
@@ -78,7 +80,7 @@ public:
 
 int export_objects(call const& c) {
     auto const& path = c.words[1];
-    auto const format = c.choice("--format", {"jsonl", "csv"});
+    auto const format = c.choice("--format", {"jsonl", "csv", "snapshots"});
     bool const is_csv = format.empty() ? path.ends_with(".csv") || path.ends_with(".CSV") : format == "csv";
     if (is_csv && !c.has("--type")) throw wrong_arguments{"a CSV file has one type; name it with --type"};
     catch_interrupts();

@@ -1,6 +1,7 @@
 #include "fields.hpp"
 #include "table/dates.hpp"
 #include <boost/json.hpp>
+#include <dunlin/crdt/type/description.hpp>
 
 namespace cli {
 
@@ -14,6 +15,9 @@ dunlin::struct_shapes ask_fields(connection& node, std::string const& space, std
                 {std::string(f.at("name").as_string()), std::string(f.at("kind").as_string()), f.at("time").as_bool()});
             if (auto const* const inner = f.as_object().if_contains("inner"))
                 of_struct.back().inner = inner->as_string().at(0);
+            if (auto const* const text = f.as_object().if_contains("description"))
+                of_struct.back().described = dunlin::read_description(text->as_string());
+            if (auto const* const key = f.as_object().if_contains("key")) of_struct.back().key = key->as_string();
             of_struct.back().has_times = f.as_object().contains("times");
             of_struct.back().is_unique = f.as_object().contains("unique");
             if (auto const* const was = f.as_object().if_contains("was")) of_struct.back().was = was->as_string();
@@ -22,6 +26,10 @@ dunlin::struct_shapes ask_fields(connection& node, std::string const& space, std
         }
     }
     return all;
+}
+
+std::string normalized_key(std::vector<dunlin::field_shape> const& fields, std::string const& key) {
+    return fields.empty() || fields[0].key.empty() ? key : dunlin::logical_type{fields[0].key, 's'}.normalized_key(key);
 }
 
 boost::json::value with_date(dunlin::field_shape const& field, boost::json::value value) {

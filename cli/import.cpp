@@ -1,6 +1,7 @@
 // Import: creates the objects of a file at one node. It reads the file twice: first the node checks all rows, and only
 // then it writes them.
 #include "copy.hpp"
+#include "database_rows.hpp"
 #include "fields.hpp"
 #include "table/cells.hpp"
 #include "table/dates.hpp"
@@ -9,6 +10,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/crdt/type/description.hpp>
 #include <dunlin/net/explain.hpp>
 #include <fstream>
 #include <iconv.h>
@@ -33,6 +35,7 @@ file_hints hints_in(call const& c) {
     hints.separator = separators[c.choice("--separator", {"comma", "semicolon", "tab", "bar"})];
     std::map<std::string, std::int64_t> units{{"s", 1'000'000'000}, {"ms", 1'000'000}, {"us", 1000}, {"ns", 1}};
     hints.spelling.epoch_unit = units[c.choice("--epoch", {"s", "ms", "us", "ns"})];
+    hints.spelling.duration_unit = units[c.choice("--durations", {"s", "ms", "us", "ns"})];
     hints.spelling.rounds = c.has("--round");
     std::istringstream columns(c.option("--columns"));
     for (std::string name; std::getline(columns, name, ',');) hints.columns.push_back(name);
@@ -78,10 +81,54 @@ void copy_as_utf8(std::istream& in, std::string const& to) {
     if (!out.flush()) throw std::runtime_error("there is no room for a copy of the input in TMPDIR");
 }
 
+using first_places = boost::unordered_flat_map<dunlin::octets<16>, place>; // by the hash of a key, or of a unique value
+
+/// The same text for all forms of one value. A row without a value gets the default. Empty if there is none.
+std::string unique_text(dunlin::field_shape const& f, json::value const* v) {
+    if (!v || v->is_null()) return f.described && !f.described->has_factory ? f.described->default_json : "";
+    if (*v == stored_null()) return {};
+    auto const* const either = v->is_object() ? v->get_object().if_contains("$either") : nullptr;
+    auto value = either && either->is_array() && !either->get_array().empty() ? either->at(0) : *v;
+    if (value.is_null()) return {};
+    if (f.described) value = f.described->value.normalized(std::move(value));
+    char const kind = f.inner ? f.inner : f.kind[1];
+    std::string problem;
+    if (auto const bytes = dunlin::value_from_json(kind, value, {}, problem))
+        dunlin::value_to_json(kind, *bytes, value);
+    return dunlin::json_text(value);
+}
+
+void require_once(row const& r, std::vector<dunlin::field_shape> const& fields, first_places& seen) {
+    auto const note = [&](std::string const& field, std::string const& value, std::string const& shown) {
+        auto const [first, is_new] =
+            seen.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + field + '\0' + value), r.at);
+        if (!is_new) throw bad_row(r.at, field, shown + " is also in " + first->second.text());
+    };
+    note("", r.key, "the key '" + r.key + "'");
+    for (auto const& f : fields)
+        if (auto const text = f.is_unique ? unique_text(f, r.value.if_contains(f.name)) : ""; !text.empty())
+            note(f.name, text, "the unique value " + (is_secret(f) ? dunlin::secret_text : text));
+}
+
+void show_plans(std::vector<table_plan> const& all) {
+    for (auto const& one : all) {
+        std::cerr << shown_text(one.table.name + " -> " + one.type) << ": " << one.table.rows << " rows\n";
+        for (auto const& link : one.links)
+            std::cerr << shown_text(link.table.name + " -> " + one.type + "." + link.field->name) << ": "
+                      << link.table.rows << " rows\n";
+        for (auto const& f : *one.fields)
+            if (f.name.find(':') == std::string::npos && !std::ranges::count(one.columns, &f) &&
+                !std::ranges::count(one.links, &f, &table_plan::link::field))
+                std::cerr << "  " << shown_text(one.type + "." + f.name) << " has no column, and stays empty\n";
+    }
+}
+
 class importer {
     static constexpr std::size_t rows_max = 500, bytes_max = 480 << 10; // a call to a shard has room for twice that
     connection node_;
     file_hints const hints_;
+    bool const is_verbatim_; // see lib/service/import.cpp
+    std::optional<database_rows> database_;
     std::map<std::pair<std::string, std::string>, std::vector<dunlin::field_shape>> fields_; // by space and type
     std::map<std::string, std::string> columns_;
     struct batch {
@@ -103,7 +150,8 @@ class importer {
 
     void send(std::pair<std::string, std::string> const& to, batch const& b, char const* how) {
         if (b.lines.empty()) return;
-        auto const answer = node_.json({"import", to.first, to.second, how, "[" + b.rows + "]"});
+        auto const answer =
+            node_.json({"import", to.first, to.second, how, (is_verbatim_ ? " [" : "[") + b.rows + "]"});
         if (auto const* const wrong = answer.as_object().if_contains("row")) {
             auto const field = plain_text(answer.at("field"));
             throw bad_row(b.lines.at(wrong->to_number<std::size_t>()),
@@ -131,29 +179,40 @@ class importer {
 public:
     std::map<std::string, std::uint64_t> counts;
 
-    importer(call const& c, file_hints hints) : node_(c.connect()), hints_(std::move(hints)) {}
+    importer(call const& c, file_hints hints, bool is_verbatim)
+        : node_(c.connect()), hints_(std::move(hints)), is_verbatim_(is_verbatim) {}
+
+    /// From now on, the rows come from this database.
+    std::vector<table_plan> const& open_database(call const& c, std::string const& path) {
+        database_hints hints{hints_, {}, {}};
+        for (auto [it, end] = c.options.equal_range("--as"); it != end; ++it) {
+            auto const sign = it->second.find('=');
+            if (sign == std::string::npos) throw wrong_arguments{"--as takes TABLE=TYPE, and got '" + it->second + "'"};
+            hints.names[it->second.substr(0, sign)] = it->second.substr(sign + 1);
+        }
+        std::vector spaces{hints_.space};
+        auto const sharded = c.has("--space") ? json::object() : node_.json({"sharded"}).as_object();
+        for (auto const& one : sharded) spaces.emplace_back(one.key());
+        for (auto const& space : spaces)
+            for (auto const& type : json::value_to<std::vector<std::string>>(node_.json({"types", space})))
+                if (!type.starts_with("dunlin")) hints.spaces[type] = space;
+        return database_.emplace(path, hints, std::bind_front(&importer::fields_of, this)).plans();
+    }
 
     void run(std::string const& file, char const* how) {
         bool const writes = how != std::string_view("check") && how != std::string_view("try");
         counts = {{"created", 0}, {"skipped", 0}, {"empty", 0}};
-        std::ifstream in(file, std::ios::binary);
-        auto const size = double(std::filesystem::file_size(file));
-        boost::unordered_flat_map<dunlin::octets<16>, place> lines; // by the hash of a key, or of a unique value
+        std::ifstream in;
+        if (!database_) in.open(file, std::ios::binary); // closing it would end the locks of SQLite
+        auto const size = double(database_ ? database_->size() : std::filesystem::file_size(file));
+        first_places lines;
         progress shown;
         auto const take = [&](row&& r) {
             shown.show(writes ? "importing" : "checking", double(r.bytes_read) / size);
-            auto const require_once = [&](std::string const& field, std::string const& what) {
-                auto const [first, is_new] =
-                    lines.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + field + '\0' + what), r.at);
-                if (!is_new) throw bad_row(r.at, field, what + " is also in " + first->second.text());
-            };
-            if (!writes) {
-                require_once("", "the key '" + r.key + "'");
-                for (auto const& f : fields_of(r.space, r.type))
-                    if (auto const* const v = f.is_unique ? r.value.if_contains(f.name) : nullptr;
-                        v && !v->is_null() && *v != stored_null())
-                        require_once(f.name, "the unique value " + dunlin::json_text(*v));
-            }
+            auto const& fields = fields_of(r.space, r.type);
+            if (!is_verbatim_) r.key = normalized_key(fields, r.key);
+            if (!writes) require_once(r, fields, lines);
+            if (database_ && !batches_.contains({r.space, r.type})) send_all(how); // parents come first
             auto values = dunlin::json_text(std::move(r.value));
             bool const is_large = values.size() > bytes_max;
             if (is_large) {
@@ -167,10 +226,8 @@ public:
                 send_all(how);
         };
         try {
-            read_rows(
-                in,
-                hints_, [this](auto const& space, auto const& type) -> auto const& { return fields_of(space, type); },
-                columns_, take);
+            database_ ? database_->read(take)
+                      : read_rows(in, hints_, std::bind_front(&importer::fields_of, this), columns_, take);
         } catch (bad_row const&) {
             if (!writes) send_all(how); // an earlier row may be wrong too
             throw;
@@ -185,13 +242,13 @@ std::uint64_t import_exported(call const& c, std::string const& file, char const
     hints.format = "jsonl";
     hints.space = "main";
     hints.escapes = "export";
-    importer reader(c, std::move(hints));
+    importer reader(c, std::move(hints), true);
     reader.run(file, how);
     return reader.counts["created"];
 }
 
 int import_objects(call const& c) {
-    importer reader(c, hints_in(c));
+    importer reader(c, hints_in(c), c.has("--unchecked"));
     auto const& path = c.words[1];
     catch_interrupts();
     // The copy cannot change between the check and the writing, and it can be read twice even if the input is a pipe.
@@ -200,11 +257,22 @@ int import_objects(call const& c) {
     std::ifstream file(path, std::ios::binary);
     if (path != "-" && (!file || std::filesystem::is_directory(path)))
         throw std::runtime_error("'" + path + "' cannot be read" + dunlin::path_problem(path, dunlin::file_use::read));
-    copy_as_utf8(path == "-" ? std::cin : file, copy);
+    bool const is_sqlite = database::is_sqlite(path);
+    if (!is_sqlite) copy_as_utf8(path == "-" ? std::cin : file, copy);
+    file.close();
+    bool const is_database = is_sqlite || database::is_sqlite(copy) || (!c.has("--type") && database::is_dump(copy));
+    if (is_database && (c.has("--type") || c.has("--key")))
+        throw wrong_arguments{
+            "a database has its own keys, and several tables; name the type of one with --as TABLE=TYPE"};
     bool const is_dry = c.has("--dry-run");
     for (bool const writes : {false, true}) {
         try {
+            if (is_database && !writes) show_plans(reader.open_database(c, is_sqlite ? path : copy));
             if (!writes || !is_dry) reader.run(copy, writes ? "write" : "check");
+        } catch (misfit const& e) {
+            for (auto const& line : e.lines) std::cerr << shown_text(line) << "\n";
+            std::cerr << "Nothing was changed.\n";
+            return 1;
         } catch (std::runtime_error const& e) {
             auto const* const of_link = dynamic_cast<boost::system::system_error const*>(&e);
             std::cerr

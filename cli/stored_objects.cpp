@@ -2,8 +2,10 @@
 #include "copy.hpp"
 #include "table/cells.hpp"
 #include <boost/json.hpp>
+#include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/lib/any_objects.hpp>
+#include <dunlin/lib/space/core/object/snapshots.hpp>
 
 namespace cli {
 
@@ -175,6 +177,7 @@ class object_reader {
             if (!o.shows()) return;
             stored_object found{in.name(), space, name, o.key, values_of(o, fields, shapes), o.has_lives()};
             if (from_.compares) found.comparable = comparable_fields(o, shapes, found.value);
+            found.itself = &o;
             take_(found);
         });
     }
@@ -206,6 +209,19 @@ void read_objects(object_source const& from, std::function<void(stored_object&)>
     each_copy(from.parts, [&](std::string const& database, dunlin::backup_head const& part) {
         reader.read_part(database, part, std::exchange(is_first, false));
     });
+}
+
+std::string snapshot_line(stored_object const& o) {
+    json::object fields;
+    for (auto const& one : *o.itself->undeclared) {
+        if (!one.type->live(one.value) || dunlin::is_own_field(*one.name)) continue;
+        auto& kinds = fields.emplace(dunlin::json_name(*one.name), json::object()).first->value();
+        kinds.get_object()[dunlin::json_name(one.type->kind())] = "";
+    }
+    auto const snapshot = dunlin::to_base64(dunlin::snapshot_bytes(*o.itself, true));
+    return dunlin::json_text(json::object{
+               {"space", o.name}, {"type", o.type}, {"key", o.key}, {"fields", fields}, {"snapshot", snapshot}}) +
+           "\n";
 }
 
 std::string exported_line(std::string const& space, stored_object& o) {

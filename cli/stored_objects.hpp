@@ -28,10 +28,14 @@ struct stored_object {
     bool has_lives;
     /// With `compares`: a text for each field that has a value. Objects with equal texts read alike.
     std::map<std::string, std::string> comparable{};
+    dunlin::object const* itself = nullptr;
 };
 
 void read_objects(object_source const& from, std::function<void(stored_object&)> const& take);
 
+/// A line of JSON with the kinds of the fields that have values, and the snapshot in base64. A program reads that with
+/// its own types (lib/type_check.hpp).
+std::string snapshot_line(stored_object const& o);
 /// The line of JSON that an import takes, for an object in this space. It takes the value away.
 std::string exported_line(std::string const& space, stored_object& o);
 

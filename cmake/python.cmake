@@ -1,6 +1,9 @@
 # For `./run tests python`: the C++ node that the Python nodes meet.
 dunlin_program(python_peer tests/python/peer.cpp)
-set_target_properties(python_peer PROPERTIES EXCLUDE_FROM_ALL ON)
+dunlin_program(python_writer tests/python/writer.cpp)
+target_link_libraries(python_writer PRIVATE dunlin_gateway)
+add_dependencies(python_peer python_writer)
+set_target_properties(python_peer python_writer PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # With this file, python/CMakeLists.txt links the libraries of this build instead of compiling them again.
 if(TARGET dunlin_ahead AND NOT DUNLIN_INSTALL)

@@ -6,6 +6,7 @@
 //   too_few_rights this node has too few rights for a spend of a bounded counter; nothing has changed
 //   bad_amount     an amount for a bounded counter is negative; nothing has changed
 //   bad_struct     a struct or a field type of the program cannot be used as it is declared
+//   invalid_value  the declaration of a field does not allow a value; nothing has changed
 //   malformed      bytes from outside do not follow docs/wire.md; no part of them was joined
 //
 // `require` checks an invariant. It also aborts in release builds, because continuing would damage data on every node.
@@ -26,6 +27,7 @@ enum class crdt_errc {
     not_utf8 = 5,
     bad_amount = 6,
     bad_struct = 7,
+    invalid_value = 8,
 };
 
 boost::system::error_category const& crdt_category();

@@ -293,9 +293,6 @@ private:
         child_->to_json(h + 1, out);
         child_->destroy(h + 1);
     }
-    static std::size_t number(applying const& a, boost::json::value const& from) {
-        return std::size_t(decoder(a.value('u', from, {})).u());
-    }
     static void check_position(applying const& a, std::size_t at, std::size_t count, list_body const& list) {
         if (auto problem = list_problem(at, count, list.size()); !problem.empty()) a.fail(problem);
     }
@@ -354,7 +351,7 @@ void list_ops::apply(applying& a) const {
     }
     case insert_at: {
         auto o = kind_ ? members(a, {"at", "value"}, R"({"at":2,"value":"x"})") : std::vector{&a.argument()};
-        auto position = number(a, *o[0]);
+        auto position = a.position(*o[0]);
         auto value = kind_ ? value_of(a, *o[1]) : std::string();
         auto& list = at(a.reach());
         check_position(a, position, 0, list);
@@ -363,14 +360,14 @@ void list_ops::apply(applying& a) const {
     case erase_at: {
         bool many = a.argument().is_object();
         auto o = many ? members(a, {"at", "count"}, R"({"at":2,"count":3})") : std::vector{&a.argument()};
-        auto position = number(a, *o[0]), count = many ? number(a, *o[1]) : 1;
+        auto position = a.position(*o[0]), count = many ? a.position(*o[1]) : 1;
         auto& list = at(a.reach());
         check_position(a, position, count, list);
         return list.erase(position, count);
     }
     case move_to: {
         auto o = members(a, {"from", "to"}, R"({"from":2,"to":0})");
-        auto from = number(a, *o[0]), to = number(a, *o[1]);
+        auto from = a.position(*o[0]), to = a.position(*o[1]);
         auto& list = at(a.reach());
         check_position(a, from, 1, list);
         check_position(a, to, 1, list);

@@ -234,7 +234,7 @@ public:
         reference const& operator=(reference const& other) const { return *this = other.value(); }
         friend bool operator==(reference const& x, T const& y) { return x.value() == y; }
         template <text_stream Out>
-            requires requires(Out& out, T const& x) { out << x; }
+        requires requires(Out& out, T const& x) { out << x; }
         friend std::basic_ostream<char, typename Out::traits_type>& operator<<(Out& out, reference const& x) {
             return out << x.value();
         }
@@ -301,6 +301,7 @@ template <field_or_struct T> class list<T> : public list_reading<list<T>> {
     template <class> friend class list_range;
 
 public:
+    using element_field = T;
     using value_type = T;
 
     list() = default;

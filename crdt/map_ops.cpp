@@ -119,7 +119,7 @@ void map_ops::to_json(void const* v, boost::json::value& out) const {
 void map_ops::apply(applying& a) const {
     if (!a.at_end()) {
         encoder path;
-        path.bytes(a.key(key_, a.next(), key_type_));
+        path.bytes(a.next_key(key_, key_type_));
         a.go_on([this, path = path.take()](void* v) { return reach(at(v), child_, path); });
         return child_.apply(a);
     }

@@ -14,6 +14,7 @@
 // the others. Read next: flag.hpp, the shortest, and counter.hpp.
 #pragma once
 #include "type/struct.hpp"
+#include "type/type_words.hpp"
 #include <boost/describe/bases.hpp>
 #include <boost/describe/class.hpp>
 #include <boost/describe/members.hpp>
@@ -42,6 +43,16 @@ template <class... P> constexpr field_list<P...> fields(char const* public_name,
 }
 /// Specialise this variable to list a struct's fields without a macro.
 template <class T> inline constexpr auto fields_of = nullptr;
+
+/// What the keys of a type are. Calls take their text: "42", or a UUID in lower case and with hyphens.
+enum class key_form : std::uint8_t { string, integer, uuid };
+/// Specialise this variable to let create() make such keys, and refuse others.
+template <class T> inline constexpr key_form keys_of_type = key_form::string;
+
+/// The logical type of the keys; empty for any string.
+template <class T> constexpr char const* key_words() {
+    return keys_of_type<T> == key_form::integer ? "digits" : keys_of_type<T> == key_form::uuid ? "uuid" : "";
+}
 
 template <class T> constexpr bool is_listed = !std::is_same_v<std::remove_cv_t<decltype(fields_of<T>)>, std::nullptr_t>;
 template <class T>
@@ -100,6 +111,7 @@ void add_members(std::vector<struct_ops::member>& to, std::string const& prefix,
             add_member(to, prefix, name, at, member::of(), sizeof(member), &member::rules());
         else if constexpr (field_type<member>)
             add_member(to, prefix, name, at, member::of(), sizeof(member));
+        if constexpr (field_type<member> && !described<member>) describe_member(to.back(), field_words::of<member>());
     });
 }
 
@@ -125,7 +137,7 @@ template <class T> struct_ops const& struct_of() {
         add_members<T>(members, "", 0);
         return struct_ops(
             public_name<T>(), sizeof(T), [](void* at) { new (at) T; }, [](void* v) { static_cast<T*>(v)->~T(); },
-            std::move(members));
+            std::move(members), *key_words<T>() ? read_description(key_words<T>()) : nullptr);
     }();
     return one;
 }

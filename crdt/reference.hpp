@@ -6,7 +6,8 @@
 //       dunlin::erase_wins life;
 //   };
 //
-// It has the bytes and the kind of latest<std::string>. An empty key names no object.
+// It has the bytes and the kind of latest<std::string>. An empty key names no object. An optional_reference has
+// those of latest<std::optional<std::string>>, like `Ref[T] | None` in Python.
 // Errors  Setting one with `cascade` outside of create() and update() throws bad_call.
 #pragma once
 #include "unique.hpp"
@@ -19,9 +20,9 @@ inline constexpr auto cascade = on_erase::cascade;
 
 template <class T> class ref;
 
-template <class T, on_erase Then> class key_of
-    : public std::conditional_t<Then == cascade, guarded_latest<std::string>, latest<std::string>> {
-    using base = std::conditional_t<Then == cascade, guarded_latest<std::string>, latest<std::string>>;
+template <class T, on_erase Then, class Key = std::string> class key_of
+    : public std::conditional_t<Then == cascade, guarded_latest<Key>, latest<Key>> {
+    using base = std::conditional_t<Then == cascade, guarded_latest<Key>, latest<Key>>;
 
 public:
     using target = T;
@@ -30,14 +31,22 @@ public:
         base::operator=(object.key());
         return *this;
     }
+    static std::string rule_words() {
+        if constexpr (described<T>)
+            return key_words<T>() + std::string(" target ") + quoted_word(public_name<T>());
+        else
+            return {};
+    }
     static field_rules const& rules() requires(Then == cascade) {
         static_assert(holds<erase_wins, T>(), "the target of a cascade needs a member dunlin::erase_wins");
         static field_rules const one{.cascade_from = public_name<T>()};
         return one;
     }
 };
-template <class T, on_erase Then> constexpr bool has_own_value<key_of<T, Then>> = false;
+template <class T, on_erase Then, class Key> constexpr bool has_own_value<key_of<T, Then, Key>> = false;
 
 template <class T, on_erase Then = on_erase::nothing> using reference = indexed<key_of<T, Then>>;
+template <class T, on_erase Then = on_erase::nothing> using optional_reference =
+    indexed<key_of<T, Then, std::optional<std::string>>>;
 
 } // namespace dunlin

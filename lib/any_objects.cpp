@@ -3,7 +3,6 @@
 #include "call/awaited.hpp"
 #include "node/node_body.hpp"
 #include "service/in_space.hpp"
-#include "space/core/schema/declared_value.hpp"
 #include "space/features/indexes.hpp"
 #include "space/listing.hpp"
 #include <set>
@@ -61,7 +60,7 @@ void any_ref::change(operation const& one) const {
     // described the type in the schema, it must do so again when the turn is sealed.
     auto& registry = space_->types().registry;
     if (type_->described_at != registry.lines_added()) type_->described = false;
-    apply_as_declared(o.fields(), o.value(), one, &registry.kinds());
+    dunlin::apply(o.fields(), o.value(), one, &registry.kinds());
 }
 
 void any_ref::erase() const {

@@ -32,6 +32,7 @@
 #include "../crdt/siblings.hpp"
 #include "../crdt/text.hpp"
 #include "../crdt/with_default.hpp"
+#include "../crdt/with_rules.hpp"
 #include "node.hpp"
 #include "query.hpp"
 #include "rules.hpp"

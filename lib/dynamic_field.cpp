@@ -135,6 +135,12 @@ std::string dynamic_field::key_bytes(dynamic_value const& v) const {
     return v.kind() != 's' && minus_zeros::may_be_in(bytes) ? with_plain_zeros(v.kind(), bytes) : bytes;
 }
 
+std::string const& dynamic_field::allowed_bytes(dynamic_value const& v) const {
+    auto const& bytes = v.bytes_of_kind(form_->value_kind);
+    if (checked_) checked_->check(held().type->name, bytes);
+    return bytes;
+}
+
 dynamic_field dynamic_field::below(std::variant<std::string, list_cursor> element) const {
     auto inner = *this;
     inner.path_.push_back({std::exchange(inner.offset_, 0), form_, std::move(element)});
@@ -147,6 +153,7 @@ dynamic_field dynamic_field::operator[](field_form::member const& m) const {
     auto inner = *this;
     inner.offset_ += m.offset;
     inner.form_ = m.form;
+    inner.checked_ = m.is_checked ? &m : nullptr;
     return inner;
 }
 
@@ -235,7 +242,7 @@ char dynamic_field::put_value_of(field_form::member const& m, encoder& out) cons
 
 bool dynamic_field::set(dynamic_value const& v) const {
     auto const letter = require_kind("FDRXN", "be set");
-    auto const& bytes = v.bytes_of_kind(form_->value_kind);
+    auto const& bytes = allowed_bytes(v);
     require_unguarded();
     if (letter == 'F') return as<flag>() = v.as<bool>(), true;
     if (letter == 'D') return as<disable_wins_flag>() = v.as<bool>(), true;
@@ -291,6 +298,7 @@ bool dynamic_field::remove(dynamic_value const& v) const {
 bool dynamic_field::insert(dynamic_value const& v) const {
     auto const letter = require_kind("SGW", "insert a value without a position");
     auto const key = key_bytes(v);
+    if (checked_) allowed_bytes(v);
     if (letter == 'G' && contains(v)) return false;
     return with_set(letter, reach(),
                     [&]<class Door>(auto& s, std::type_identity<Door>) { return (s.*&Door::insert_bytes)(key); });
@@ -312,14 +320,14 @@ dynamic_value dynamic_field::value_at(std::size_t position) const {
 
 void dynamic_field::set_at(std::size_t position, dynamic_value const& v) const {
     require_kind(form().child ? "" : "L", "set the value at a position");
-    auto const& bytes = v.bytes_of_kind(form_->value_kind);
+    auto const& bytes = allowed_bytes(v);
     (static_cast<list_body*>(reach())->*&list_door::set_bytes)(position, bytes);
 }
 
 void dynamic_field::insert_at(std::size_t position, std::span<dynamic_value const> all) const {
     require_kind(form().child ? "" : "L", "insert values at a position");
     std::vector<sequence::cell> cells;
-    for (auto const& v : all) cells.emplace_back(bytes_view(v.bytes_of_kind(form_->value_kind)));
+    for (auto const& v : all) cells.emplace_back(bytes_view(allowed_bytes(v)));
     (static_cast<list_body*>(reach())->*&list_door::insert_cells)(position, cells, form_->value_kind, nullptr);
 }
 

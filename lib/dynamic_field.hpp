@@ -132,6 +132,7 @@ private:
         std::variant<std::string, list_cursor> element;
     };
     field_form const* form_ = nullptr;
+    field_form::member const* checked_ = nullptr; // the last member on the way, if it refuses some values
     std::vector<step> path_;
     std::size_t offset_ = 0; // behind the last step
 
@@ -141,6 +142,7 @@ private:
     void* reach() const;
     void const* look(type_ops const& type, field_form::member const* inside) const;
     void* reach(type_ops const& type, field_form::member const* inside) const;
+    std::string const& allowed_bytes(dynamic_value const& v) const;
     void require_unguarded() const;
     void require_member(field_form::member const& m) const;
     /// `letters`: the first letters of the kinds that can do `what`. Returns that of this field.

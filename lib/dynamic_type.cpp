@@ -1,20 +1,16 @@
 #include "dynamic_type.hpp"
-#include "../crdt/bytes/value_list.hpp"
-#include "../crdt/bytes/value_struct.hpp"
-#include "../crdt/decimal.hpp"
 #include "../crdt/erase_wins.hpp"
 #include "../crdt/json/parse_json.hpp"
 #include "../crdt/latest.hpp"
 #include "../crdt/list.hpp"
 #include "../crdt/map.hpp"
-#include "../crdt/type/applying.hpp"
+#include "../crdt/type/description_reader.hpp"
 #include "../crdt/type/index_values.hpp"
+#include "../crdt/type/register_ops.hpp"
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
 #include "error.hpp"
-#include "space/core/schema/declared_value.hpp"
 #include <boost/json/value.hpp>
-#include <deque>
 #include <mutex>
 #include <set>
 
@@ -22,8 +18,6 @@ namespace dunlin {
 
 namespace {
 constexpr std::size_t declared_name_max = 250;
-
-using values_by_member = std::map<std::string, declared_value>;
 
 /// Owns all forms. It is never destroyed, because objects may outlive static variables.
 class form_store {
@@ -34,8 +28,6 @@ public:
     }
 
     std::mutex mutex;
-    std::map<type_ops const*, field_form const*> structs;
-    std::map<field_form const*, values_by_member> values; // of structs
 
     /// `identity` is the same only for equal forms. `make` fills in the operations.
     template <class Make> field_form const& find(std::string const& identity, Make make) {
@@ -76,40 +68,21 @@ char letter_of(std::string_view name, letters all) {
     return found == all.end() ? '\0' : found->second;
 }
 
-char value_letter(std::string_view name) {
-    return letter_of(name, {{"int", 'i'},
-                            {"time", 'i'},
-                            {"unsigned", 'u'},
-                            {"bool", 'b'},
-                            {"double", 'd'},
-                            {"float", 'd'},
-                            {"decimal", 'n'},
-                            {"string", 's'},
-                            {"bytes", 'y'},
-                            {"vector", 'y'},
-                            {"struct", 'v'},
-                            {"variant", 'a'}});
-}
-
 /// Reads the type of one field, such as "map<string, counter>" or "int = 5".
-class form_reader {
+class form_reader : description_reader {
 public:
-    form_reader(std::string_view text, std::vector<dynamic_type> const& structs, std::string where)
-        : rest_(text), structs_(structs), where_(std::move(where)) {}
+    form_reader(std::string_view text, std::vector<dynamic_type> const& structs, std::string where, bool is_typed)
+        : description_reader(text, std::move(where)), structs_(structs), said_{.is_typed = is_typed} {}
 
     /// The result lacks its name and its offset.
     field_form::member read() {
-        if (auto const sign = rest_.find(" = "); sign != rest_.npos) {
-            default_ = rest_.substr(sign + 3);
-            rest_ = rest_.substr(0, sign);
-        }
         auto const whole = rest_;
         bool is_indexed = word() == "indexed" && take('<');
         if (!is_indexed) rest_ = whole;
         auto const& form = field(0);
         if (is_indexed) expect('>');
         field_form::member made{{}, 0, &form, is_indexed};
-        read_rules(made, whole);
+        read_rules(made);
         is_indexed = made.is_indexed;
         if (default_) fail("only a field with one value can have a default");
         if (is_indexed && !index_kind(*form.ops))
@@ -117,90 +90,31 @@ public:
                 "only a counter, a flag, one number, string or time, an optional one, or a set of them can be indexed");
         if (form.members.empty() && form.ops->kind().size() > kind_registry::kind_bytes_max)
             fail("its type is too long");
+        if (!form.members.empty()) return made;
+        complete_description(said_, where(), *form.ops, made.rules);
+        if (auto const problem = form.has_default ? said_.value.problem_with(
+                                                        static_cast<register_ops const*>(form.ops)->empty_value(), true)
+                                                  : "";
+            !problem.empty())
+            fail("its default " + problem); // a default of zero is none for the register
+        made.is_checked = said_.is_typed ? said_.value.has_limits() : said_.value.is_special();
+        made.description = std::make_shared<field_description>(said_);
         return made;
     }
-    /// The values that the field holds, perhaps in maps and lists.
-    declared_value const& held() const { return held_; }
 
 private:
-    std::string_view rest_;
     std::vector<dynamic_type> const& structs_;
-    std::string const where_;
-    declared_value held_;
-    std::optional<std::string_view> default_; // as JSON, until a register takes it
+    field_description said_;
     form_store& store_ = form_store::one();
 
-    [[noreturn]] void fail(std::string const& problem) const { throw_bad_struct(where_ + ": " + problem); }
-    void skip_spaces() { rest_.remove_prefix(std::min(rest_.find_first_not_of(' '), rest_.size())); }
-    bool take(char sign) {
-        skip_spaces();
-        return rest_.starts_with(sign) && (rest_.remove_prefix(1), true);
-    }
-    void expect(char sign) {
-        if (!take(sign)) fail(std::string("its type lacks a '") + sign + "'");
-    }
-    std::string word() {
-        skip_spaces();
-        std::string found(rest_.substr(0, rest_.find_first_of("<>, ")));
-        rest_.remove_prefix(found.size());
-        return found;
-    }
-    declared_value value(unsigned depth = 0) {
-        if (depth == depth_max) fail("its type is nested too deeply");
-        declared_value v{word()};
-        v.kind = value_letter(v.name);
-        if (!v.kind)
-            fail("'" + printable(v.name) +
-                 "' is no value; use int, unsigned, bool, double, decimal, string, bytes or time");
-        v.has_times = v.name == "time";
-        if (v.name != "variant" && v.name != "vector") v.inner = v.kind;
-        if ((v.inner && v.kind != 'v') || !take('<')) return v;
-        v.kind == 'v' ? read_struct(v, depth) : read_wrapped(v, depth);
-        expect('>');
-        return v;
-    }
-    static void put_sample(encoder& out, declared_value const& v) {
-        if (v.kind == 'i') return out.i(0);
-        if (v.kind == 'd') return out.u64(0);
-        if (v.kind == 'n') return out.bytes(decimal().bytes());
-        if (v.kind == 'u' || v.kind == 'b') return out.u8(0);
-        put_value(out, v.kind, v.sample);
-    }
-    /// The inside of variant<int> or vector<int>.
-    void read_wrapped(declared_value& v, unsigned depth) {
-        auto const inside = value(depth + 1);
-        encoder out;
-        if (v.kind == 'y') {
-            open_list(out, inside.kind);
-        } else {
-            out.u(1);
-            out.u8(std::uint8_t(inside.kind));
-        }
-        put_sample(out, inside);
-        v = {v.name, v.kind, inside.kind, inside.has_times, out.take()};
-    }
-    /// The inside of struct<x int, y int>.
-    void read_struct(declared_value& v, unsigned depth) {
-        std::deque<std::string> names;
-        named_bytes members;
-        do {
-            auto const& name = names.emplace_back(word());
-            auto const member = value(depth + 1);
-            encoder out;
-            out.bytes(name);
-            out.bytes({&member.kind, 1});
-            put_sample(out, member);
-            members.emplace_back(name, out.take());
-        } while (take(','));
-        encoder all;
-        put_members(all, members);
-        v.sample = all.take();
-    }
     /// The words behind the type.
-    void read_rules(field_form::member& of, std::string_view whole) {
+    void read_rules(field_form::member& of) {
         field_rules rules;
+        encoder identity;
         auto const& form = *of.form;
-        for (auto next = word(); !next.empty(); next = word()) {
+        for (take(','); !rest_.empty(); take(',')) {
+            if (take_rule(said_)) continue;
+            auto const next = word();
             if (next == "unique")
                 rules.is_unique = true;
             else if (next == "cascade")
@@ -208,14 +122,16 @@ private:
             else if (next == "as")
                 of.stored_name = word();
             else if (next == "was" || next == "was_raw")
-                rules.earlier.push_back(earlier(form, next == "was"));
+                rules.earlier.push_back(earlier(form, next == "was", identity));
             else
                 fail("its type has more text behind its end");
         }
-        if (!rest_.empty()) fail("its type has more text behind its end");
-        if (!rules.is_guarded() && rules.earlier.empty()) return;
-        if (!form.members.empty()) fail("a struct has no rules; give them to its fields");
-        if (!rules.cascade_from.empty() && held_.inner != 's') fail("a reference is a string, or an optional one");
+        bool const has_rules = rules.is_guarded() || !rules.earlier.empty();
+        if (!form.members.empty() && (has_rules || said_.has_rules()))
+            fail("a struct has no rules; give them to its fields");
+        if (!has_rules) return;
+        if (!rules.cascade_from.empty() && said_.value.without_optional().kind != 's')
+            fail("a reference is a string, or an optional one");
         if (rules.is_guarded()) {
             of.is_indexed = true;
             of.form = &store_.find("guarded " + identity_of(form), [&] {
@@ -224,29 +140,35 @@ private:
                 return guarded;
             });
         }
-        of.rules = store_.keep(std::string(whole), std::move(rules));
+        identity.bytes((rules.is_unique ? "+" : "-") + rules.cascade_from);
+        of.rules = store_.keep(identity.take(), std::move(rules));
     }
-    earlier_type earlier(field_form const& now, bool converts) {
+    earlier_type earlier(field_form const& now, bool converts, encoder& identity) {
         auto const was = value();
+        identity.bytes(was.kind + was.sample());
+        identity.bytes(converts ? now.ops->kind() + said_.value.sample() : "");
         if (!converts) return {was.kind};
         char const kind = now.ops->kind() == "A" ? 's' : now.value_kind;
-        return {was.kind, usual_conversion(was.kind, kind, held_.sample), usual_conversion(kind, was.kind, was.sample),
-                true};
+        return {was.kind, usual_conversion(was.kind, kind, said_.value.sample()),
+                usual_conversion(kind, was.kind, was.sample()), true};
     }
-    std::string take_default(declared_value const& of) {
+    std::string take_default(logical_type const& of) {
         auto const text = *std::exchange(default_, std::nullopt);
         boost::system::error_code failed;
         auto const json = parse_json(text, failed);
         std::string problem = "'" + printable(text) + "' is no JSON; a string needs quotes";
-        auto bytes = failed ? std::nullopt : value_from_json(of.kind, json, {of.sample}, problem);
+        auto bytes = failed ? std::nullopt : value_from_json(of.kind, of.normalized(json), {of.sample()}, problem);
         if (!bytes) fail("its default: " + problem);
         return std::move(*bytes);
     }
     bool is_at_value() {
         auto const from = rest_;
-        bool const is_value = value_letter(word());
+        logical_type const next{word()};
         rest_ = from;
-        return is_value;
+        // A struct may have a name such as `date`.
+        bool const is_struct =
+            next.basic_name() != next.name && std::ranges::count(structs_, next.name, &dynamic_type::name);
+        return kind_of_logical_type(next.name) && !is_struct;
     }
 
     field_form const& simple(std::string const& name, std::string const& kind) {
@@ -255,16 +177,16 @@ private:
             return field_form{name, ops, kind.size() > 1 ? kind[1] : shown_kind(*ops)};
         });
     }
-    field_form const& a_register(std::string const& view, char letter, declared_value const& of, unsigned depth) {
+    field_form const& a_register(std::string const& view, char letter, logical_type const& of, unsigned depth) {
         if (letter != 'R' && (of.kind == 'v' || of.kind == 'a' || of.name == "vector"))
             fail("a " + of.name + " has no order");
-        auto const name = view + "<" + of.name + ">";
-        held_ = of;
+        auto const name = view + "<" + of.basic_name() + ">";
+        said_.value = of;
         auto const empty = default_ && !depth ? std::optional(take_default(of)) : std::nullopt;
         return store_.find(empty ? name + " = " + *empty : name, [&] {
             auto access = latest<raw_value>::access(of.kind);
             access.is_declared = false;
-            access.is_time = of.name == "time";
+            access.is_time = of.basic_name() == "time";
             auto ops = empty ? make_register_ops(access, register_view(letter), *empty)
                              : make_register_ops(access, register_view(letter));
             field_form made{name, store_.keep(std::move(ops)), access.kind};
@@ -277,8 +199,8 @@ private:
         auto const policy = take(',') ? word() : "add_wins";
         auto const letter = letter_of(policy, {{"add_wins", 'S'}, {"grow_only", 'G'}, {"remove_wins", 'W'}});
         if (!letter) fail("'" + printable(policy) + "' is no policy; use add_wins, remove_wins or grow_only");
-        held_ = of;
-        return simple("set<" + of.name + (letter == 'S' ? "" : ", " + policy) + ">", {letter, of.kind});
+        said_.value = of;
+        return simple("set<" + of.basic_name() + (letter == 'S' ? "" : ", " + policy) + ">", {letter, of.kind});
     }
     field_form const& element(unsigned depth) {
         auto const& child = field(depth + 1);
@@ -289,8 +211,8 @@ private:
     field_form const& a_list(unsigned depth) {
         if (is_at_value()) {
             auto const of = value();
-            held_ = of;
-            return simple("list<" + of.name + ">", {'L', of.kind});
+            said_.value = of;
+            return simple("list<" + of.basic_name() + ">", {'L', of.kind});
         }
         auto const& child = element(depth);
         return store_.find("list " + identity_of(child), [&] {
@@ -299,12 +221,13 @@ private:
     }
     field_form const& a_map(unsigned depth) {
         auto const key = value();
+        said_.keys.push_back(key);
         expect(',');
         auto const& child = element(depth);
-        return store_.find("map " + key.name + " " + identity_of(child), [&] {
+        return store_.find("map " + key.basic_name() + " " + identity_of(child), [&] {
             auto const kind = key.kind;
-            return field_form{"map<" + key.name + ", " + child.name + ">", store_.keep(make_map_ops(kind, *child.ops)),
-                              kind, &child};
+            return field_form{"map<" + key.basic_name() + ", " + child.name + ">",
+                              store_.keep(make_map_ops(kind, *child.ops)), kind, &child};
         });
     }
 
@@ -314,7 +237,7 @@ private:
         auto const name = word();
         if (auto const known = std::ranges::find(structs_, name, &dynamic_type::name); known != structs_.end())
             return known->form();
-        if (value_letter(name)) {
+        if (kind_of_logical_type(name)) {
             rest_ = from;
             return a_register("latest", 'R', value(), depth);
         }
@@ -345,15 +268,18 @@ unsigned depth_of(field_form const& form) {
     return below + 1;
 }
 
+bool is_key(field_declaration const& f) { return f.type == "key<int>" || f.type == "key<uuid>"; }
+
 /// As in a C++ struct, the members of a nested struct become members of the outer one.
 std::vector<field_form::member> read_members(std::string const& type, std::vector<field_declaration> const& fields,
-                                             std::vector<dynamic_type> const& structs, values_by_member& values) {
+                                             std::vector<dynamic_type> const& structs) {
     constexpr std::size_t members_max = 1023;
     std::vector<field_form::member> all;
     std::set<std::string> names, stored_names;
+    bool const is_typed = std::ranges::count(fields, "typed", &field_declaration::type) > 0;
     std::size_t offset = 0;
     for (auto const& f : fields) {
-        if (f.type == "erase_wins") continue;
+        if (f.type == "erase_wins" || f.type == "typed" || is_key(f)) continue;
         auto const where = "the field '" + printable(f.name) + "' of '" + printable(type) + "'";
         auto const add = [&](field_form::member m) {
             auto const& form = *m.form;
@@ -368,17 +294,15 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
             all.push_back(std::move(m));
             offset += (form.ops->size() + 7) / 8 * 8;
         };
-        form_reader reader(f.type, structs, where);
+        form_reader reader(f.type, structs, where, is_typed);
         auto whole = reader.read();
         auto const& form = *whole.form;
         whole.name = f.name;
         if (whole.stored_name.empty()) whole.stored_name = f.name;
-        if (form.members.empty()) values[whole.stored_name] = reader.held();
         if (form.members.empty()) add(whole);
         for (auto const& m : form.members) {
             auto const stored = whole.stored_name + "." + m.stored_name;
-            values[stored] = form_store::one().values[&form][m.stored_name];
-            add({f.name + "." + m.name, 0, m.form, m.is_indexed, stored, m.rules});
+            add({f.name + "." + m.name, 0, m.form, m.is_indexed, stored, m.rules, m.description, m.is_checked});
         }
         if (has_member(all, "B") && has_member(all, "Ei"))
             throw_bad_struct(where + ": an object with a bounded_counter cannot have an expiry, because its rights may "
@@ -386,38 +310,11 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
     }
     return all;
 }
-
-/// Follows the path of an operation. With `to_leaf`, it goes on through all maps and lists.
-std::optional<declared_value> declared_at(type_ops const& type, std::vector<std::string> const& path, bool to_leaf) {
-    auto& store = form_store::one();
-    std::lock_guard const lock(store.mutex);
-    if (!store.structs.contains(&type)) return std::nullopt;
-    auto const* form = store.structs[&type];
-    std::string name;
-    std::optional<declared_value> found;
-    for (auto const& step : path) {
-        name += (name.empty() ? "" : ".") + step;
-        auto const member = std::ranges::find(form->members, name, &field_form::member::stored_name);
-        if (!form->child && member == form->members.end()) continue;
-        if (!form->child) found = store.values[form][name];
-        form = form->child ? form->child : member->form;
-        name.clear();
-    }
-    return to_leaf || !form->child ? found : std::nullopt;
-}
 } // namespace
 
-std::optional<declared_value> declared_value_of(type_ops const& type, std::string const& member) {
-    return declared_at(type, {member}, true);
-}
-
-void apply_as_declared(type_ops const& type, void* value, operation const& what, kind_registry const* kinds) {
-    applying a(what, value, kinds);
-    a.declared_sample = [&] {
-        auto const declared = declared_at(type, what.path, false);
-        return declared ? declared->sample : std::string();
-    };
-    type.apply(a);
+void field_form::member::check(std::string const& type, bytes_view value) const {
+    if (is_checked && !description->value.problem_with(value, description->is_typed).empty())
+        description->check(type + "." + name, description->value, value, description->is_typed);
 }
 
 field_form::member const& field_form::at(std::string_view member_name) const {
@@ -436,34 +333,34 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
                          "'dunlin', and has no spaces, commas, braces or angle brackets");
     auto& store = form_store::one();
     std::lock_guard const lock(store.mutex);
-    values_by_member values;
-    auto members = read_members(name, fields, structs, values);
+    auto members = read_members(name, fields, structs);
     if (members.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
     bool const has_lives = std::ranges::count(fields, "erase_wins", &field_declaration::type) > 0 ||
                            std::ranges::any_of(members, [](auto const& m) { return m.form->is_guarded; });
+    auto const key = std::ranges::find_if(fields, is_key);
+    std::string const keys = key == fields.end() ? "" : key->type == "key<int>" ? "digits" : "uuid";
     encoder identity;
-    identity.raw("{" + name + "}" + (has_lives ? "+" : "-"));
+    identity.raw("{" + name + "}" + keys + (has_lives ? "+" : "-"));
     for (auto const& m : members) {
         identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
         identity.bytes(m.stored_name);
+        identity.bytes(m.description->text() + (m.description->is_typed ? "+" : "-"));
         identity.u(reinterpret_cast<std::uintptr_t>(m.rules));
     }
     form_ = &store.find(identity.take(), [&] {
         std::vector<struct_ops::member> parts;
-        for (auto const& m : members)
+        for (auto const& m : members) {
             add_member(parts, "", m.stored_name.c_str(), m.offset, *m.form->ops, m.form->ops->size(), m.rules);
+            parts.back().description = m.description;
+        }
         auto size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
         if (has_lives)
             add_member(parts, "", "", std::exchange(size, size + sizeof(erase_wins)), erase_wins::of(),
                        sizeof(erase_wins));
-        auto const* const ops =
-            store.keep(std::make_unique<struct_ops>(name, size, nullptr, nullptr, std::move(parts)));
+        auto const* const ops = store.keep(std::make_unique<struct_ops>(
+            name, size, nullptr, nullptr, std::move(parts), keys.empty() ? nullptr : read_description(keys)));
         return field_form{name, ops, 0, nullptr, std::move(members)};
     });
-    store.structs[form_->ops] = form_;
-    // Declarations that differ only inside of a value are the same type. Then nobody knows which of them is meant.
-    for (auto const& [member, value] : values)
-        if (auto& known = store.values[form_].try_emplace(member, value).first->second; known != value) known = {};
 }
 
 std::vector<dynamic_type> read_types(std::string_view json) {

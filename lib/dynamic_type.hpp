@@ -24,6 +24,11 @@ struct field_form {
         bool is_indexed;
         std::string stored_name{}; // in the file, on the wire and in JSON
         field_rules const* rules = nullptr;
+        std::shared_ptr<field_description const> description{};
+        bool is_checked = false; // an assignment may be refused
+
+        /// Throws invalid_value unless a program may assign this value. `type` names the struct.
+        void check(std::string const& type, bytes_view value) const;
     };
     std::string name;                  // as it was declared, without `indexed`
     type_ops const* ops = nullptr;     // its kind is described in crdt/type/type_ops.hpp

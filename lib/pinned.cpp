@@ -1,6 +1,7 @@
 #include "pinned.hpp"
 #include "../crdt/erase_wins.hpp"
 #include "../crdt/json/json_text.hpp"
+#include "../crdt/type/description.hpp"
 #include "call/any_waiter.hpp"
 #include "space/core/object/snapshots.hpp"
 #include "space/features/rights.hpp"
@@ -21,6 +22,7 @@ std::string object_json(object const& o) {
     }
     o.fields().to_json(o.value(), v);
     o.host.show_undeclared_ephemerals(o, v.as_object());
+    hide_secrets(*o.made_by, o.type->schema, v);
     return json_text(v);
 }
 

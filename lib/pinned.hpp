@@ -56,6 +56,7 @@ public:
     /// A snapshot: a copy that does not follow the object, and refuses changes. It lacks ephemeral values. Throws
     /// not_found if the object does not exist. Inside an atomic, it throws bad_call if that has changed the object.
     pinned frozen() const;
+    bool is_empty() const { return !object_; }
     bool is_frozen() const { return object_ && !space_; }
     friend object const& object_in(pinned const& one) { return one.held(); }
     /// For get() and create(): stands for the object that exists now, and not for its key. With erase_wins, it never

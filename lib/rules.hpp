@@ -16,6 +16,10 @@ namespace dunlin {
 namespace rules {
 
 using filler = std::function<void(pinned const&)>;
+/// A filler throws it to undo its changes. The call then returns an empty object, or a receipt that is false.
+struct declined : std::exception {
+    char const* what() const noexcept override { return "the function of create_now() has returned false"; }
+};
 
 struct write_options {
     /// False for dunlin itself and its bindings. Their functions can simply run again, and they warn in their own way.
@@ -24,10 +28,15 @@ struct write_options {
     std::optional<std::uint64_t> life{};
 };
 
-awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill, write_options how = {});
+awaitable<pinned> create(query_scope in, struct_ops const& type, std::string key, filler fill, write_options how = {});
 pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill,
                   write_options how = {});
-awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change, write_options how = {});
+awaitable<pinned> update(query_scope in, struct_ops const& type, std::string key, filler change,
+                         write_options how = {});
+awaitable<receipt> update_for_receipt(space in, struct_ops const& type, std::string key, filler change,
+                                      write_options how);
+/// Returns false if there was no such object.
+awaitable<bool> erase(query_scope in, struct_ops const& type, std::string key, write_options how = {});
 /// In a sharded space, these two return snapshots. `value` has the bytes of the field with this name.
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
@@ -66,7 +75,14 @@ awaitable<void> await_cleanup(space in);
 awaitable<std::string> oldest_unfinished(space in, std::int64_t before_ms);
 
 template <class T, class F> filler filler_of(F f) {
-    return [kept = std::make_shared<F>(std::move(f))](pinned const& object) { (*kept)(*ref<T>(pinned(object))); };
+    return [kept = std::make_shared<F>(std::move(f))](pinned const& object) {
+        ref<T> const typed{pinned(object)};
+        if constexpr (std::same_as<std::invoke_result_t<F&, T&>, bool>) {
+            if (!(*kept)(*typed)) throw declined();
+        } else {
+            (*kept)(*typed);
+        }
+    };
 }
 
 template <class T> awaitable<ref<T>> as_ref(awaitable<pinned> finding) {
@@ -94,11 +110,9 @@ template <class T, class F> ref<T> space::create_now(std::string const& key, F f
     return ref<T>(rules::create_now(*this, struct_of<T>(), key, rules::filler_of<T>(std::move(fill))));
 }
 template <class T, class F> awaitable<receipt> space::update(ref<T> const& object, F change) const {
-    auto const make = [live = local<T>(object.key()), kept = std::make_shared<F>(std::move(change))] {
-        (*kept)(*live);
-    };
     if (local<T>(object.key()) != object) throw_bad_call("update() takes an object of its own space, and no snapshot");
-    return rules::write(*this, {public_name<T>(), object.key(), make, false, false, {.life = object.life()}});
+    return rules::update_for_receipt(*this, struct_of<T>(), object.key(), rules::filler_of<T>(std::move(change)),
+                                     {.life = object.life()});
 }
 template <class T> awaitable<ref<T>> space::get(std::string key) const {
     return rules::as_ref<T>(rules::get(*this, struct_of<T>(), std::move(key)));
@@ -110,6 +124,21 @@ template <class T> awaitable<std::vector<ref<T>>> space::load(std::vector<std::s
     return as_refs<T>(rules::load(*this, struct_of<T>(), std::move(keys)));
 }
 
+template <class T, class F> awaitable<ref<T>> sharded::create(F fill) const {
+    return rules::as_ref<T>(rules::create(scope(), struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
+}
+template <class T, class F> awaitable<ref<T>> sharded::create(std::string key, F fill) const {
+    if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
+    return rules::as_ref<T>(
+        rules::create(scope(), struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
+}
+template <class T, class F> awaitable<ref<T>> sharded::update(ref<T> const& object, F change) const {
+    return rules::as_ref<T>(rules::update(scope(), struct_of<T>(), object.key(), rules::filler_of<T>(std::move(change)),
+                                          {.life = object.life()}));
+}
+template <class T> awaitable<bool> sharded::erase(ref<T> const& object) const {
+    return rules::erase(scope(), struct_of<T>(), object.key(), {.life = object.life()});
+}
 template <class T> awaitable<ref<T>> sharded::get(std::string key) const {
     return rules::as_ref<T>(rules::get(scope(), struct_of<T>(), std::move(key)));
 }

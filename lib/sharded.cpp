@@ -5,6 +5,7 @@
 #include "rules/steps.hpp"
 #include "service/operations.hpp"
 #include "shards/sharded_spaces.hpp"
+#include "write/holder.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -88,7 +89,8 @@ sharded node::sharded(std::string const& name, shard_options const& o) const {
     thread_check::scope const inside(*body()->context.threads);
     auto& all = body()->sharded_spaces();
     all.named(name, o);
-    service::offer_operations(all.own_offers());
+    service::offer_operations(all.own_offers(), service::write_words);
+    service::offer_writes(all.own_offers());
     rules::offer_steps(all.own_offers());
     return dunlin::sharded({body(), executor(), name, o.shards()});
 }

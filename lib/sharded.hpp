@@ -146,6 +146,15 @@ public:
     template <class T, class M> awaitable<ref<T>> get(M T::*member, typename M::value_type value) const;
     template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
     ///@}
+    ///@{
+    /// Like those of a space. The function runs here, on a copy, and its changes travel to a holder. If the object has
+    /// changed meanwhile, the function runs again. They return a snapshot when the holder has saved the change.
+    template <class T, class F> awaitable<ref<T>> create(F fill) const;
+    template <class T, class F> awaitable<ref<T>> create(std::string key, F fill) const;
+    template <class T, class F> awaitable<ref<T>> update(ref<T> const& object, F change) const;
+    ///@}
+    /// Erases the object of a snapshot. Returns false if it was gone already.
+    template <class T> awaitable<bool> erase(ref<T> const& object) const;
     /// The nodes that take calls for the key, the best first. It is empty until this node has heard from the cluster.
     std::vector<node_id> holders(std::string_view key) const;
 

@@ -1,7 +1,11 @@
 #include "type_check.hpp"
 #include "../crdt/json/json_text.hpp"
 #include "../crdt/json/parse_json.hpp"
+#include "../crdt/type/description.hpp"
+#include "../crdt/type/register_ops.hpp"
 #include "error.hpp"
+#include "node/node_body.hpp"
+#include "sharded.hpp"
 #include "space/core/schema/schema.hpp"
 #include "space/core/schema/shapes.hpp"
 #include <boost/json/object.hpp>
@@ -78,7 +82,86 @@ hidden_field missing_field(hidden_field found, kinds_by_field const& stored, kin
             ". If it is " + found.successor + " now, list it as dunlin::named(\"" + found.field + "\", ...)";
     return found;
 }
+
+/// Looks through the JSON of a field whose values lie in collections.
+std::string problem_in_json(struct_ops::member const& m, std::string_view kind, boost::json::value const& json,
+                            std::size_t maps = 0) {
+    static field_description const plain;
+    auto const& said = m.description ? *m.description : plain;
+    std::string problem, wrong;
+    auto const note = [&](std::string found) { problem = problem.empty() ? std::move(found) : problem; };
+    auto const check = [&](logical_type const& as, std::optional<std::string> const& bytes) {
+        if (auto const found = bytes ? as.problem_with(*bytes) : ""; !found.empty())
+            note(said.shown(as.kind, *bytes) + " " + found);
+    };
+    if (kind.starts_with('{')) {
+        for (auto const& inner : m.type->nested()->members())
+            if (auto found = problem_in_json(inner, inner.type->kind(), json.at(inner.name)); !found.empty())
+                note(inner.name + " = " + (said.is_secret ? secret_text : found));
+    } else if (kind.starts_with('M')) {
+        for (auto const& one : json.as_object()) {
+            if (maps < said.keys.size()) check(said.keys[maps], value_from_key(kind[1], one.key(), wrong));
+            note(problem_in_json(m, child_kind(kind), one.value(), maps + 1));
+        }
+    } else if (!kind.empty() && std::string_view("LSGWV").find(kind[0]) != std::string_view::npos) {
+        for (auto const& one : json.as_array()) note(problem_in_json(m, child_kind(kind), one, maps));
+    } else if (said.value.is_special() && !json.is_null()) {
+        check(said.value, value_from_json(said.value.kind, json, {said.value.sample()}, wrong));
+    }
+    return problem;
+}
+
+std::optional<stored_problem> problem_of_member(struct_ops const& type, struct_ops::member const& m,
+                                                void const* fields) {
+    static field_description const plain;
+    auto const& said = m.description ? *m.description : plain;
+    auto const* const field = static_cast<char const*>(fields) + m.offset;
+    if (auto const old = m.rules ? type.earlier_value(fields, m) : std::nullopt) {
+        auto const& forth = std::ranges::find(m.rules->earlier, old->first, &earlier_type::kind)->forth;
+        if (!forth) return std::nullopt; // only the program can tell
+        if (!forth(old->second))
+            return stored_problem{m.name, "lost", said.shown(old->first, old->second) + " cannot be converted"};
+    }
+    bool const is_single = std::string_view("RXN").find(m.type->kind()[0]) != std::string_view::npos;
+    if (!type.has_value(fields, m.id)) {
+        bool const is_needed = needs_first_value(said, *m.type) || (said.has_factory && is_single);
+        return is_needed ? std::optional(stored_problem{m.name, "missing", "it has no value"}) : std::nullopt;
+    }
+    std::string problem;
+    if (is_single) {
+        auto const bytes = static_cast<register_ops const*>(m.type)->shown(field);
+        problem = said.value.problem_with(bytes);
+        if (!problem.empty()) problem = said.shown(said.value.kind, bytes) + " " + problem;
+    } else if (said.has_rules() || m.type->nested()) {
+        boost::json::value json;
+        m.type->to_json(field, json);
+        problem = problem_in_json(m, m.type->kind(), json);
+    }
+    return problem.empty() ? std::nullopt : std::optional(stored_problem{m.name, "invalid", problem});
+}
 } // namespace
+
+std::vector<stored_problem> stored_problems(struct_ops const& type, std::string const& key, void const* fields) {
+    std::vector<stored_problem> all;
+    if (auto const problem = type.keys() ? type.keys()->value.problem_with(key) : ""; !problem.empty())
+        all.push_back({"", "invalid", "it " + problem});
+    for (auto const& m : type.members())
+        if (auto one = m.id ? problem_of_member(type, m, fields) : std::nullopt) all.push_back(std::move(*one));
+    return all;
+}
+
+std::string stored_fields_in(sharding::address const& in) {
+    kinds_of_fields all;
+    if (auto const node = in.node.lock())
+        for (auto const& [name, body] : node->spaces.all())
+            if (name.starts_with(in.name + "#") && body->executor() == in.executor)
+                body->types().registry.kinds().each([&](auto const& type, auto const& field, auto const& kind) {
+                    all[{type, field}][kind];
+                });
+    boost::json::object out;
+    kinds_json(all, out);
+    return json_text(out);
+}
 
 std::vector<hidden_field> hidden_fields(std::string_view stored, type_list const& types) {
     auto const before = read_stored(stored);

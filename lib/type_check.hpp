@@ -24,6 +24,21 @@ std::vector<hidden_field> hidden_fields(std::string_view stored, type_list const
 /// The stored fields, and those of the types.
 std::string fields_json(type_list const& types, std::string_view stored = "{}");
 
+namespace sharding {
+struct address;
+}
+/// The stored fields of the shards that are open at this node.
+std::string stored_fields_in(sharding::address const& in);
+
+/// A stored value that does not fit the present declaration.
+struct stored_problem {
+    std::string field; // empty for the key
+    std::string is; // lost: it reads as empty; invalid: it could not be written; missing: a new object would have one
+    std::string text;
+};
+/// Checks the struct of one object. It names each field once at most.
+std::vector<stored_problem> stored_problems(struct_ops const& type, std::string const& key, void const* fields);
+
 /// One line for each hidden field. Empty if there is none.
 template <class... T> std::string check_types(std::string_view stored) {
     std::string all;

@@ -8,6 +8,7 @@
 #include <dunlin/crdt/bytes/value.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/json/value_from_json.hpp>
+#include <dunlin/crdt/type/description.hpp>
 
 namespace cli {
 
@@ -107,7 +108,41 @@ bool truth(std::string const& text) {
     throw bad_cell(text, "is neither true nor false");
 }
 
-json::value time_value(std::string const& text, field_shape const& f, spelling const& of_column) {
+bool has_choices(field_shape const& f) { return f.described && !f.described->value.without_optional().choices.empty(); }
+
+/// The node reads the forms with a unit, such as 8:00:00.
+json::value duration_value(std::string const& text, spelling const& of_column) {
+    std::string const bare(trimmed(text));
+    if (bare.find_first_not_of("-0123456789.") != bare.npos) return json::string(bare);
+    if (of_column.duration_unit) return read_epoch(bare, of_column.duration_unit, 1);
+    if (bare == "0" || of_column.writer == written_by::exporter) return json::string(bare);
+    throw bad_cell(text, "is a number, and its unit is not known; say --durations s, ms, us or ns. Django stores us");
+}
+
+/// The text of a value from read_document(), with all its digits.
+std::string document_text(json::value const& v) {
+    if (auto const digits = v.is_number() ? std::nullopt : digits_in(v)) return *digits;
+    if (!v.is_structured()) return dunlin::json_text(v);
+    std::string parts;
+    if (v.is_array())
+        for (auto const& one : v.get_array()) parts += (parts.empty() ? "" : ",") + document_text(one);
+    else
+        for (auto const& one : v.get_object())
+            parts += (parts.empty() ? "" : ",") + dunlin::json_text(json::string(one.key())) + ":" +
+                     document_text(one.value());
+    return v.is_array() ? "[" + parts + "]" : "{" + parts + "}";
+}
+
+void check_reference(std::string const& text, field_shape const& f, spelling const& of_column) {
+    if (logical_name(f) != "string" || f.described->value.without_optional().target.empty()) return;
+    if (of_column.writer == written_by::unknown && text.ends_with(".0") &&
+        text.find_first_not_of("0123456789") == text.size() - 2)
+        throw bad_cell(text, "may be a whole number that pandas has changed; give its column the type Int64, or say "
+                             "--escapes none if it is the key");
+}
+
+json::value time_value(std::string const& text, field_shape const& f, spelling of_column) {
+    if (logical_name(f) == "date") of_column.zone = "UTC"; // it is the same day everywhere
     auto const unit = time_unit(f);
     auto const digits = trimmed(text).substr(trimmed(text).starts_with('-') ? 1 : 0);
     if (digits.find_first_not_of("0123456789.") != digits.npos || std::ranges::count(digits, '.') > 1)
@@ -135,6 +170,8 @@ void read_inner(json::value& v, field_shape const& f, spelling const& of_column)
     if (auto const digits = digits_in(v)) {
         if (has_times)
             v = time_value(*digits, f, of_column);
+        else if (logical_name(f) == "duration")
+            v = duration_value(*digits, of_column);
         else if (f.inner == 'd' || f.kind.ends_with('d'))
             v = double_of(plain_number(*digits, '.'), of_column.rounds);
         else if (f.inner == 'n' || f.kind.ends_with('n'))
@@ -267,11 +304,21 @@ bool names_a_sum(std::string_view text) {
     return text == "Grand Total" || is_one_of(std::string(text), " Total TOTAL Total: Totals Sum Summe Gesamt ");
 }
 
+std::string logical_name(field_shape const& f) {
+    if (!f.described) return {};
+    auto const* type = &f.described->value;
+    while (type->kind != 'v' && !type->inside.empty()) type = type->inside.data();
+    return type->name;
+}
+
+bool is_secret(field_shape const& f) { return f.described && f.described->is_secret; }
+
 bool holds_time(field_shape const& f) { return f.is_time || f.kind == "Ei" || (f.has_times && read_kind(f) == 'i'); }
 
 bool holds_number(field_shape const& f) {
     auto const kind = f.kind[0] == 'V' ? f.kind[1] : read_kind(f);
-    return !holds_time(f) && (kind == 'i' || kind == 'u' || kind == 'd' || kind == 'n');
+    return !holds_time(f) && logical_name(f) != "duration" && !has_choices(f) &&
+           (kind == 'i' || kind == 'u' || kind == 'd' || kind == 'n');
 }
 
 bool holds_text(field_shape const& f) { return read_kind(f) == 's' || read_kind(f) == 'a' || f.kind == "Vs"; }
@@ -286,7 +333,7 @@ bool is_escaped(std::string const& text, field_shape const& f) {
     return unguarded(text) != text || text.starts_with("$bytes:") || (f.kind == "Ra" && f.inner && is_json);
 }
 
-json::value value_of_cell(cell const& c, field_shape const& f, spelling const& of_column) {
+static json::value read_cell(cell const& c, field_shape const& f, spelling const& of_column) {
     auto kind = read_kind(f);
     bool const is_export = of_column.writer == written_by::exporter;
     if (c.is_null || (kind != 's' && kind != 'a' && trimmed(c.text).empty())) return nullptr;
@@ -300,6 +347,10 @@ json::value value_of_cell(cell const& c, field_shape const& f, spelling const& o
         auto const bytes = dunlin::bytes_of_name(text).value_or(text);
         return dunlin::is_utf8(bytes) ? json::value(bytes) : json::object{{"$bytes", dunlin::to_base64(bytes)}};
     }
+    if (kind == 's') check_reference(text, f, of_column);
+    if (kind == 'i' && logical_name(f) == "duration") return duration_value(text, of_column);
+    if ((kind == 'i' || kind == 'u') && has_choices(f) && std::ranges::any_of(text, is_letter))
+        return json::string(trimmed(text));
     if (kind == 'i' && holds_time(f)) return time_value(text, f, of_column);
     // A node without the program does not know which numbers are times. An export has them in this form.
     if (kind == 'i' && text.size() >= 20 && text[10] == 'T') return json::string(text);
@@ -314,12 +365,29 @@ json::value value_of_cell(cell const& c, field_shape const& f, spelling const& o
     return value_of_json(kind ? single_value(text, kind, of_column) : several_values(text, f, of_column), f, inside);
 }
 
+template <class Read> static json::value without_secrets(field_shape const& f, Read read) {
+    try {
+        return read();
+    } catch (bad_cell const&) {
+        if (is_secret(f))
+            throw bad_cell(dunlin::secret_text,
+                           "does not fit the field, or needs an option that says how it is written");
+        throw;
+    }
+}
+
+json::value value_of_cell(cell const& c, field_shape const& f, spelling const& of_column) {
+    return without_secrets(f, [&] { return read_cell(c, f, of_column); });
+}
+
 json::value stored_null() { return json::object{{"$either", json::array(2)}}; } // nodes of all releases read this
 
 json::value value_of_json(json::value v, field_shape const& f, spelling const& of_column) {
     if (v.is_null() && f.kind == "Ra") return stored_null();
-    read_inner(v, f, of_column);
-    return v;
+    bool const is_wrapped = v.is_object() && (v.get_object().contains("$either") || v.get_object().contains("$bytes"));
+    if (read_kind(f) == 's' && logical_name(f) == "json" && v.is_structured() && !is_wrapped)
+        return json::string(document_text(v));
+    return without_secrets(f, [&] { return read_inner(v, f, of_column), std::move(v); });
 }
 
 } // namespace cli

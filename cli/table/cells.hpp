@@ -19,6 +19,9 @@ std::string csv_line(std::string const& key, std::vector<dunlin::field_shape> co
 std::string unguarded(std::string text);
 /// True for the words with which spreadsheets begin a row of sums.
 bool names_a_sum(std::string_view text);
+/// Such as date or json, for the values of the field (crdt/type/logical_type.hpp). It may be empty for a plain one.
+std::string logical_name(dunlin::field_shape const& field);
+bool is_secret(dunlin::field_shape const& field);
 bool holds_number(dunlin::field_shape const& field);
 bool holds_time(dunlin::field_shape const& field);
 /// True also for a variant, which may hold a text.

@@ -190,6 +190,7 @@ public:
                 if (r.value.contains(field.name)) throw bad_row(r.at, field.name, "the line has this field twice");
                 auto of_column = evidence_.spelling_of(field);
                 if (is_export && !of_column.epoch_unit && !value.is_string()) of_column.epoch_unit = time_unit(field);
+                if (is_export && !of_column.duration_unit) of_column.duration_unit = 1;
                 r.value[field.name] = value_of_json(std::move(value), field, of_column);
             });
             take(std::move(r));

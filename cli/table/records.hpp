@@ -12,10 +12,14 @@ namespace cli {
 
 /// Where a row is in its file. Both numbers count from 1.
 struct place {
-    std::uint64_t line, row; // `row` is 0 unless the line holds a whole table
+    std::uint64_t line, row;            // `row` is 0 unless the line holds a whole table
+    std::string const* table = nullptr; // of a database, which has no lines
 
     place(std::uint64_t in_line = 0, std::uint64_t as_row = 0) : line(in_line), row(as_row) {}
-    std::string text() const { return "line " + std::to_string(line) + (row ? ", row " + std::to_string(row) : ""); }
+    std::string text() const {
+        return (table ? "table " + *table : "line " + std::to_string(line)) +
+               (row ? ", row " + std::to_string(row) : "");
+    }
 };
 
 /// Names the line of the file, and perhaps the column.

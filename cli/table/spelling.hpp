@@ -22,6 +22,7 @@ struct spelling {
     std::int64_t epoch_unit = 0; // of times that are numbers, in nanoseconds; 0: not known
     bool rounds = false;         // a number may become the nearest double
     written_by writer = written_by::unknown;
+    std::int64_t duration_unit = 0; // of durations that are numbers, in nanoseconds; 0: not known
 };
 
 inline bool is_digit(char c) { return c >= '0' && c <= '9'; }

@@ -15,8 +15,8 @@
 //   y     a type with `void encode(encoder&) const`        its own bytes
 //         and `void decode(decoder&)`
 //
-// A float is stored as a double. A std::chrono::system_clock::time_point is stored as i: nanoseconds since 1970. An
-// enum is stored as its number.
+// A float is stored as a double. A std::chrono::system_clock::time_point is stored as i: nanoseconds since 1970. A
+// std::chrono::duration is stored as nanoseconds too. An enum is stored as its number.
 //
 // Equal values have equal bytes. Bytes also sort like the values, except for v, a, lists and a type's own bytes.
 // Tables, tie-breaking and the canonical order rely on this, because they only see bytes.
@@ -31,6 +31,7 @@
 #include "codec.hpp"
 #include <algorithm>
 #include <boost/json/fwd.hpp>
+#include <boost/mp11/function.hpp>
 #include <chrono>
 #include <concepts>
 #include <cstddef>
@@ -98,11 +99,11 @@ concept value = std::is_object_v<T> && value_codec<T>::kind != 0 &&
 template <class T> struct checked_value {
     using type = T;
     static constexpr bool is_value = value<T>;
-    static_assert(
-        is_value,
-        "this type cannot be held here. These can: integers, bool, float, double, enum class, std::string, "
-        "std::chrono::system_clock::time_point; std::vector, std::optional and std::variant of these; structs of "
-        "these with BOOST_DESCRIBE_STRUCT. For a std::map use dunlin::map, for a std::set use dunlin::set");
+    static_assert(is_value,
+                  "this type cannot be held here. These can: integers, bool, float, double, enum class, std::string, "
+                  "std::chrono::system_clock::time_point, durations; std::vector, std::optional and std::variant of "
+                  "these; structs of "
+                  "these with BOOST_DESCRIBE_STRUCT. For a std::map use dunlin::map, for a std::set use dunlin::set");
 };
 template <class T> using checked = typename checked_value<T>::type;
 
@@ -201,6 +202,23 @@ requires(std::ratio_divide<Period, std::nano>::den ==
         if (value_codec<std::int64_t>::get(b, n) == fit::none) return fit::none;
         x = view(unit(Count(std::clamp<std::int64_t>(n / in_unit, range<Count>::min(), range<Count>::max()))));
         return nanoseconds(x) == n ? fit::exact : fit::nearest;
+    }
+};
+
+/// A duration, whatever its unit: nanoseconds, up to 292 years.
+template <class T>
+requires(
+    boost::mp11::mp_similar<T, std::chrono::seconds>::value&& value<std::chrono::sys_time<T>>) struct value_codec<T> {
+    static constexpr char kind = 'i';
+    static constexpr bool is_duration = true;
+    using view = T;
+    using time = std::chrono::sys_time<T>;
+    static void put(encoder& out, T x) { value_codec<time>::put(out, time(x)); }
+    static fit get(bytes_view b, T& x) {
+        time since{};
+        auto const how = value_codec<time>::get(b, since);
+        x = since.time_since_epoch();
+        return how;
     }
 };
 

@@ -21,10 +21,11 @@ template <class T> void put_alternative(encoder& out, std::uint64_t number, T co
 }
 
 template <class T>
-    requires value<T>
+requires value<T>
 struct value_codec<std::optional<T>> {
     static constexpr char kind = 'a';
     using view = std::optional<T>;
+    using inside = T;
     static void put(encoder& out, std::optional<T> const& x) { x ? put_alternative(out, 1, *x) : out.u(0); }
     static fit get(bytes_view b, std::optional<T>& x) {
         x.reset();

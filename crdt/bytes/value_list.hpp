@@ -25,10 +25,10 @@ char list_kind(decoder& in);
 bool nests_too_deep(char kind, bytes_view value, unsigned depth = 0);
 
 template <class T>
-    requires(value<T> && !raw_byte<T>)
-struct value_codec<std::vector<T>> {
+requires(value<T> && !raw_byte<T>) struct value_codec<std::vector<T>> {
     static constexpr char kind = 'y';
     using view = std::vector<T>;
+    using inside = T;
 
     static void put(encoder& out, std::vector<T> const& x) {
         open_list(out, value_codec<T>::kind);

@@ -4,6 +4,7 @@
 #include "value_from_json.hpp"
 #include <algorithm>
 #include <boost/json/basic_parser_impl.hpp>
+#include <boost/json/parse.hpp>
 #include <boost/json/value_stack.hpp>
 
 namespace dunlin {
@@ -114,6 +115,15 @@ boost::json::value read_json(std::string_view text, std::string& problem, boost:
     else
         return std::move(found.value);
     return {};
+}
+
+bool is_json(std::string_view text) {
+    boost::json::parse_options how;
+    how.max_depth = 1000;
+    how.allow_invalid_utf8 = true;
+    boost::system::error_code failed;
+    boost::json::parse(text, failed, {}, how);
+    return !failed;
 }
 
 } // namespace dunlin

@@ -16,4 +16,7 @@ boost::json::value parse_json(std::string_view text, boost::system::error_code& 
 /// `memory`.
 boost::json::value read_json(std::string_view text, std::string& problem, boost::json::storage_ptr memory = {});
 
+/// True for any JSON document of up to 1,000 levels, whatever its numbers are.
+bool is_json(std::string_view text);
+
 } // namespace dunlin

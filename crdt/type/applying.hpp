@@ -15,6 +15,8 @@
 namespace dunlin {
 
 class kind_registry;
+struct field_description;
+struct logical_type;
 
 /// Describes a C++ type for the code that reads its values from JSON: a sample value, and a test of whether a value
 /// fits the type. `Access` is value_access or ephemeral_access.
@@ -41,12 +43,18 @@ class applying {
     std::size_t done_ = 0; // how many names of the path were taken
     std::function<void*()> reach_;
 
+    field_description const* described_ = nullptr; // of the last field on the path
+    std::string_view type_, field_;
+    std::size_t keys_taken_ = 0; // below that field
+    std::size_t secret_at_ = 0;  // how many names lead to a secret field
+
+    std::string read(char kind, boost::json::value const& from, value_hint const& of, logical_type const* as) const;
+    void check(logical_type const& as, bytes_view bytes) const;
+    bool is_checked() const { return !what_.is_verbatim && what_.name != "erase"; }
     std::string place(std::size_t names) const;
 
 public:
     kind_registry const* const kinds; // the types of undeclared fields; null if there are no such fields
-    /// May return a sample of the value at the end of the path, if that has no C++ type (value_hint::like).
-    std::function<std::string()> declared_sample;
 
     applying(operation const& what, void* value, kind_registry const* k)
         : what_(what), reach_([value] { return value; }), kinds(k) {}
@@ -58,6 +66,12 @@ public:
     template <class F> void go_on(F below) {
         reach_ = [above = std::move(reach_), below = std::move(below)] { return below(above()); };
     }
+    /// Called by a struct for the field that the path names. `described` may be null.
+    void enter(std::string_view type, std::string_view field, field_description const* described);
+    /// True if the operation empties the field that the path has reached.
+    bool empties() const { return what_.is_verbatim && at_end() && what_.name == empty_operation; }
+    /// True if a program replaces all that this field holds.
+    bool replaces() const { return empties() || (what_.is_verbatim && at_end() && what_.name == "set"); }
     /// Returns the value to change. This creates the missing map elements on the path, so call it only after all
     /// checks.
     void* reach() const { return reach_(); }
@@ -68,6 +82,8 @@ public:
     bool keeps_zero() const { return what_.keeps_zero; }
     void no_argument() const;
     std::int64_t integer() const;
+    /// Reads a position or a count.
+    std::size_t position(boost::json::value const& from) const;
     bool yes_or_no() const;
     /// Encodes the operation's argument as a value of this kind. The second overload encodes `from` instead.
     std::string value(char kind, value_hint const& of = {}) const { return value(kind, what_.argument, of); }
@@ -79,6 +95,8 @@ public:
     /// Converts a map key from the name that JSON shows for it to the bytes that the map stores.
     std::string key(char kind, std::string_view name, value_type_test type = {}) const;
 
+    /// The same for the next name of the path.
+    std::string next_key(char kind, value_type_test type);
     [[noreturn]] void fail(std::string const& problem) const;
 };
 

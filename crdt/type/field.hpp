@@ -97,6 +97,8 @@ public:
     virtual void changes_sequence(header&) {}
     /// Called before a guarded field is set (field_rules.hpp). Throws outside of create() and update().
     virtual void changes_guarded(header&, std::string_view /*name*/) {}
+    /// For messages: the name of the member with this number, with that of its struct.
+    virtual std::string name_of_member(unsigned /*number*/) const { return "a field of an element"; }
     /// True if some program of the cluster has the field with this id in the struct with this name.
     virtual bool schema_has(header&, std::string_view /*type*/, std::uint32_t /*id*/) { return false; }
     /// The table that maps slots to writer ids, or null if there is none. Lists need it to name their elements.

@@ -11,8 +11,10 @@
 #include "../map.hpp"
 #include "../set.hpp"
 #include "../text.hpp"
+#include "description.hpp"
 #include "later_kind.hpp"
 #include "struct.hpp"
+#include <boost/system/system_error.hpp>
 
 namespace dunlin {
 
@@ -60,6 +62,26 @@ kind_registry::line const* kind_registry::find(std::string_view type, std::uint3
     if (t == types_.end()) return nullptr;
     auto l = t->second.find(id);
     return l == t->second.end() ? nullptr : &l->second;
+}
+
+void kind_registry::describe(std::string_view type, std::uint32_t id, described one) {
+    auto const rank = [](described const& d) { return std::tie(d.version, d.text, d.is_of_struct); };
+    auto const* const known = description(type, id);
+    if (known ? rank(*known) >= rank(one) : described_ == lines_max) return;
+    try {
+        one.field = read_description(one.text);
+    } catch (boost::system::system_error const&) { return; } // it has the words of a later release
+    described_ += !known;
+    has_rules_ = has_rules_ || one.field->has_rules();
+    has_secrets_ = has_secrets_ || one.field->is_secret;
+    descriptions_[std::string(type)].insert_or_assign(id, std::move(one));
+}
+
+kind_registry::described const* kind_registry::description(std::string_view type, std::uint32_t id) const {
+    auto const of_type = descriptions_.find(type);
+    if (of_type == descriptions_.end()) return nullptr;
+    auto const found = of_type->second.find(id);
+    return found == of_type->second.end() ? nullptr : &found->second;
 }
 
 bool kind_registry::names(std::string_view type, std::string_view field) const {

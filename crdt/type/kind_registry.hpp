@@ -26,6 +26,8 @@ constexpr std::uint32_t field_id(std::string_view name, std::string_view kind) {
     return h;
 }
 
+struct field_description;
+
 class kind_registry {
 public:
     static constexpr std::size_t lines_max = 65536, kind_bytes_max = 256;
@@ -33,6 +35,22 @@ public:
         std::string name;
         type_ops const* type;
     };
+
+    /// The newest description of a field (description.hpp). That of the keys of a type has the id 0.
+    struct described {
+        std::uint64_t version;
+        bool is_of_struct; // C++ has declared it, and no dynamic type
+        std::string text;
+        std::shared_ptr<field_description const> field{};
+    };
+
+    /// Ignores an older one, and one whose text it cannot read.
+    void describe(std::string_view type, std::uint32_t id, described one);
+    described const* description(std::string_view type, std::uint32_t id) const;
+    bool describes(std::string_view type) const { return descriptions_.contains(type); }
+    /// These two spare most spaces the search for descriptions.
+    bool has_rules() const { return has_rules_; }
+    bool has_secrets() const { return has_secrets_; }
 
     /// Returns false if the kind is not valid, or a bound is reached; then nothing has changed.
     bool add(std::string_view type, std::string_view name, std::string_view kind);
@@ -62,7 +80,9 @@ private:
     ops_by_kind kinds_;
     /// The items that the running call of kind() has added to kinds_. If the call fails, it erases them again.
     std::vector<ops_by_kind::iterator> fresh_;
-    std::size_t lines_ = 0;
+    std::size_t lines_ = 0, described_ = 0;
+    std::map<std::string, std::map<std::uint32_t, described>, std::less<>> descriptions_;
+    bool has_rules_ = false, has_secrets_ = false;
 
     std::unique_ptr<type_ops const> make_type(std::string_view& rest, unsigned depth);
     type_ops const* parse(std::string_view& rest, unsigned depth);

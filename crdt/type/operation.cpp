@@ -5,6 +5,7 @@
 #include "../json/time_text.hpp"
 #include "../set.hpp"
 #include "applying.hpp"
+#include "description.hpp"
 #include "plain_operation.hpp"
 #include "type_ops.hpp"
 #include <algorithm>
@@ -124,7 +125,29 @@ static bool has_members(boost::json::value const& v) {
 
 std::string applying::place(std::size_t names) const { return shown(path_text(std::span(what_.path).first(names))); }
 
-void applying::fail(std::string const& problem) const { refuse(place(what_.path.size()) + ": " + problem); }
+void applying::fail(std::string const& problem) const {
+    if (secret_at_)
+        refuse(place(secret_at_) + ": " + shown(what_.name) + " or its value does not fit this secret field");
+    refuse(place(what_.path.size()) + ": " + problem);
+}
+
+void applying::enter(std::string_view type, std::string_view field, field_description const* described) {
+    described_ = described;
+    if (!described) return;
+    type_ = type;
+    field_ = field;
+    keys_taken_ = 0;
+    if (!described->is_secret || secret_at_) return;
+    secret_at_ = done_;
+    if (is_checked() && argument() == secret_text)
+        refuse(place(done_) + ": " + secret_text +
+               " only stands for the hidden value; leave the field out to keep that");
+}
+
+void applying::check(logical_type const& as, bytes_view bytes) const {
+    if (!is_checked() || as.problem_with(bytes).empty()) return;
+    field_description{.is_secret = secret_at_ != 0}.check(std::string(type_).append(".").append(field_), as, bytes);
+}
 
 std::size_t applying::choose(char const* type, std::initializer_list<char const*> names) const {
     if (!at_end()) fail(place(done_) + " is " + type + ", and nothing is below it");
@@ -143,21 +166,48 @@ std::int64_t applying::integer() const {
     if (auto const* const whole = argument().if_int64()) return *whole;
     auto text = argument().if_string();
     if (text && time_from_text(*text)) fail(shown(what_.name) + " takes a whole number, not the time " + shown(*text));
-    return decoder(value('i')).i();
+    return decoder(read('i', argument(), {}, nullptr)).i();
+}
+
+std::size_t applying::position(boost::json::value const& from) const {
+    return decoder(read('u', from, {}, nullptr)).u();
 }
 
 bool applying::yes_or_no() const { return value('b')[0] != 0; }
 
-std::string applying::value(char kind, boost::json::value const& from, value_hint const& of) const {
+std::string applying::read(char kind, boost::json::value const& from, value_hint const& of,
+                           logical_type const* as) const {
     std::string problem;
-    bool const needs_sample = (kind == 'a' || kind == 'v' || kind == 'y') && !of.holds && declared_sample;
-    value_hint const declared{needs_sample ? declared_sample() : std::string()};
+    value_hint const declared{as && !of.holds ? as->sample() : std::string()};
     auto bytes = value_from_json(kind, from, declared.like.empty() ? of : declared, problem);
     // Another version of the program may have other members in its struct.
-    if (std::string ignored; !bytes && !declared.like.empty() && has_members(from))
+    if (std::string ignored; !bytes && !declared.like.empty() && (has_members(from) || !as->is_complete()))
         bytes = value_from_json(kind, from, of, ignored);
+    if (!bytes && as && as->without_optional().name == "duration")
+        problem =
+            short_json(from) + R"( is no duration that the field can hold; write "8:30:00", "PT8H30M" or nanoseconds)";
     if (!bytes) fail(shown(what_.name) + ": " + problem);
     return std::move(*bytes);
+}
+
+std::string applying::value(char kind, boost::json::value const& from, value_hint const& of) const {
+    if (auto const& bytes = what_.bytes) {
+        if (!value_fits(kind, *bytes) || !check_value(kind, *bytes) || (of.holds && !of.holds(*bytes)))
+            fail("the value is outside of what the type of this node's program can hold");
+        return *bytes;
+    }
+    if (!described_ || keys_taken_ != described_->keys.size() || described_->value.kind != kind)
+        return read(kind, from, of, nullptr);
+    auto const& as = described_->value;
+    if (what_.is_verbatim) return read(kind, from, of, &as);
+    // In C++ and in `dunlin serve`, an int may be meant as a time.
+    if (auto const& name = as.without_optional().name;
+        from.is_string() && (name == "duration" || (name == "int" && described_->is_typed)))
+        if (time_from_text(from.get_string())) fail(short_json(from) + " is a time, and this field holds none");
+    if (!as.is_special() && as.inside.empty() && as.target.empty()) return read(kind, from, of, &as);
+    auto bytes = read(kind, as.normalized(from), of, &as);
+    check(as, bytes);
+    return bytes;
 }
 
 std::string applying::element(char kind, boost::json::value const& from, value_hint const& of) const {
@@ -169,6 +219,15 @@ std::optional<std::string> applying::element_as_written(char kind, boost::json::
                                                         bytes_view like) const {
     std::string problem;
     return value_from_json(kind, from, {std::string(like), {}}, problem);
+}
+
+std::string applying::next_key(char kind, value_type_test type) {
+    auto const* const as =
+        described_ && keys_taken_ < described_->keys.size() ? &described_->keys[keys_taken_++] : nullptr;
+    if (!as || as->kind != kind || what_.is_verbatim || !as->is_special()) return key(kind, next(), type);
+    auto bytes = key(kind, as->normalized_key(next()), type);
+    check(*as, bytes);
+    return bytes;
 }
 
 std::string applying::key(char kind, std::string_view name, value_type_test type) const {

@@ -15,6 +15,7 @@
 // Errors  The text of bad_operation names the value and the path, and lists what is possible. Nothing was changed then.
 #pragma once
 #include <boost/json/value.hpp>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,8 +28,12 @@ struct operation {
     std::string name;
     boost::json::value argument{}; // null if the operation has no argument
     bool keeps_zero = false;       // for an import: adding 0 to a counter lets it exist
+    bool is_verbatim = false; // the value was stored or checked before, so the description of its field is not asked
+    std::optional<std::string> bytes{}; // of the value, in place of `argument`
 };
 
+/// The name of a verbatim operation that empties any field of a struct.
+inline constexpr char const* empty_operation = "$empty";
 constexpr std::size_t operations_max = 1000, path_names_max = 64;
 
 class type_ops;

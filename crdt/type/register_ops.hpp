@@ -124,6 +124,7 @@ public:
         put_shown(v, out);
         return out.take();
     }
+    bytes_view empty_value() const { return default_; }
     /// Nothing if an empty register reads as zero.
     std::optional<bytes_view> default_value() const {
         return default_ == zero_of(access_.kind) ? std::nullopt : std::optional<bytes_view>(default_);

@@ -2,6 +2,7 @@
 #include "../bounded_counter.hpp"
 #include "../erase_wins.hpp"
 #include "../expiry.hpp"
+#include "description.hpp"
 
 namespace dunlin {
 
@@ -24,9 +25,9 @@ struct_ops::struct_ops(std::string name)
           std::move(name), 8, [](void*) {}, [](void*) {}, {}) {}
 
 struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
-                       std::vector<member> members)
+                       std::vector<member> members, std::shared_ptr<field_description const> keys)
     : type_ops("{" + name + "}", size), name_(std::move(name)), make_(maker), destroy_(destroyer),
-      members_(std::move(members)) {
+      members_(std::move(members)), keys_(std::move(keys)), checks_new_objects_(keys_ != nullptr) {
     std::sort(members_.begin(), members_.end(), [](auto& a, auto& b) { return a.id < b.id; });
     for (std::size_t k = 1; k < members_.size(); ++k)
         if (members_[k - 1].id == members_[k].id)
@@ -38,6 +39,9 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     for (auto& m : members_) {
         may_end_ = may_end_ || m.type->may_end();
         may_forget_ = may_forget_ || m.type->may_forget();
+        auto const& said = m.description;
+        checks_new_objects_ = checks_new_objects_ || (said && (said->is_required || said->value.has_limits()));
+        has_secrets_ = has_secrets_ || (said && said->is_secret) || has_secret_inside(*m.type, nullptr);
         bool const had_another_type = m.rules && !m.rules->earlier.empty();
         converts_ = converts_ || had_another_type;
         converts_to_text_ = converts_to_text_ || (had_another_type && m.type->kind() == "A");
@@ -52,6 +56,24 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     }
     ephemeral_marks_ &= ~marks;
     if (ephemeral_members_) ephemerals_in_ = ephemerals_in::some;
+}
+
+bool struct_ops::has_layout_of(struct_ops const& other) const {
+    auto const is_alike = [](member const& a, member const& b) {
+        if (a.id != b.id || a.offset != b.offset || a.rules != b.rules) return false;
+        return a.type == b.type || (a.type->nested() && a.type->nested()->has_layout_of(*b.type->nested()));
+    };
+    return !is_struct() && !other.is_struct() && !checks_new_objects_ && !other.checks_new_objects_ && !has_secrets_ &&
+           !other.has_secrets_ && std::ranges::equal(members_, other.members_, is_alike);
+}
+
+bool struct_ops::has_value(void const* v, std::uint32_t id) const {
+    auto const* const m = find(id);
+    if (m && m->type->live(at(v, m->offset))) return true;
+    if (auto const* const others = unknown(v))
+        for (auto const& one : *others)
+            if ((m ? successor_of(one.id) == m : one.id == id) && one.type->live(one.value)) return true;
+    return false;
 }
 
 void struct_ops::check_rules() const {

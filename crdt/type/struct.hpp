@@ -34,6 +34,7 @@ public:
         type_ops const* type;
         unsigned number; // position in the declaration; selects the bit in `dirty`
         field_rules const* rules = nullptr;
+        std::shared_ptr<field_description const> description{}; // may be null if the kind says all
 
         bool is_guarded() const { return rules && rules->is_guarded(); }
     };
@@ -41,12 +42,23 @@ public:
     explicit struct_ops(std::string name);
     /// `maker` and `destroyer` construct and destroy the C++ struct. They are null for a type that has none.
     struct_ops(std::string name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
-               std::vector<member> members);
+               std::vector<member> members, std::shared_ptr<field_description const> keys = {});
 
     std::string const& name() const { return name_; }
     std::vector<member> const& members() const { return members_; } // sorted by id
     /// True if a member reads as something else than zero while it is empty.
     bool has_defaults() const { return has_defaults_; }
+    /// False for a dynamic type.
+    bool is_struct() const { return make_; }
+    /// True for two dynamic types that differ only in their logical types. Each can use the objects of the other.
+    bool has_layout_of(struct_ops const& other) const;
+    /// Null if any string can be the key of an object.
+    std::shared_ptr<field_description const> const& keys() const { return keys_; }
+    /// These two are about the declaration of the program: see description.hpp.
+    bool checks_new_objects() const { return checks_new_objects_; }
+    bool has_secrets() const { return has_secrets_; }
+    /// True if the field with this id, which may be undeclared, or its earlier field has a value.
+    bool has_value(void const* v, std::uint32_t id) const;
     /// The member at this offset.
     member const& at_offset(std::size_t offset) const;
     unsigned number_at(std::size_t offset) const { return at_offset(offset).number; }
@@ -154,6 +166,8 @@ private:
     void (*make_)(void*);
     void (*destroy_)(void*);
     std::vector<member> members_;
+    std::shared_ptr<field_description const> keys_;
+    bool checks_new_objects_ = false, has_secrets_ = false;
     bool may_end_, may_forget_;
     bool has_defaults_ = false, converts_ = false, converts_to_text_ = false;
     bool is_plain_ = true; // no declared member is a deadline or a life, or has an earlier type
@@ -194,11 +208,19 @@ private:
     void join_lives(void* v, void const* other, join_context const& j) const;
 
     void write_back(void* v) const;
+    /// A newer program replaces the counter or the text `now`, which this one lacks. `was` has its earlier kinds.
+    void supersede(void* v, kind_registry const& kinds, kind_registry::line const& now, std::string_view was) const;
     std::optional<std::string> unseeded_text(void const* v, member const& m) const;
 };
 
 /// Appends the field called prefix + name to the members of a struct. `size` is the size of the field's C++ type.
 void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, char const* name, std::size_t offset,
                 type_ops const& type, std::size_t size, field_rules const* rules = nullptr);
+
+// For the templates that declare fields. description_reader.hpp has the words of `text`.
+void describe_member(struct_ops::member& m, std::string_view text);
+std::shared_ptr<field_description const> read_description(std::string_view text);
+/// Throws invalid_value.
+void check_assigned(field const& to, field_description const& as, bytes_view value);
 
 } // namespace dunlin

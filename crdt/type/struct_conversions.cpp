@@ -237,6 +237,21 @@ void struct_ops::write_back(void* v) const {
     }
 }
 
+void struct_ops::supersede(void* v, kind_registry const& kinds, kind_registry::line const& now,
+                           std::string_view was) const {
+    auto const old = std::ranges::find(members_, now.name, &member::name);
+    if (old == members_.end() || old->type->kind()[0] != 'R' || !old->type->live(at(v, old->offset))) return;
+    if (now.type->kind() == "C" && was.find(old->type->kind()[1]) != was.npos) old->type->erase(at(v, old->offset));
+    auto const id = field_id(seeds_line(now.name), "Ss");
+    auto const* const line = now.type->kind() == "A" ? kinds.find(name_, id) : nullptr;
+    if (!line) return;
+    seed empty{register_ops::stamp(at(v, old->offset))};
+    empty.by.node.fill(0xFF); // so it wins against a concurrent copy of the string
+    auto& noted = *static_cast<set<std::string>*>(unknown(v, true)->make(id, line->name, *line->type));
+    noted.clear();
+    noted.insert(empty.bytes());
+}
+
 struct_ops::member const* struct_ops::successor_of(std::uint32_t id) const {
     for (auto const& m : members_)
         if (letter_of(m))

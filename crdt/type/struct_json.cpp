@@ -1,6 +1,7 @@
 // Writes a struct as JSON, and finds the field that an operation names (operation.hpp).
 #include "../bytes/value.hpp"
 #include "applying.hpp"
+#include "description.hpp"
 #include "struct.hpp"
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
@@ -30,6 +31,19 @@ void struct_ops::to_json(void const* v, boost::json::value& out) const {
             if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind());
             i.type->to_json(i.value, o[name]);
         }
+}
+
+static bool is_name_with_kind(std::string_view text, std::string const& name, type_ops const& type) {
+    return text.size() == name.size() + 1 + type.kind().size() && text[name.size()] == ':' && text.starts_with(name) &&
+           text.ends_with(type.kind());
+}
+
+static void apply_to_field(type_ops const& type, applying& a) {
+    if (!a.empties()) return type.apply(a);
+    auto* const v = a.reach();
+    if (type.kind() == "B") a.fail("a bounded_counter is erased only with its object");
+    if (auto& of = *static_cast<field*>(v); type.holds_sequence(v)) of.head().up->changes_sequence(of.head());
+    type.erase(v);
 }
 
 /// Passes the operation on to the field that its path names. Fields have the same names as in to_json. An undeclared
@@ -62,22 +76,31 @@ void struct_ops::apply(applying& a) const {
     for (std::string name; !a.at_end();) {
         name += (name.empty() ? "" : ".") + bytes_of_name(a.next()).value_or("");
         for (auto& m : members_) {
-            if (m.name != name || !m.id) continue;
+            if (!m.id || (m.name != name && !is_name_with_kind(name, m.name, *m.type))) continue;
+            a.enter(name_, m.name, description_of(*this, &m, m.id, a.kinds));
             a.go_on([&m](void* v) {
                 if (m.is_guarded() && head(v).up) head(v).up->changes_guarded(head(v), m.name);
                 return at(v, m.offset);
             });
-            return m.type->apply(a);
+            return apply_to_field(*m.type, a);
         }
         if (undeclared.empty()) list_undeclared();
         auto it = undeclared.find(name);
         if (it == undeclared.end()) it = shown_as(name);
+        if (it == undeclared.end())
+            it = std::ranges::find_if(undeclared, [&](auto const& one) {
+                return is_name_with_kind(name, one.second.second->name, *one.second.second->type);
+            });
         if (it == undeclared.end()) continue;
         auto [id, line] = it->second;
         if (is_guarded_in(*a.kinds, name_, line->name))
-            a.fail("this field is unique or has a cascade; set it at a node whose program declares it");
+            a.fail("this field is unique or has a cascade; set it at a node whose program declares it. For a sharded "
+                   "object, all holders need that version of the program");
+        if (auto const* const was = a.argument().if_string(); was && a.replaces())
+            supersede(a.reach(), *a.kinds, *line, a.empties() ? std::string_view(*was) : "");
         a.go_on([id = id, line = line](void* v) { return unknown(v, true)->make(id, line->name, *line->type); });
-        return line->type->apply(a);
+        a.enter(name_, line->name, description_of(*this, nullptr, id, a.kinds));
+        return apply_to_field(*line->type, a);
     }
     std::set<std::string> all;
     for (auto& m : members_)

@@ -8,8 +8,9 @@
 #include "../decide/node_decisions.hpp"
 #include "../node/node_body.hpp"
 #include "../service/in_space.hpp"
+#include "../write/kept_reply.hpp"
 #include "earlier_changes.hpp"
-#include "shared_save.hpp"
+#include "write_requests.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -128,7 +129,7 @@ awaitable<void> call_give_back(checked_call& c) {
 awaitable<void> until_job_is_saved(checked_call& c, receipt made) {
     if (!made) co_return;
     if (auto const token = made.token(); !token.empty()) c.a.add_header(token_field, token);
-    co_await confirm_change(made, c.copies, c.deadline());
+    co_await service::confirm_change(made, c.copies, c.deadline());
 }
 
 std::string push_called_job(checked_call const& c, job_queue const& queue) {
@@ -141,26 +142,25 @@ std::string push_called_job(checked_call const& c, job_queue const& queue) {
 
 awaitable<void> call_push(checked_call& c) {
     auto const main = c.main();
-    bool const keeps = !c.q.idempotency_key.empty();
     std::string const scope = c.is_authorized ? std::string(queues_family) + "/" + c.name : "";
     co_await service::in_space::ready(main);
-    reply_keeper kept;
-    if (keeps) kept = co_await reply_keeper::open(main, c.q, scope);
-    auto const now = c.in.node->context.seams.clock.wall_now();
-    receipt made;
-    if (keeps && kept.has_answer()) {
-        made = kept.repeat(main, c.a);
-    } else if (keeps && c.in.kept->sum(now) > c.in.options.kept_max()) {
-        reply_keeper::refuse_more(c.a);
+    auto const repeat = repeat_of(c.q, scope, c.in.options.kept_max());
+    std::optional<service::reply_keeper> kept;
+    if (!repeat.key.empty()) kept = co_await service::reply_keeper::open(main, repeat);
+    service::write_result done;
+    if (kept && kept->has_answer()) {
+        kept->repeat(done);
+    } else if (kept && kept->is_full()) {
+        done.is = service::verdict::too_many_kept;
     } else {
         auto const queue = c.queue();
-        made = main.atomic([&] {
-            c.show("id", json::value(push_called_job(c, queue)));
-            if (keeps) kept.keep(c.a);
+        done.made = main.atomic([&] {
+            done.json = json_text(json::object{{"id", push_called_job(c, queue)}});
+            if (kept) kept->keep(done);
         });
-        if (keeps) c.in.kept->add(reply_keeper::size_of(c.a), now);
+        if (kept) kept->count(done);
     }
-    co_await until_job_is_saved(c, made);
+    if (show_result(done, c.a)) co_await until_job_is_saved(c, done.made);
 }
 
 awaitable<void> call_failed(checked_call& c) {
@@ -372,7 +372,8 @@ awaitable<void> answer_call(call_setting const& in, request const& q, target& t,
     if (!wrong) wrong = read_call_body(route, c);
     if (wrong) co_return a.problem(wrong);
     try {
-        if (!in.kept) throw boost::system::system_error(make_error_code(node_errc::stopped));
+        if (!in.node->spaces.all().contains("main"))
+            throw boost::system::system_error(make_error_code(node_errc::stopped));
         if (who) {
             // The client chooses the name. As a type, it could match a rule that the program has for its own objects.
             std::string const family(route.family);

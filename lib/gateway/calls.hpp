@@ -9,9 +9,10 @@
 // program, before it touches the node.
 // Threads  It runs on the node's executor.
 #pragma once
-#include "kept_reply.hpp"
+#include "../space.hpp"
 #include "options.hpp"
 #include "permit.hpp"
+#include "response.hpp"
 #include "target.hpp"
 
 namespace dunlin::web {
@@ -27,7 +28,6 @@ std::string_view methods_of_call(target const& t);
 struct call_setting {
     std::shared_ptr<node_body> node;
     gateway_options const& options;
-    std::shared_ptr<daily_total> kept; // bytes of the answers that are kept in the space `main`
 };
 
 /// `who` is null if the program does not authorize requests.

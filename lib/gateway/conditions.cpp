@@ -1,56 +1,41 @@
 #include "conditions.hpp"
-#include "../../crdt/type/table.hpp"
 #include "../../net/explain.hpp"
-#include <charconv>
 
 namespace dunlin::web {
 
-namespace {
-enum class tag_match { yes, no, malformed };
+static std::string condition_field(bool is_if_match) { return is_if_match ? "If-Match" : "If-None-Match"; }
+static std::string_view strong_tag(std::string_view tag) { return tag.substr(tag.starts_with("W/") ? 2 : 0); }
 
-/// `list` is * or a list of entity tags. A weak tag, which begins with W/, matches only if `may_be_weak`.
-tag_match match_tags(std::string_view list, bool exists, std::string_view tag, bool may_be_weak) {
-    if (list == "*") return exists ? tag_match::yes : tag_match::no;
-    auto strong = [](std::string_view one) { return one.substr(one.starts_with("W/") ? 2 : 0); };
-    auto found = tag_match::no;
-    for (auto one : items_of(list)) {
-        auto quoted = strong(one);
-        if (!quoted.starts_with('"') || quoted.find('"', 1) != quoted.size() - 1) return tag_match::malformed;
-        if (exists && quoted == strong(tag) && (may_be_weak || (one == quoted && tag == quoted)))
-            found = tag_match::yes;
-    }
-    return found;
-}
-} // namespace
-
-std::string entity_tag(std::string_view json) {
-    std::array<char, 15> text{'"'};
-    auto end = std::to_chars(text.data() + 1, text.data() + text.size() - 1, hash_bytes(json), 36).ptr;
-    *end++ = '"';
-    return {text.data(), end};
-}
-
-bool check_conditions(request const& q, bool exists, std::string_view tag, response& a) {
-    for (bool must_match : {true, false}) {
-        std::string const name = must_match ? "If-Match" : "If-None-Match";
-        auto list = q.field(name);
+refusal read_conditions(request const& q, service::write_condition& to) {
+    for (bool const is_if_match : {true, false}) {
+        auto const list = q.field(condition_field(is_if_match));
         if (!list) continue;
-        auto found = match_tags(*list, exists, tag, !must_match);
-        if (found == tag_match::malformed)
-            a.problem(400, name + " is * or an ETag with its quotes, not '" + printable(*list) + "'.");
-        else if ((found == tag_match::yes) == must_match)
-            continue;
-        else if (must_match || is_write(q))
-            a.problem(412, name + " does not hold at this node, so nothing was done. Read the object again.");
-        else
-            a.status = 304;
-        return false;
+        auto& tags = (is_if_match ? to.if_match : to.if_none_match).emplace();
+        for (auto const one : items_of(*list)) {
+            auto const quoted = strong_tag(one);
+            if (*list != "*" && (!quoted.starts_with('"') || quoted.find('"', 1) != quoted.size() - 1))
+                return {400, condition_field(is_if_match) + " is * or an ETag with its quotes, not '" +
+                                 printable(*list) + "'."};
+            if (!is_if_match || one == quoted) tags.emplace_back(quoted);
+        }
     }
-    return true;
+    return {};
+}
+
+refusal failed_condition(bool is_if_match) {
+    return {412,
+            condition_field(is_if_match) + " does not hold at this node, so nothing was done. Read the object again."};
 }
 
 void check_conditions(request const& q, response& a) {
-    if (q.is_conditional && !is_write(q) && a.status == 200) check_conditions(q, true, a.header("ETag"), a);
+    if (!q.is_conditional || is_write(q) || a.status != 200) return;
+    service::write_condition wanted;
+    if (auto const wrong = read_conditions(q, wanted)) return a.problem(wrong);
+    auto const matches = [](std::vector<std::string> const& tags, std::string_view tag) {
+        return std::ranges::count(tags, "*") || std::ranges::count(tags, tag);
+    };
+    if (wanted.if_match && !matches(*wanted.if_match, a.header("ETag"))) return a.problem(failed_condition(true));
+    if (wanted.if_none_match && matches(*wanted.if_none_match, strong_tag(a.header("ETag")))) a.status = 304;
 }
 
 } // namespace dunlin::web

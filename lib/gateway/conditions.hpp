@@ -1,16 +1,16 @@
 // Conditions: the header fields If-Match and If-None-Match (RFC 9110, section 13). They are checked at this node only.
 #pragma once
+#include "../write/request.hpp"
 #include "response.hpp"
 
 namespace dunlin::web {
 
-/// The ETag of an object with this JSON. It is the same on every node.
-std::string entity_tag(std::string_view json);
+using service::entity_tag;
 
-/// Returns true if the request may go on. Otherwise writes the answer, which is 304, 412 or 400, to `a`. `tag` is empty
-/// if the resource has no ETag.
-bool check_conditions(request const& q, bool exists, std::string_view tag, response& a);
-/// The same for a read that `a` has answered already.
+/// A weak tag, which begins with W/, counts only in If-None-Match.
+refusal read_conditions(request const& q, service::write_condition& to);
+refusal failed_condition(bool is_if_match);
+/// For a read that `a` has answered already. It may turn that answer into 304, 412 or 400.
 void check_conditions(request const& q, response& a);
 
 } // namespace dunlin::web

@@ -1,4 +1,5 @@
-// Forwarding: passes a request for one object of a sharded space to a holder, whose gateway answers it as its own.
+// Forwarding: passes a request for one object of a sharded space to a holder. Any holder takes a read or a write.
+// Only its gateway knows the versions of texts and the watches, and at a holder of release 0.4 it answers everything:
 //
 //   dunlin.http   u method, s target, s header, s body, b is_checked, b may_read
 //                 -> u status, s type, s body, list of the names and values of the header fields
@@ -8,11 +9,14 @@
 #include "../../net/explain.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
+#include "../service/operations.hpp"
 #include "../service/shard_tokens.hpp"
 #include "../service/subscription.hpp"
+#include "../shards/placement.hpp"
 #include "inspector.hpp"
 #include "objects.hpp"
 #include "text_requests.hpp"
+#include "write_requests.hpp"
 
 namespace dunlin::web {
 
@@ -84,8 +88,60 @@ public:
 };
 } // namespace
 
+struct objects::forwarded {
+    sharding::address to;
+    request const& q;
+    std::uint32_t shard;
+    std::vector<std::string> tokens;
+    std::chrono::milliseconds deadline;
+    bool is_checked, may_read;
+};
+
+/// Returns false if only the gateway of a holder can answer.
+awaitable<bool> objects::ask_any_holder(forwarded const& f, response& a) const {
+    target t(f.q.target);
+    if (t.has("text")) co_return false;
+    std::string sent;
+    for (auto const& one : f.tokens) sent += one + ",";
+    earlier_changes earlier(t, sent);
+    auto const others = earlier.split_off_others(sharding::space_of_shard(f.to.name, f.shard));
+    query_scope const in(std::make_shared<sharding::address const>(f.to));
+    if (is_write(f.q)) {
+        auto r = write_request_of(f.q, t, earlier, f.is_checked, options_.kept_max());
+        if (t.why()) co_return a.problem(t.why()), true;
+        if (!f.may_read) hide_object(r);
+        r.patience = f.deadline;
+        r.translates = !serves_gateways_;
+        auto const is = co_await answer_write(in, std::move(r), f.q, others, a);
+        co_return is != service::verdict::older_holder;
+    }
+    t.take_switch("watch"); // it is false, or the method is HEAD
+    t.finish("watch, reach, deadline, text, and with text also since and unit");
+    if (t.why()) co_return a.problem(t.why()), true;
+    service::object_request const plain{std::string(t[2]), std::string(t[3])};
+    service::reached_request one{plain.type, plain.key, {}, earlier.deadline().count()};
+    for (auto const token : items_of(earlier.tokens())) one.tokens.emplace_back(token);
+    std::string json;
+    if (!earlier.empty()) json = co_await service::get_reached(in, one);
+    if (json.empty() && !earlier.empty() && serves_gateways_) co_return false;
+    if (json.empty()) json = co_await service::get(in, plain);
+    show_found(std::move(json), t, true, a);
+    co_return true;
+}
+
+awaitable<void> objects::ask_gateway_of_holder(forwarded const& f, response& a) {
+    auto const arguments =
+        sharding::encoded(unsigned(f.q.method), std::string(f.q.target), header_for_holder(f.q, f.tokens),
+                          std::string(f.q.body), f.is_checked, f.may_read);
+    auto const bytes = co_await sharding::call(f.to, f.shard, "dunlin.http", arguments, f.deadline);
+    std::vector<std::string> fields;
+    std::tie(a.status, a.type, a.body, fields) =
+        sharding::decoded<unsigned, std::string, std::string, std::vector<std::string>>(bytes);
+    for (std::size_t k = 0; k + 1 < fields.size(); k += 2) a.add_header(fields[k], fields[k + 1]);
+}
+
 awaitable<void> objects::forward(sharding::address to, request const& q, target& t, std::shared_ptr<permit> asks,
-                                 response& a) {
+                                 response& a) const {
     constexpr int reads_max = 3;
     if (q.body.size() > forwarded_body_max)
         co_return a.problem(413, "In a sharded space, a body has at most 984 KiB. Split the change.");
@@ -98,22 +154,17 @@ awaitable<void> objects::forward(sharding::address to, request const& q, target&
     std::vector<std::string> tokens;
     for (auto const one : items_of(sent)) tokens.emplace_back(one);
     if (is_write(q) && !tokens.empty() && !t.why()) tokens = co_await sharding::shortened(to, tokens);
-    auto const arguments = sharding::encoded(unsigned(q.method), std::string(q.target), header_for_holder(q, tokens),
-                                             std::string(q.body), asks != nullptr, may_read);
-    std::string bytes;
-    for (int tries = 1; bytes.empty(); ++tries) try {
-            auto asking = sharding::call(to, sharding::shard_of(to, t[3]), "dunlin.http", arguments, deadline);
-            bytes = co_await std::move(asking);
+    forwarded const f{to, q, sharding::shard_of(to, t[3]), std::move(tokens), deadline, asks != nullptr, may_read};
+    for (int tries = 1;; ++tries) try {
+            bool const is_answered = co_await ask_any_holder(f, a);
+            if (!is_answered) co_await ask_gateway_of_holder(f, a);
+            co_return;
         } catch (boost::system::system_error const& e) {
             // For example, a holder of 0.3 has made the change, and cannot send so large an answer.
             if (is_write(q) && e.code() == node_errc::call_failed)
                 throw boost::system::system_error(node_errc::unknown_outcome, subject_of(e));
             if (is_write(q) || e.code() != node_errc::unknown_outcome || tries == reads_max) throw;
         }
-    std::vector<std::string> fields;
-    std::tie(a.status, a.type, a.body, fields) =
-        sharding::decoded<unsigned, std::string, std::string, std::vector<std::string>>(bytes);
-    for (std::size_t k = 0; k + 1 < fields.size(); k += 2) a.add_header(fields[k], fields[k + 1]);
 }
 
 /// Runs on the executor of the node.
@@ -185,6 +236,7 @@ awaitable<void> objects::stream_feed(space here, std::string arguments, sharding
 }
 
 std::shared_ptr<sharding::offers const> objects::offer_to_gateways(std::weak_ptr<void> owner) {
+    serves_gateways_ = true;
     auto all = std::make_shared<sharding::offers>();
     all->functions["dunlin.http"] =
         [this, owner, on = node_->context.executor](space const& here, std::string arguments,

@@ -1,6 +1,7 @@
 // Watches an object for the inspector, and reports who wrote each of its values.
 #include "../../crdt/causal/stamp.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "../../crdt/type/description.hpp"
 #include "../../crdt/written.hpp"
 #include "../../net/explain.hpp"
 #include "../node/node_body.hpp"
@@ -33,13 +34,14 @@ class inspected_object final : public object_feed {
         return out;
     }
 
-    json::object field(type_ops const& type, void const* value) const {
+    json::object field(object const& o, std::string const& name, type_ops const& type, void const* value) const {
         json::object out{{"kind", type.kind()}};
         slot_set used;
         type.each_slot(value, used);
         auto& writers = out["writers"].emplace_array();
         used.each([&](std::uint32_t slot) { writers.push_back(writer(slot)); });
         auto& writes = out["writes"].emplace_array();
+        if (is_secret_field(*o.made_by, name, o.type->schema) || has_secret_inside(type, o.type->schema)) return out;
         for (auto& w : written_in(type, value, in_.space().body()->types().registry.kinds(), writes_most))
             writes.push_back(write(w));
         return out;
@@ -48,14 +50,14 @@ class inspected_object final : public object_feed {
     json::object fields(object& o) const {
         json::object out;
         for (auto& m : o.made_by->members())
-            if (m.id) out[m.name] = field(*m.type, static_cast<char const*>(o.value()) + m.offset);
+            if (m.id) out[m.name] = field(o, m.name, *m.type, static_cast<char const*>(o.value()) + m.offset);
         if (o.undeclared)
             for (auto& x : *o.undeclared) {
                 if (is_own_field(*x.name)) continue;
                 auto name = json_name(*x.name);
                 // If two fields have the same name, add the kind to the second, as the object's JSON does.
                 if (out.contains(name)) name += ":" + x.type->kind();
-                out[name] = field(*x.type, x.value);
+                out[name] = field(o, *x.name, *x.type, x.value);
             }
         return out;
     }

@@ -83,7 +83,7 @@ std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
     dunlin::space itself(found->second, node_->weak_from_this());
     bool is_here = itself.executor() == node_->context.executor;
     return spaces_[found->first] = std::make_shared<served_space>(
-               served_space{found->first, any_objects(itself), std::make_shared<shared_save>(itself), is_here, {}});
+               served_space{found->first, any_objects(itself), std::make_shared<shared_save>(itself), is_here});
 }
 
 std::shared_ptr<objects::served_space> objects::find_for_client(std::string_view space) {
@@ -231,10 +231,13 @@ awaitable<void> objects::read(call& c) {
     }
     service::object_request const one{std::string(t[2]), std::string(t[3])};
     auto json = co_await service::get(c.s.all.space(), one);
-    if (json != "null") co_return show_object(std::move(json), c.a);
-    bool is_linked = c.s.all.space().synced();
-    c.a.problem(404, "There is no " + in_quotes(one.type) + " with the key " + in_quotes(one.key) +
-                         (is_linked ? "." : " on this node, which has not heard from the others yet."));
+    show_found(std::move(json), t, c.s.all.space().synced(), c.a);
+}
+
+void objects::show_found(std::string json, target const& t, bool is_synced, response& a) {
+    if (json != "null") return show_object(std::move(json), a);
+    a.problem(404, "There is no " + in_quotes(t[2]) + " with the key " + in_quotes(t[3]) +
+                       (is_synced ? "." : " on this node, which has not heard from the others yet."));
 }
 
 awaitable<void> objects::list(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const {

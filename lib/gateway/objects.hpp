@@ -16,7 +16,6 @@
 #include "../any_objects.hpp"
 #include "../shards/offers.hpp"
 #include "feed.hpp"
-#include "kept_reply.hpp"
 #include "options.hpp"
 #include "ordered.hpp"
 #include "response.hpp"
@@ -42,19 +41,13 @@ public:
     std::shared_ptr<sharding::offers const> offer_to_gateways(std::weak_ptr<void> owner);
     void add(served_index index) { indexes_.push_back(std::move(index)); }
     std::deque<served_index> const& indexes() const { return indexes_; }
-    /// The bytes of the answers that are kept in the space `main`. Null if the node has ended.
-    std::shared_ptr<daily_total> kept_in_main() {
-        auto const main = find("main");
-        return main ? std::shared_ptr<daily_total>(main, &main->kept) : nullptr;
-    }
 
 private:
     struct served_space {
         std::string name;
         any_objects all;
         std::shared_ptr<shared_save> saving;
-        bool is_here;     // the space runs on the node's executor
-        daily_total kept; // bytes of answers to requests with an Idempotency-Key
+        bool is_here; // the space runs on the node's executor
     };
     /// A request that has to wait, and its answer.
     struct call {
@@ -66,13 +59,13 @@ private:
         earlier_changes earlier;
         sharding::call_ticket* ticket = nullptr; // if the request was forwarded
     };
-    class change_call; // object_changes.cpp
 
     std::shared_ptr<node_body> node_;
     gateway_options const& options_;
     boost::unordered_flat_map<std::string, std::shared_ptr<served_space>, name_hash, std::equal_to<>> spaces_;
     std::size_t spaces_kept_ = 0; // how many were left when the closed ones were last forgotten
     std::deque<served_index> indexes_;
+    bool serves_gateways_ = false; // false in a mounted inspector, whose peers have no gateways either
 
     /// Null if the space is not open. Keep the result while you wait, because the space may be closed meanwhile.
     std::shared_ptr<served_space> find(std::string_view space);
@@ -91,14 +84,19 @@ private:
                                       earlier_changes const& earlier, response& a) const;
     static awaitable<void> name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a);
     awaitable<void> list(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const;
+    /// `json` is null if there is no such object.
+    static void show_found(std::string json, target const& t, bool is_synced, response& a);
     static awaitable<void> read(call& c);
     awaitable<void> change(call& c) const;
     /// Asks the program for a change that another node will make. Returns whether the answer may show the object.
     static awaitable<bool> ask_for_change(permit& asks, request const& q, target& t);
 
     // forwarding.cpp
-    static awaitable<void> forward(sharding::address to, request const& q, target& t, std::shared_ptr<permit> asks,
-                                   response& a);
+    awaitable<void> forward(sharding::address to, request const& q, target& t, std::shared_ptr<permit> asks,
+                            response& a) const;
+    struct forwarded;
+    awaitable<bool> ask_any_holder(forwarded const& f, response& a) const;
+    static awaitable<void> ask_gateway_of_holder(forwarded const& f, response& a);
     awaitable<std::string> answer_forwarded(std::weak_ptr<void> owner, std::string shard, std::string arguments,
                                             std::shared_ptr<sharding::call_ticket> ticket);
     static std::unique_ptr<feed> forwarded_feed(sharding::address const& to, target& t, earlier_changes const& earlier);

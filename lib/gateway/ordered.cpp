@@ -125,6 +125,7 @@ std::optional<ordered_list> ordered_list::of(query_scope const& in, std::deque<s
     }
     if (t.why()) return std::nullopt;
     try {
+        for (auto const& name : asked.fields) service::public_field(*type, name);
         return ordered_list(in, *type, asked, t, std::move(only));
     } catch (boost::system::system_error const& e) {
         if (e.code() != node_errc::bad_call && e.code() != node_errc::not_indexed) throw;

@@ -5,7 +5,7 @@
 #include "../decide/space_values.hpp"
 #include "../error.hpp"
 #include "../jobs/job_ids.hpp"
-#include "kept_reply.hpp"
+#include "../write/kept_reply.hpp"
 
 namespace dunlin::web {
 
@@ -25,7 +25,7 @@ boost::system::system_error permit::refusal() {
 
 awaitable<bool> permit::ask_here(access a) const {
     // Kept replies hold copies of objects of all users, so no program can be right to show them.
-    if (a.type == struct_of<kept_reply>().name()) co_return false;
+    if (a.type == struct_of<service::kept_reply>().name()) co_return false;
     // Jobs and decisions are objects too. A rule that lets everybody read the program's objects does not mean these.
     bool const is_job = a.type == struct_of<job_entry>().name() || a.type == struct_of<job_id_entry>().name();
     if (is_job || a.space == deciding::space_name) {

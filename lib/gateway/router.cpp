@@ -188,7 +188,7 @@ awaitable<void> router::answer_later(request const& sent, response& a) {
     request const q = with_path_as_target(sent);
     target t(q.target);
     if (is_call(t)) {
-        call_setting const in{node_, options_, objects_.kept_in_main()};
+        call_setting const in{node_, options_};
         co_return co_await answer_call(in, q, t, applicant_of(q), a);
     }
     if (t[0] == "v1") co_return co_await objects_.finish(q, t, applicant_of(q), a);

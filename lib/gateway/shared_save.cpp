@@ -1,32 +1,12 @@
 #include "shared_save.hpp"
-#include "../../net/explain.hpp"
 #include "../space/space_body.hpp"
+#include "../write/request.hpp"
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin::web {
 
 namespace asio = boost::asio;
-
-namespace {
-/// Errors such as `stopped` also refuse a change, so a client would repeat it at another node.
-boost::system::error_code after_change(boost::system::error_code ec) {
-    if (!ec || ec == node_errc::timed_out || ec == node_errc::unsaved || ec == asio::error::operation_aborted)
-        return ec;
-    return reworded(node_errc::unknown_outcome,
-                    "the change was made, but the node or the space has ended before it was confirmed; repeat it only "
-                    "if it had an Idempotency-Key, or if making it twice does no harm");
-}
-} // namespace
-
-awaitable<void> confirm_change(receipt made, std::size_t copies, std::chrono::nanoseconds deadline) {
-    try {
-        if (!copies && deadline == std::chrono::nanoseconds::max())
-            co_await made.saved(asio::use_awaitable);
-        else
-            co_await made.copies(copies, deadline, asio::use_awaitable);
-    } catch (boost::system::system_error const& e) { throw boost::system::system_error(after_change(e.code())); }
-}
 
 awaitable<std::string> shared_save::wait(bool needs_disk) {
     auto join = [this, needs_disk](auto own) {
@@ -65,7 +45,7 @@ void shared_save::seal() {
     };
     if (!for_disk_.empty())
         made.saved([answer, all = std::exchange(for_disk_, {})](boost::system::error_code ec) mutable {
-            answer(std::move(all), after_change(ec));
+            answer(std::move(all), service::after_change(ec));
         });
     answer(std::exchange(for_seal_, {}), {});
 }

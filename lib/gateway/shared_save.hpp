@@ -36,7 +36,4 @@ public:
     std::string token() const { return last().token(); }
 };
 
-/// Waits for the disk, and for `copies` nodes. Its errors, like those of wait(), say that the change was made.
-awaitable<void> confirm_change(receipt made, std::size_t copies, std::chrono::nanoseconds deadline);
-
 } // namespace dunlin::web

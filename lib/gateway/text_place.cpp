@@ -1,6 +1,7 @@
 #include "text_place.hpp"
 #include "../../crdt/json/value_from_json.hpp"
 #include "../../crdt/map.hpp"
+#include "../../crdt/type/description.hpp"
 #include "../../crdt/type/operation.hpp"
 #include "../../net/explain.hpp"
 #include <charconv>
@@ -90,6 +91,7 @@ text const* text_place::walk(object const& o, bool sees_hidden) {
             name += (name.empty() ? "" : ".") + path_[n];
             for (auto& m : fields->members()) {
                 if (m.name != name) continue;
+                if (is_secret_field(*fields, name, o.type->schema)) fail("this field is secret, so it can only be set");
                 if (v) v = static_cast<char const*>(v) + m.offset;
                 kind = m.type->kind();
                 fields = m.type->nested();

@@ -14,8 +14,8 @@ json_value const& part_of(json_value const& whole, std::string_view name) {
     auto const* const found = whole.is_object() ? whole.get_object().if_contains(name) : nullptr;
     return found ? *found : none;
 }
+} // namespace
 
-/// True if the first run has added something to `before`, and the later one has an empty text or list in its place.
 bool is_emptied(json_value const& before, json_value const& first, json_value const& later) {
     if (first.is_string() && later == "") return first != "";
     if (later.is_array() && first.is_array()) {
@@ -34,7 +34,11 @@ bool is_emptied(json_value const& before, json_value const& first, json_value co
         return made.is_null() ? member.key().empty() : made != old && is_emptied(old, made, member.value());
     });
 }
-} // namespace
+
+void throw_emptied(std::string const& type, std::string const& field) {
+    throw_bad_call("the function had to run again, and has then emptied " + printable(type + "." + field) +
+                   ", so nothing was changed; let it copy its values, and not move them");
+}
 
 first_run::first_run(space const& in, object const& own) : body_(*in.body()) {
     auto const& turn = body_.turns().changed();
@@ -94,10 +98,7 @@ void first_run::require_kept_values() const {
             if (!m.id || !(written & header::bit(m.number))) continue;
             auto const& before =
                 m.type->kind()[0] == 'R' ? json_value() : one.before.at(m.name); // a value is set as a whole
-            if (is_emptied(before, one.after.at(m.name), now.at(m.name)))
-                throw_bad_call("the function had to run again, and has then emptied " +
-                               printable(o.type->name + "." + m.name) +
-                               ", so nothing was changed; let it copy its values, and not move them");
+            if (is_emptied(before, one.after.at(m.name), now.at(m.name))) throw_emptied(o.type->name, m.name);
         }
     }
 }

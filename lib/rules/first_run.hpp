@@ -7,6 +7,10 @@
 
 namespace dunlin::rules {
 
+/// True if the first run has added something to `before`, and the later one has an empty text or list in its place.
+bool is_emptied(boost::json::value const& before, boost::json::value const& first, boost::json::value const& later);
+[[noreturn]] void throw_emptied(std::string const& type, std::string const& field);
+
 class first_run {
 public:
     /// Call it in the atomic, after the function. Call undone() when that has ended.

@@ -40,6 +40,13 @@ private:
     any_ref ref_;
 };
 
+/// Like write(), but it also returns the life that it has written.
+awaitable<std::pair<receipt, std::uint64_t>> write_life(space in, change what);
+void warn_of_first_counts(space_body& in, object const& o);
+/// A key for create(): a UUID, or a whole number if the type has such keys.
+std::string new_key_for(struct_ops const& type, space_context const& in);
+bool makes_uuids(struct_ops const& type);
+
 /// The space itself, or the sharded space if it is a shard.
 awaitable<query_scope> scope_of(space in);
 /// Where the objects of a type may be. There is at least one place, and the first is the usual one.

@@ -19,7 +19,7 @@ awaitable<std::string> send_snapshot(space here, std::string arguments) {
                                           "'" + printable(o->type->name) + "' at a holder; declare it on every node");
     o->prepare();
     if (o->in_turn) here.body()->seal();
-    co_return sharding::encoded(o->shows(), o->shows() ? snapshot_bytes(*o) : std::string(), o->now_ms());
+    co_return sharding::encoded(o->shows(), o->shows() ? snapshot_bytes(*o, true) : std::string(), o->now_ms());
 }
 
 /// Empty if the object does not exist. From a shard, it is a snapshot.

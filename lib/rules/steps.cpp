@@ -1,4 +1,5 @@
 #include "steps.hpp"
+#include "../../crdt/type/description.hpp"
 #include "../../crdt/type/register_ops.hpp"
 #include "../../net/explain.hpp"
 #include "../call/change_token.hpp"
@@ -33,6 +34,7 @@ std::string value_in(void const* fields, struct_ops::member const& m) {
 }
 
 std::string value_text(struct_ops::member const& m, bytes_view value) {
+    if (m.description && m.description->is_secret) return secret_text;
     boost::json::value json;
     value_to_json(m.type->kind()[1], value, json);
     return json.is_string() ? "'" + printable(json.get_string()) + "'" : short_json(json);

@@ -6,6 +6,7 @@
 //   4. Save it, and confirm the names. If a target has ended meanwhile, erase the object.
 #include "../../crdt/erase_wins.hpp"
 #include "../../crdt/flag.hpp"
+#include "../../crdt/type/description.hpp"
 #include "../../crdt/type/register_ops.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
@@ -34,21 +35,6 @@ void mark_as_created(space_body& in, object& o) {
         return m.type->kind()[0] == 'R' && m.type->live(field_in(o.value(), m));
     };
     if (!o.has_lives() && std::ranges::none_of(o.made_by->members(), has_value)) set_created(in, o);
-}
-
-/// Without lives, two nodes that create the same key both keep their additions.
-void warn_of_first_counts(space_body& in, object const& o) {
-    if (o.has_lives() || o.type->has_warned_of_counts) return;
-    for (auto const& m : o.made_by->members()) {
-        if ((m.type->kind() != "C" && m.type->kind() != "B") || !m.type->live(field_in(o.value(), m))) continue;
-        o.type->has_warned_of_counts = true;
-        node_alarm warning("create() gives the counter " + printable(o.type->name + "." + m.name) +
-                               " a first value. If two nodes create the same key at once, their values add up; give "
-                               "the struct erase_wins, let create() choose the key, or claim the key first",
-                           severity::warning, "first counts of " + o.type->name, std::chrono::seconds(60));
-        warning.kind = alarm_kind::setting;
-        return in.context().setup.alarm(warning);
-    }
 }
 
 /// A life needs a blank struct, so what has expired is erased in an entry of its own.
@@ -330,8 +316,9 @@ awaitable<receipt> writing::attempt() {
     co_return made;
 }
 
-/// Returns the receipt, and the life that it has written.
-awaitable<std::pair<receipt, std::uint64_t>> write_object(space in, change what) {
+} // namespace
+
+awaitable<std::pair<receipt, std::uint64_t>> write_life(space in, change what) {
     constexpr int attempts = 8;
     auto const o = co_await held_object::open(in, what.type, what.key);
     if (what.creates && !what.is_import && o->has_lives() && !o->shows())
@@ -345,12 +332,28 @@ awaitable<std::pair<receipt, std::uint64_t>> write_object(space in, change what)
                    " got other values each time; compute them before the call, and not in its function");
 }
 
-awaitable<pinned> fill_object(space in, pinned object, change what, filler fill) {
-    what.make = [&] { fill(object); };
-    auto const done = co_await write_object(in, what);
-    co_return std::move(object).tied(done.second);
+/// Without lives, two nodes that create the same key both keep their additions.
+void warn_of_first_counts(space_body& in, object const& o) {
+    if (o.has_lives() || o.type->has_warned_of_counts) return;
+    for (auto const& m : o.made_by->members()) {
+        if ((m.type->kind() != "C" && m.type->kind() != "B") || !m.type->live(field_in(o.value(), m))) continue;
+        o.type->has_warned_of_counts = true;
+        node_alarm warning("create() gives the counter " + printable(o.type->name + "." + m.name) +
+                               " a first value. If two nodes create the same key at once, their values add up; give "
+                               "the struct erase_wins, let create() choose the key, or claim the key first",
+                           severity::warning, "first counts of " + o.type->name, std::chrono::seconds(60));
+        warning.kind = alarm_kind::setting;
+        return in.context().setup.alarm(warning);
+    }
 }
-} // namespace
+
+bool makes_uuids(struct_ops const& type) { return !type.keys() || type.keys()->value.name != "digits"; }
+
+/// A random number needs no coordination. With 53 bits, JavaScript reads it exactly.
+std::string new_key_for(struct_ops const& type, space_context const& in) {
+    constexpr std::uint64_t least = 1'000'000'000'000'000, end = std::uint64_t(1) << 53;
+    return makes_uuids(type) ? new_key(in) : std::to_string(least + in.setup.chance->below(end - least));
+}
 
 bool is_guarded(struct_ops const& type, std::string_view field) {
     return std::ranges::any_of(type.members(),
@@ -359,7 +362,7 @@ bool is_guarded(struct_ops const& type, std::string_view field) {
 
 void add_names(std::size_t row, struct_ops const& type, void const* fields, std::vector<wanted_name>& to) {
     for (auto const& m : type.members())
-        if (m.rules && m.rules->is_unique && m.type->live(field_in(fields, m)))
+        if (m.rules && m.rules->is_unique && (m.type->live(field_in(fields, m)) || m.type->has_default()))
             if (auto value = value_in(fields, m); !hash_of_name(m, value).empty())
                 to.push_back({row, m.name, std::move(value)});
 }
@@ -377,36 +380,12 @@ awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& ty
 }
 
 awaitable<receipt> write(space in, change what) {
-    auto const done = co_await write_object(std::move(in), std::move(what));
+    auto const done = co_await write_life(std::move(in), std::move(what));
     co_return done.first;
 }
 
 void keep_if_empty(space_body& in, object& o) {
     if (!o.shows() && !o.is_over()) set_created(in, o);
-}
-
-awaitable<pinned> create(space in, struct_ops const& type, std::string key, filler fill, write_options how) {
-    auto& body = *in.body();
-    pinned object;
-    if (key.empty()) {
-        body.type_of(type);
-        co_await service::in_space::ready(in);
-        if (auto const why = body.context().ended()) throw boost::system::system_error(why);
-        object = pinned(in.body(), &body.objects().create(body.type_of(type), new_key(body.context())));
-    } else {
-        object = co_await insider::open(in, type, key);
-    }
-    change const what{type.name(), object.key(), {}, true, false, how};
-    auto made = co_await fill_object(in, object, what, fill);
-    if (how.is_of_program && !key.empty()) warn_of_first_counts(body, object_in(made));
-    co_return made;
-}
-
-awaitable<pinned> update(space in, struct_ops const& type, std::string key, filler change, write_options how) {
-    auto const object = co_await get(in, type, key);
-    rules::change const what{type.name(), key,   {},
-                             false,       false, {how.is_of_program, how.life ? how.life : object.life()}};
-    co_return co_await fill_object(in, object, what, change);
 }
 
 pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill,
@@ -416,14 +395,16 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
         throw_bad_call(printable(type.name()) + " has a unique field or a cascade, so creating it must wait; do that "
                                                 "outside of an atomic");
     auto& known = body.type_of(type);
-    auto object = key.empty() ? pinned(in.body(), &body.objects().create(known, new_key(body.context())))
-                              : insider::open_now(in, type, key);
+    auto object = key.empty() && makes_uuids(type)
+                      ? pinned(in.body(), &body.objects().create(known, new_key(body.context())))
+                      : insider::open_now(in, type, key.empty() ? new_key_for(type, body.context()) : key);
     auto& o = *body.find(known, object.key());
     if (!body.turns().in_atomic()) body.seal();
     make_room_for_life(body, o);
     auto const make = [&] {
         begin(body, o, new_life(body));
         fill(object);
+        check_new_object(type, o.key, o.value(), known.schema);
         mark_as_created(body, o);
     };
     body.turns().in_atomic() ? make() : void(in.atomic(make));

@@ -8,6 +8,9 @@
 //   release   empties the unique fields that will get another value, so that objects can swap theirs
 //   replace   writes, and gives an object that exists the values of its row. It keeps its life, and so its children
 //
+// If the rows begin with a space, they are copies of stored objects. Then the descriptions of their fields are not
+// checked. Releases up to 0.4 ignore the space, and check nothing.
+//
 // The answers:
 //   {"created":8,"skipped":1,"empty":1}                `empty`: the row has expired, so it makes no object
 //   {"row":3,"field":"score","problem":"..."}          the first row that is wrong, counted from 0
@@ -17,9 +20,9 @@
 #include "../../crdt/bytes/digits.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/parse_json.hpp"
+#include "../../crdt/type/description.hpp"
 #include "../call/awaited.hpp"
 #include "../rules.hpp"
-#include "../space/core/schema/declared_value.hpp"
 #include "../space/core/schema/filling.hpp"
 #include "../space/features/space_waits.hpp"
 #include "../space/space_body.hpp"
@@ -78,6 +81,7 @@ struct importer {
     space const in;
     object_type& type;
     std::string const how;
+    bool const is_verbatim;
     space_body& body = *in.body();
     struct_shapes const shapes = shapes_of(body.types().registry, *type.ops);
     std::size_t created = 0, skipped = 0, empty = 0;
@@ -97,7 +101,7 @@ struct importer {
         for (auto const& [name, value] : row.at(1).get_object()) {
             field = name;
             if (field.find(':') != std::string::npos) add_earlier_field();
-            fill_field(shapes, type.name, field, value, make);
+            fill_field(shapes, type.name, field, value, make, is_verbatim);
         }
         field.clear();
     }
@@ -106,7 +110,7 @@ struct importer {
     trial_object try_row(trial_host& host, boost::json::value const& row) {
         trial_object trial(object::make(host, type, row.at(0).get_string()), object::destroy);
         fill(row, [&](operation const& one) {
-            apply_as_declared(trial->fields(), trial->value(), one, &body.types().registry.kinds());
+            dunlin::apply(trial->fields(), trial->value(), one, &body.types().registry.kinds());
         });
         return trial;
     }
@@ -142,6 +146,21 @@ struct importer {
         is_new ? o.begin_anew() : clear(o);
         fill(row, [&](operation const& one) { to.change(one); });
         rules::keep_if_empty(body, o);
+        if (is_new && !is_verbatim) check_new_object(*o.made_by, o.key, o.value(), type.schema);
+    }
+
+    /// No factory runs here, so such a field would get the value that it shows while it is empty.
+    void check_new(object const& o) {
+        check_new_object(*o.made_by, o.key, o.value(), type.schema);
+        for (auto const& m : o.made_by->members()) {
+            auto const& said = m.description;
+            if (!said || !said->is_unique || !said->has_factory || !m.type->has_default() ||
+                o.made_by->has_value(o.value(), m.id))
+                continue;
+            field = m.name;
+            throw std::runtime_error(
+                "this unique field needs a value in each row, because an import cannot call its factory");
+        }
     }
 
     void check(std::size_t k, boost::json::value const& row, any_ref const& o) {
@@ -153,10 +172,12 @@ struct importer {
         auto const trial = try_row(host, row);
         // A crash may keep only the first entries of a large turn. Such a part must not be skipped as if it were whole.
         if (how != "try" && o.exists() && trial->fields().weigh(trial->value()) > atomic_bytes &&
-            o.json().size() < json_text(trial->fields(), trial->value()).size())
+            json_text(*type.ops, body.find(type, key)->value()).size() <
+                json_text(trial->fields(), trial->value()).size())
             throw std::runtime_error("the large object '" + key +
                                      "' exists, but has less than this row. If its node crashed during an import, "
                                      "erase it; otherwise delete the row");
+        if (!is_verbatim && !o.exists()) check_new(*trial);
         if (how != "try" && !o.exists()) rules::add_names(k, *type.ops, trial->value(), names);
         ++(o.exists() ? skipped : trial->is_over() ? empty : created);
     }
@@ -245,7 +266,7 @@ boost::json::array read_rows(std::string const& text) {
 awaitable<std::string> import_rows(space in, import_request r) {
     co_await ready(in);
     refuse_if_late(in, r.arrived);
-    importer to{in, type_named(in, r.type), r.how};
+    importer to{in, type_named(in, r.type), r.how, r.is_verbatim()};
     if (r.type.starts_with("dunlin") || in.name().starts_with("dunlin"))
         throw boost::system::system_error(node_errc::read_only);
     if (!in.synced())

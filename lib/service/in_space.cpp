@@ -1,10 +1,8 @@
 #include "in_space.hpp"
 #include "../../crdt/json/json_text.hpp"
-#include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/awaited.hpp"
-#include "../rules.hpp"
 #include "../space/core/index/index_shape.hpp"
 #include "../space/core/schema/shapes.hpp"
 #include "../space/features/indexes.hpp"
@@ -102,26 +100,6 @@ struct usage_step {
     }
 };
 
-awaitable<any_ref> open_in_time(space const& in, std::string const& type, std::string const& key, arrival arrived) {
-    if (!arrived) arrived = in.body()->context().now();
-    any_ref o = co_await any_objects(in).open(type, key, use_awaitable);
-    refuse_if_late(in, arrived);
-    co_return o;
-}
-
-/// If the operation does not take its value, tries `word` as a string. The first error is the more useful one.
-void change_or_take_word(any_ref const& o, operation one, boost::json::value const* word) {
-    try {
-        o.change(one);
-    } catch (system_error const& first) {
-        if (first.code() != crdt_errc::bad_operation || !word || !word->is_string()) throw;
-        one.argument = *word;
-        try {
-            o.change(one);
-        } catch (system_error const&) { throw first; }
-    }
-}
-
 object_type& declared_here(space const& in, std::string const& name) {
     auto* const type = in.body()->find_type(name);
     if (!type || !type->known)
@@ -164,9 +142,12 @@ void refuse_if_late(space const& in, arrival arrived) {
 
 awaitable<void> confirm(receipt made) {
     auto const saved = co_await made.saved(boost::asio::as_tuple(use_awaitable));
-    if (auto const failed = std::get<0>(saved))
-        throw std::runtime_error("the change was made, but may not be saved; read the object before you repeat it (" +
-                                 failed.message() + ")");
+    if (auto const failed = std::get<0>(saved)) throw_unsaved(failed);
+}
+
+void throw_unsaved(error_code why) {
+    throw std::runtime_error("the change was made, but may not be saved; read the object before you repeat it (" +
+                             why.message() + ")");
 }
 
 /// Leaves out structs of the schema that are only elements of maps.
@@ -271,31 +252,11 @@ awaitable<std::string> get_selected(space in, selected_request r) {
     co_return o.exists() && is_selected(*in.body()->find(type, r.key), plan.shape, plan.range) ? o.json() : "null";
 }
 
-awaitable<std::string> change(space in, change_request r) {
-    auto const o = co_await open_in_time(in, r.type, r.key, r.arrived);
-    auto const all = read_operations(r.operations);
-    error_code no_json;
-    auto const words = parse_json(r.words, no_json);
-    auto const make = [&] {
-        for (std::size_t k = 0; k < all.size(); ++k)
-            change_or_take_word(o, all[k], words.is_array() ? words.get_array().if_contains(k) : nullptr);
-    };
-    rules::change const by_rules{r.type, r.key, make};
-    receipt made;
-    if (type_named(in, r.type).has_lives)
-        made = co_await rules::write(in, by_rules);
-    else
-        made = in.atomic(make);
-    co_await confirm(made);
-    co_return json_of(o);
-}
-
-awaitable<std::string> erase(space in, erase_request r) {
-    auto const o = co_await open_in_time(in, r.type, r.key, r.arrived);
-    if (!o.exists()) co_return R"({"erased":0})";
-    auto const made = in.atomic([&] { o.erase(); });
-    co_await confirm(made);
-    co_return R"({"erased":1})";
+awaitable<std::string> get_reached(space in, reached_request r) {
+    std::chrono::milliseconds const deadline(std::clamp<std::int64_t>(r.deadline_ms, 0, INT32_MAX));
+    co_await reach(in, r.tokens, deadline);
+    object_request const one{r.type, r.key};
+    co_return co_await get(in, one);
 }
 
 /// It ends after 20 s, so that the node forgets a caller that has gone.

@@ -15,8 +15,7 @@ awaitable<std::size_t> count(space in, keys_request r);
 awaitable<index_page> query(space in, sharding::index_query r);
 awaitable<std::string> get(space in, object_request r);
 awaitable<std::string> get_selected(space in, selected_request r);
-awaitable<std::string> change(space in, change_request r);
-awaitable<std::string> erase(space in, erase_request r);
+awaitable<std::string> get_reached(space in, reached_request r);
 awaitable<std::string> import_rows(space in, import_request r); // import.cpp
 awaitable<std::string> watch(space in, watch_request r);
 
@@ -34,5 +33,6 @@ std::string json_of(any_ref const& o);
 void refuse_if_late(space const& in, arrival arrived);
 /// Waits for the disk. Its error says that the change was made.
 awaitable<void> confirm(receipt made);
+[[noreturn]] void throw_unsaved(boost::system::error_code why);
 
 } // namespace dunlin::service::in_space

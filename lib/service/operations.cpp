@@ -49,15 +49,18 @@ awaitable<std::string> by_key_if_selected(address in, char const* name, selected
     co_return co_await by_key(in, get.name, plain);
 }
 
-template <class Request> awaitable<std::string> by_key_once(address in, char const* name, Request r) {
-    auto asking = sharding::call(in, shard_of(in, r.key), "dunlin.tool", as_words(in, name, r), change_patience);
-    auto const bytes = co_await std::move(asking);
-    co_return answer_to_words(bytes);
+awaitable<std::string> by_key_when_reached(address in, char const* name, reached_request r) {
+    auto const patience = std::chrono::milliseconds(r.deadline_ms) + sharding::query_time;
+    auto const bytes =
+        co_await sharding::unless_older(sharding::call(in, shard_of(in, r.key), name, as_bytes(r), patience));
+    co_return bytes ? value_in<std::string>(*bytes) : "";
 }
 
 awaitable<std::string> by_key_while_held(address in, char const* name, watch_request r) {
     try {
-        co_return co_await by_key_once(in, name, r);
+        auto asking = sharding::call(in, shard_of(in, r.key), "dunlin.tool", as_words(in, name, r), change_patience);
+        auto const bytes = co_await std::move(asking);
+        co_return answer_to_words(bytes);
     } catch (system_error const& e) {
         if (e.code() != node_errc::unknown_outcome) throw;
     }
@@ -80,7 +83,7 @@ awaitable<std::string> each_row_by_key(address in, char const* name, import_requ
     }
     sharding::shard_texts questions, answers;
     for (auto const& [shard, one] : shares) {
-        r.rows = json_text(one.rows);
+        r.rows = (r.is_verbatim() ? " " : "") + json_text(one.rows);
         questions[shard] = as_words(in, name, r);
     }
     try {
@@ -224,8 +227,7 @@ decltype(query) query{"dunlin.rows", in_space::query, merged_by_value};
 decltype(query_objects) query_objects{"", objects_of_space, objects_of_shards};
 decltype(get) get{"dunlin.object", in_space::get, by_key};
 decltype(get_selected) get_selected{"dunlin.object#2", in_space::get_selected, by_key_if_selected};
-decltype(change) change{"set", in_space::change, by_key_once<change_request>};
-decltype(erase) erase{"erase", in_space::erase, by_key_once<erase_request>};
+decltype(get_reached) get_reached{"dunlin.reached#2", in_space::get_reached, by_key_when_reached};
 decltype(import_rows) import_rows{"import", in_space::import_rows, each_row_by_key};
 decltype(watch) watch{"watch", in_space::watch, by_key_while_held};
 
@@ -267,17 +269,16 @@ awaitable<std::string> answer_read(operation_of<Result, Request> const& read, sp
     co_return result_bytes(std::move(result));
 }
 
-awaitable<std::string> run_words(space const& here, texts const& words) {
-    if (words.at(0) == change.name) return change(here, from_words<change_request>(words));
-    if (words[0] == erase.name) return erase(here, from_words<erase_request>(words));
+awaitable<std::string> run_words(words_writer write, space const& here, texts const& words) {
+    if (words.at(0) == "set" || words[0] == "erase") return write(here, words);
     if (words[0] == import_rows.name) return import_rows(here, from_words<import_request>(words));
     if (words[0] == watch.name) return watch(here, from_words<watch_request>(words));
     throw_bad_call(unknown_question);
 }
 
-awaitable<std::string> answer_words(space here, std::string arguments) {
+awaitable<std::string> answer_words(words_writer write, space here, std::string arguments) {
     auto const words = value_in<texts>(arguments);
-    auto running = run_words(here, words);
+    auto running = run_words(write, here, words);
     try {
         auto const text = co_await std::move(running);
         co_return encoded(false, text);
@@ -322,15 +323,15 @@ awaitable<void> stream_changes(space here, std::string arguments, sharding::sink
 }
 } // namespace
 
-void offer_operations(sharding::offers& to) {
+void offer_operations(sharding::offers& to, words_writer write) {
     auto const offer = [&](auto const& read) {
         to.functions.emplace(read.name, [&read](space here, std::string arguments) {
             return answer_read(read, std::move(here), std::move(arguments));
         });
     };
     std::apply([&](auto const&... read) { (offer(read), ...); },
-               std::tie(types, fields, usage, keys, count, query, get, get_selected));
-    to.functions.insert({{"dunlin.tool", answer_words},
+               std::tie(types, fields, usage, keys, count, query, get, get_selected, get_reached));
+    to.functions.insert({{"dunlin.tool", std::bind_front(answer_words, write)},
                          {"dunlin.reach", answer_reach},
                          {sharding::copies_function, sharding::answer_copies}});
     to.streams.insert({{"dunlin.pages", stream_pages}, {"dunlin.changes", stream_changes}});

@@ -59,20 +59,16 @@ struct selected_request {
     std::string key, query; // index_query::bytes()
     auto sent() { return std::tie(key, query); }
 };
-struct change_request {
-    std::string type, key, operations; // see crdt/type/operation.hpp
-    std::string words;                 // a JSON list with the text of each value, for a field that takes only a string
-    arrival arrived{};
-    auto sent() { return std::tie(type, key, operations, words); }
-};
-struct erase_request {
+struct reached_request {
     std::string type, key;
-    arrival arrived{};
-    auto sent() { return std::tie(type, key); }
+    std::vector<std::string> tokens;
+    std::int64_t deadline_ms = 0;
+    auto sent() { return std::tie(type, key, tokens, deadline_ms); }
 };
 struct import_request {
     std::string type, how, rows; // see import.cpp
     arrival arrived{};
+    bool is_verbatim() const { return rows.starts_with(' '); }
     bool writes() const { return how == "write" || how == "replace" || how == "release"; }
     auto sent() { return std::tie(type, how, rows); }
 };
@@ -91,15 +87,16 @@ extern operation_of<index_page, sharding::index_query> const query;
 extern operation_of<index_page, sharding::index_query> const query_objects; // the same, with index_page::objects
 extern operation_of<std::string, object_request> const get;                 // the object, or null
 extern operation_of<std::string, selected_request> const get_selected;      // null also if it fails the conditions
-extern operation_of<std::string, change_request> const change;              // the object, when the change is saved
-extern operation_of<std::string, erase_request> const erase;                // {"erased":1}, or 0 if there was none
+extern operation_of<std::string, reached_request> const get_reached;        // after reach(); empty from release 0.4
 extern operation_of<std::string, import_request> const import_rows;         // see import.cpp
 extern operation_of<std::string, watch_request> const watch; // the object when it differs; empty: ask again
 
 /// Waits until this node, or a holder, has the changes of these tokens.
 awaitable<void> reach(query_scope in, std::vector<std::string> tokens, std::chrono::milliseconds deadline);
 /// Lets other nodes run the operations in the shards of this node.
-void offer_operations(sharding::offers& to);
+/// Older releases send their changes as words too: `write` makes these (lib/write/words.cpp).
+using words_writer = awaitable<std::string> (*)(query_scope, std::vector<std::string>);
+void offer_operations(sharding::offers& to, words_writer write);
 /// The message for a user of the tool. For a bad operation it says what is wrong, otherwise it names the error.
 std::string text_of(std::exception const& thrown);
 

@@ -1,8 +1,8 @@
 #include "query_words.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../crdt/json/value_from_json.hpp"
+#include "../../crdt/type/description.hpp"
 #include "../../net/explain.hpp"
-#include "../space/core/schema/declared_value.hpp"
 #include "../space/space_body.hpp"
 #include "shard_queries.hpp"
 
@@ -31,13 +31,19 @@ struct_ops const* declared_type(query_scope const& in, std::string const& name) 
     return type && type->known ? type->ops : nullptr;
 }
 
+indexed_field public_field(struct_ops const& type, std::string_view name) {
+    if (is_secret_field(type, name, nullptr))
+        throw_bad_call("the field '" + printable(name) + "' is secret, so only the program itself can query by it");
+    return indexed_field_named(type, name);
+}
+
 std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view text) {
-    auto const& ops = *indexed_field_named(type, field).type;
-    bool const is_optional = index_kind(ops) == 'a';
-    auto const declared = is_optional ? declared_value_of(type, std::string(field)) : std::nullopt;
-    char const kind = !is_optional ? index_kind(ops) : declared ? declared->inner : optional_kind(ops);
+    auto const& m = type.at_offset(public_field(type, field).offset);
+    bool const is_optional = index_kind(*m.type) == 'a';
+    auto const as = m.description ? m.description->value.without_optional() : logical_type();
+    char const kind = !is_optional ? index_kind(*m.type) : as.kind && as.kind != 'a' ? as.kind : optional_kind(*m.type);
     std::string problem;
-    auto value = kind ? value_from_key(kind, text, problem) : std::nullopt;
+    auto value = kind ? value_from_key(kind, as.normalized_key(text), problem) : std::nullopt;
     if (!value)
         throw_bad_call(
             "the field '" + printable(field) + "' cannot have the value '" + printable(text) + "'" +
@@ -57,7 +63,7 @@ conditions read_conditions(struct_ops const& type, std::vector<query_word> words
     for (auto it = words.begin(); it != words.end(); ++it) {
         auto const& [parameter, text] = *it;
         auto const name = field_in_condition(parameter).value_or("");
-        auto const field = indexed_field_named(type, name);
+        auto const field = public_field(type, name);
         auto const word = word_of_condition(parameter);
         if (word == "null") {
             if (index_kind(*field.type) != 'a' || !text.empty())

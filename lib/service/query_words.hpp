@@ -16,6 +16,8 @@ std::optional<std::string_view> field_in_condition(std::string_view parameter);
 /// The struct that the program has declared under this name; null if there is none.
 struct_ops const* declared_type(query_scope const& in, std::string const& name);
 
+/// Like indexed_field_named(), but throws bad_call for a secret field.
+indexed_field public_field(struct_ops const& type, std::string_view name);
 /// Sorts the conditions by the fields in `first`, so that the order of the words does not make another index.
 conditions read_conditions(struct_ops const& type, std::vector<query_word> words,
                            std::vector<std::string> const& first);

@@ -39,7 +39,7 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     thread_check::scope inside(context_.threads());
     auto& name = ops.name();
     auto known = types_.registry.find(name);
-    if (known && known->ops == &ops) return *known;
+    if (known && (known->ops == &ops || (known->known && known->ops->has_layout_of(ops)))) return *known;
     if (!reserved && (name.empty() || name.size() > name_bytes_max || !is_utf8(name) || name.starts_with("dunlin")))
         throw boost::system::system_error(node_errc::bad_name, "type '" + printable(name) + "'");
     if (known && known->known)
@@ -142,6 +142,7 @@ void space_body::end_changes() {
     if (stopped() || context_.state.is(run_stage::draining)) return;
     if (context_.state.is(run_stage::leaving)) context_.state.enter(run_stage::serving); // for the last changes
     features_.draining();
+    if (types_.schema.has_unmarked_secrets() && turns_.may_housekeep()) types_.schema.publish_secrets();
     turns_.seal();
     checkpoints_.finish();
     // A space that is shut out takes no changes anyway, and must stay silent.

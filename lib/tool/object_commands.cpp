@@ -5,6 +5,7 @@
 #include "../decide/pause.hpp"
 #include "../node/node_body.hpp"
 #include "../service/in_space.hpp"
+#include "../write/request.hpp"
 #include "tool_server.hpp"
 #include <boost/json/array.hpp>
 
@@ -27,6 +28,11 @@ awaitable<Result> perform(request const& r, service::operation_of<Result, Reques
 template <class Request>
 awaitable<std::string> perform(request const& r, service::operation_of<std::string, Request> const& what) {
     return perform(r, what, service::from_words<Request>(r.words));
+}
+
+awaitable<std::string> write_object(request const& r) {
+    auto const in = scope_named(r.node(), r.words[1]);
+    return run_on(in.executor(), service::write_words(in, r.words));
 }
 
 void refuse_single_shard(request const& r) {
@@ -74,10 +80,10 @@ awaitable<std::string> get_object(request const& r) {
 
 awaitable<std::string> set_object(request const& r) {
     refuse_single_shard(r);
-    return perform(r, service::change);
+    return write_object(r);
 }
 
-awaitable<std::string> erase_object(request const& r) { return perform(r, service::erase); }
+awaitable<std::string> erase_object(request const& r) { return write_object(r); }
 
 awaitable<std::string> import_objects(request const& r) {
     refuse_single_shard(r);

@@ -23,7 +23,7 @@ query_plan plan_of_tool(struct_ops const& type, boost::json::object const& asked
     all.origin = asked.contains("scan")    ? row_origin::scan
                  : asked.contains("build") ? row_origin::index
                                            : row_origin::existing_index;
-    auto const field = [&](char const* name) { return indexed_field_named(type, asked.at(name).as_string()); };
+    auto const field = [&](char const* name) { return service::public_field(type, asked.at(name).as_string()); };
     auto plan = asked.contains("count-by") ? all.plan_counts(field("count-by"))
                 : asked.contains("order")  ? all.plan_order(field("order"), false)
                                            : all.plan();

@@ -34,6 +34,7 @@ from ._node import Node
 from ._object import (
     Flag,
     Indexed,
+    Key,
     Maximum,
     Minimum,
     Object,
@@ -73,6 +74,7 @@ __all__ = [
     "Indexed",
     "Job",
     "Json",
+    "Key",
     "List",
     "Map",
     "Maximum",

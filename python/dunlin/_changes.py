@@ -8,10 +8,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 from . import _native
+from ._caller import warn
 from ._dispatcher import log
-from ._errors import error
+from ._errors import BadType, error
 from ._forms import CounterForm, TextForm
+from ._life import Part
 from ._object import Object, classes, declare_followers, type_of
+from ._stored import StoredValues
 from ._values import codec_of, converts
 from ._waiting import Steps, wait
 
@@ -110,7 +113,7 @@ def _count(space: _native.Space, name: str) -> Steps[int]:
     return count
 
 
-def look_at_stored(node: _native.Node) -> None:
+def look_at_stored(sharded: dict[str, Part[_native.Sharded]], node: _native.Node) -> None:
     """For a node that has started. It warns, and lets the node finish the cascades of an earlier run."""
     space = node.space("main")
     stored, known = _native.stored_fields(space), _known_classes()
@@ -120,7 +123,14 @@ def look_at_stored(node: _native.Node) -> None:
             declare_followers(cls, space)
         if cls and cls._dunlin_sharded and not space.lacks_data() and wait(_count(space, name)):
             log.warning("%s", _moved(cls, "main"))
-        for line in _misread(cls) if cls else ():
+    _warn_of_hidden(stored, known)
+    for part in list(sharded.values()):
+        _warn_of_hidden(_native.stored_sharded_fields(part.of(node)), known)
+
+
+def _warn_of_hidden(stored: str, known: dict[str, type[Object]]) -> None:
+    for name in json.loads(stored).keys() & known.keys():
+        for line in _misread(known[name]):
             log.warning("%s", line)
     for one in _hidden(stored, known):
         if one.successor and (one.field or all(cls._name != one.of for cls in classes)):
@@ -139,21 +149,65 @@ def _reword(record: logging.LogRecord) -> bool:
 log.addFilter(_reword)
 
 
+def _warn_of_new_factories(cls: type[Object], before: dict[str, object]) -> None:
+    for name, declared in cls._dunlin_declared.items():
+        if before and declared.default_factory and cls._forms[name].is_value and (declared.stored_as or name) not in before:
+            warn(
+                f"'{cls.__name__}.{name}' is new, and reads as empty in the objects that exist, because only create() "
+                f"calls its default_factory; after the rollout, call node.backfill({cls.__name__}, {name!r})"
+            )
+
+
+def _check_stored(data: str | os.PathLike[str], known: dict[str, type[Object]]) -> None:
+    found = StoredValues(known)
+    found.read(data)
+    moved = [_moved(cls, "main") for name, cls in known.items() if cls._dunlin_sharded and "main" in found.spaces.get(name, ())]
+    others = sorted(name for name in found.spaces.keys() - known.keys() if not name.startswith("dunlin"))
+    for name, cls in known.items():
+        spaces = found.spaces.get(name, set())
+        if not spaces and others:
+            warn(f"the data has no objects of '{name}'; if the class was one of {others} before, give it that name=")
+        elif spaces and not spaces & {"main", _space_of(cls)}:
+            warn(f"the objects of '{name}' are in {sorted(spaces)[:3]}, but the class is in the space '{_space_of(cls)}'")
+    if lines := [*moved, *(line for cls in known.values() for line in _misread(cls)), *found.lines()]:
+        problem = BadType("\n".join(lines))
+        problem.code, problem.objects = "bad_struct", found.keys
+        raise problem
+
+
+def _has_objects(path: Path) -> bool:
+    if not path.is_file():
+        return path.is_dir()
+    with path.open("rb") as file:
+        return file.read(14) in (b"dunlin-backup-", b"SQLite format ")
+
+
 def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: bool = False) -> None:
     """For a test. Raises BadType if the classes would hide or misread values of the fields in this file.
 
     Otherwise it adds their fields to the file, which you commit. With `accept`, the file forgets what is hidden.
+
+    If `path` is a data folder or a backup, it reads all objects of these classes there, and changes nothing. The error
+    counts the values that would be lost, invalid or missing, and its `objects` has their keys.
     """
     if not checked:
         raise TypeError("check_classes() takes a file, and then the classes to check")
     file, types = Path(path), list(map(type_of, checked))
     known = {cls._name: cls for cls in checked}
+    if _has_objects(file):
+        _check_stored(file, known)
+        return
+    if not file.exists() and file.suffix != ".json":
+        if os.fspath(path).endswith("/") or file.suffix in (".backup", ".db"):
+            raise error("bad_option", f"there is no folder or backup {os.fspath(path)!r}")
+        warn(f"there is no folder or backup {os.fspath(path)!r}, so this checks nothing, and begins a file of fields there")
     before = file.read_text() if file.exists() else "{}"
     hidden = _hidden(before, known)
     fields = json.loads(_native.fields_json(types, before))
     lines, noted = [one.text(known) for one in hidden], json.loads(before)
     for name, cls in known.items():
         lines += _misread(cls)
+        _warn_of_new_factories(cls, noted.get(name, {}))
         [space] = noted.get(name, {}).get(_SPACE, ["main"])
         if name in noted and space != _space_of(cls):
             lines.append(_moved(cls, space))

@@ -2,12 +2,17 @@
 
 import dataclasses
 from collections.abc import Callable
-from typing import Any
+from decimal import Decimal
+from types import UnionType
+from typing import Annotated, Any, Union, get_args, get_origin
 
+from . import _native
 from ._forms import CounterForm, Form, TextForm
 from ._values import Codec, Reference, codec_of, inside_optional
 
 NO_DEFAULT: Any = object()
+SECRET = "(secret)"
+_LIMITS = {"ge": "min", "le": "max", "gt": "above", "lt": "below", "min_length": "min_length", "max_length": "max_length"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -18,6 +23,9 @@ class Declared:
     stored_as: str | None = None
     was: object = ()
     convert: Callable[[Any], object] | None = None
+    required: bool = False
+    secret: bool = False
+    limits: tuple[tuple[str, object], ...] = ()  # such as ("min", 0)
 
     def earlier(self) -> list[Codec]:
         return [codec_of(one) for one in (self.was if isinstance(self.was, tuple) else (self.was,))]
@@ -31,14 +39,54 @@ def field(
     stored_as: str | None = None,
     was: object = (),
     convert: Callable[[Any], object] | None = None,
+    required: bool = False,
+    secret: bool = False,
+    min: object = None,
+    max: object = None,
+    min_length: int | None = None,
+    max_length: int | None = None,
 ) -> Any:
     """Says more of a field, as in `created: datetime = field(default_factory=now)`.
 
     `default_factory` is called by `create`. With `cascade`, the object is erased with the target of this Ref.
     `stored_as` is the name that the field had before. `was` is its earlier type, or a tuple of them, and `convert`
     makes a value of the present type from one of that.
+
+    A new object needs a value for a `required` field. The inspector, the gateway, logs and errors never show a `secret`
+    one. A value outside of `min` and `max`, or of `min_length` and `max_length`, raises BadValue.
     """
-    return Declared(default, default_factory, cascade, stored_as, was, convert)
+    given = {"min": min, "max": max, "min_length": min_length, "max_length": max_length}
+    limits = tuple((word, limit) for word, limit in given.items() if limit is not None)
+    return Declared(default, default_factory, cascade, stored_as, was, convert, required, secret, limits)
+
+
+def take_limits(hint: Any, limits: list[tuple[str, object]]) -> Any:
+    """Returns the annotation without the limits that pydantic and annotated-types put into it, and adds them to the list."""
+    arguments = get_args(hint)
+    if get_origin(hint) in (UnionType, Union) and len(arguments) == 2 and type(None) in arguments:
+        return take_limits(arguments[arguments[0] is type(None)], limits) | None
+    if get_origin(hint) is not Annotated:
+        return hint
+    kept = []
+    for mark in (one for given in arguments[1:] for one in getattr(given, "metadata", [given]) if one is not None):
+        found = {name: getattr(mark, name) for name in _LIMITS if getattr(mark, name, None) is not None}
+        limits += [(_LIMITS[name], limit) for name, limit in found.items()]
+        fields = dataclasses.fields(mark) if dataclasses.is_dataclass(mark) else ()
+        if not found or any(getattr(mark, one.name) for one in fields if one.name not in found):
+            kept.append(mark)
+    base = take_limits(arguments[0], limits)
+    return Annotated[base, *kept] if kept else base
+
+
+def _limit_words(form: Form, declared: Declared) -> list[str]:
+    words = []
+    for word, limit in declared.limits:
+        if not (form.is_value and form.codec):
+            raise TypeError(f"only a single value can have {word}=, because merging may exceed it")
+        codec = codec_of(int) if word.endswith("length") else inside_optional(form.codec) or form.codec
+        exact = Decimal(str(limit)) if codec.kind == "n" and isinstance(limit, float) else limit
+        words += [word, _native.as_json(codec.kind, codec.encode(exact))]
+    return words
 
 
 def target_of(form: Form) -> Any:
@@ -53,7 +101,10 @@ def rules_of(form: Form, declared: Declared, *, is_unique: bool) -> str:
         raise TypeError("it has a default and a default_factory; leave out one")
     if is_unique and not form.is_value:
         raise TypeError("only a single value can be Unique")
-    words = ["unique"] * is_unique
+    if declared.required and declared.default is not NO_DEFAULT:
+        raise TypeError("it is required, and has a default; leave out one")
+    words = ["unique"] * is_unique + _limit_words(form, declared)
+    words += ["required"] * declared.required + ["secret"] * declared.secret + ["factory"] * bool(declared.default_factory)
     if declared.cascade:
         words += ["cascade", _cascade_target(form)]
     if declared.stored_as is not None:

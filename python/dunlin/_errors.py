@@ -1,6 +1,8 @@
 """Errors: the exceptions of dunlin. Those that programs often handle have a class of their own."""
 
 import re
+from collections.abc import Mapping
+from types import MappingProxyType
 
 from ._wording import in_python
 
@@ -21,6 +23,9 @@ class BadCall(Error, RuntimeError):
 
 class BadType(Error, TypeError):
     """A class cannot be used as it is declared."""
+
+    objects: Mapping[str, list[str]] = MappingProxyType({})
+    """From `check_classes` for a folder or a backup: for each "Class.field", the keys of all objects that do not fit."""
 
 
 class BadValue(Error, ValueError):
@@ -81,7 +86,9 @@ class Taken(_AboutObject):
 _CODES: dict[type[Error], tuple[str, ...]] = {
     BadCall: ("bad_call", "forked", "read_only", "not_indexed"),
     BadType: ("bad_struct",),
-    BadValue: ("bad_name", "bad_option", "bad_token", "bad_amount", "bad_address", "out_of_bound", "not_utf8"),
+    BadValue: (
+        "bad_name", "bad_option", "bad_token", "bad_amount", "bad_address", "out_of_bound", "not_utf8", "invalid_value",
+    ),
     TimedOut: ("timed_out",),
     Stopped: ("stopped", "closed"),
     Overloaded: ("overloaded", "memory_full", "shard_busy"),

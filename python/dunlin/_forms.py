@@ -22,6 +22,7 @@ class Form:
     is_view = True  # what `read` gives follows the field
     has_origin = True  # it knows where it was read from; see _origins.py
     codec: Codec | None = None  # of the values that an index has
+    has_secret = False  # in itself, or in its elements
     rules = ""  # the words behind its type
 
     def __init__(self, name: str, read: Callable[[_native.Field], Any], advice: str = "") -> None:
@@ -78,6 +79,7 @@ class MapForm(Form):
     def __init__(self, key: Codec, child: Form) -> None:
         self._keys = keys = keys_of(key, is_map=True)
         self._child = child
+        self.has_secret = child.has_secret
         name = f"map<{key.name}, {child.name}>"
         super().__init__(name, lambda field: Map(field, keys, child), "use update() or clear()")
 
@@ -90,6 +92,7 @@ class ListForm(Form):
     def __init__(self, child: Form) -> None:
         element = child.watched if isinstance(child, ValueForm) and child.name == child.watched.name else child
         self._element = element
+        self.has_secret = child.has_secret
         super().__init__(f"list<{child.name}>", lambda field: List(field, element), "use extend() or clear()")
 
     def _state_of(self, value: Any) -> Any:
@@ -102,6 +105,7 @@ class ObjectForm(Form):
     def __init__(self, name: str, read: Callable[[_native.Field], Any], members: dict[str, Form]) -> None:
         super().__init__(name, read, "assign to its fields")
         self._members = members
+        self.has_secret = any(one.has_secret for one in members.values())
 
     def state_of(self, value: Any) -> Any:
         form, was = value.origin if isinstance(value, Popped) else (None, None)

@@ -7,12 +7,13 @@ One URL is enough, so it needs no prefix, and no server can decode the slashes i
     URL?target=/v1/...  a request for the gateway, which runs here without a port
 """
 
+import contextlib
 import importlib
 import inspect
 import json
 import re
 import threading
-from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, MutableMapping
 from http import HTTPStatus
 from typing import Any, Literal, NamedTuple, TypeAlias
 from urllib.parse import parse_qsl, quote, unquote, urlsplit
@@ -21,7 +22,7 @@ from . import _native
 from ._arguments import require_argument
 from ._changes import _known_classes
 from ._errors import Error, error
-from ._forms import Form, ListForm
+from ._forms import Form, ListForm, MapForm, ObjectForm, SetForm
 from ._node import Node
 from ._object import Object, type_of
 from ._values import (
@@ -33,6 +34,7 @@ from ._values import (
     _Literal,
     _Uuid,
     inside_optional,
+    strictly,
 )
 from ._waiting import Lasting, Steps, await_, wait
 
@@ -41,7 +43,7 @@ _Message: TypeAlias = MutableMapping[str, Any]
 
 _BODY_MAX = 1 << 20
 _ANSWER_WITHIN = 25  # gunicorn kills a worker that is silent for 30 s
-_PASSED_HEADERS = ("dunlin-token", "idempotency-key", "if-match", "prefer")
+_PASSED_HEADERS = ("dunlin-token", "idempotency-key", "if-match", "if-none-match", "prefer")
 _NAME = r"[\w.~%!*'()-]+"
 _OBJECT = rf"/v1/{_NAME}/{_NAME}/{_NAME}"
 _TARGETS = {
@@ -132,6 +134,45 @@ def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
             setup.setdefault("choices", {}).setdefault(cls._name, {})[field] = choices
 
 
+def _form_at(form: Form | Watched | None, path: list[str]) -> Form | Watched | None:
+    for name in path:
+        if isinstance(form, ObjectForm):
+            form = form._members.get(name)
+        else:
+            form = form._child if isinstance(form, MapForm) else form._element if isinstance(form, ListForm) else None
+    return form._element if isinstance(form, ListForm) else form
+
+
+def _values_in(cls: type[Object], body: bytes) -> Iterator[tuple[str, Codec, object]]:
+    """The field, the codec and the JSON of each value that the operations write. The node refuses malformed ones."""
+    with contextlib.suppress(ValueError, TypeError, KeyError, AttributeError, RecursionError):
+        sent = json.loads(body)
+        names = {declared.stored_as or name: name for name, declared in cls._dunlin_declared.items()}
+        for one in sent if isinstance(sent, list) else [sent]:
+            first, *rest = one["path"].removeprefix("/").split("/")
+            name = names.get(first.partition(":")[0], "")
+            form, value = _form_at(cls._forms.get(name), rest), one.get("value")
+            codec = form.codec if isinstance(form, Form) else form
+            if isinstance(form, Watched) and one["op"] == "insert":
+                value = value["value"]
+            if codec and one["op"] in ("set", "insert", "push_back"):
+                yield from ((name, codec, part) for part in (value if isinstance(form, SetForm) and one["op"] == "set" else [value]))
+
+
+def _refusal_of_program(cls: type[Object], body: bytes) -> _Answer | None:
+    """Only Python can run the validators of dataclasses and of pydantic."""
+    for name, codec, value in _values_in(cls, body):
+        native = _native.value_of_json(codec.name, json.dumps(value))
+        try:
+            with strictly():
+                if native is not None:
+                    codec.from_native(native)
+        except Exception as problem:  # noqa: BLE001
+            why = "(secret): the program refuses it" if cls._forms[name].has_secret else f"{json.dumps(value):.100}: {problem}"
+            return _problem(422, f"{cls.__name__}.{name} = {why}")
+    return None
+
+
 def _followers_of(cls: type[Object]) -> list[_native.Type]:
     found = [cls]
     for one in found:
@@ -191,6 +232,9 @@ class _Inspector:
             wishes = dict(parse_qsl(parts.query, keep_blank_values=True))
             is_ours = any(wishes.get(name, "").startswith("dunlin") for name in ("space", "type"))
             return _json({"allowed": list(wishes) if may_write and not is_ours else []})
+        changed = _known_classes().get(unquote(parts.path.split("/")[3])) if request.method == "PATCH" else None
+        if refusal := changed and _refusal_of_program(changed, request.body):
+            return refusal
         found = yield from self._ask(request.method, target, request.headers, request.body)
         if parts.path != "/inspector/setup" or found.status != HTTPStatus.OK:
             return found

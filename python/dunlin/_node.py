@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import functools
 import json
 import math
 import os
@@ -110,7 +111,7 @@ class Node(Space, Decisions):
         if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():
             warn("workers=0 without `data` or `join` makes an empty cluster; name the folder or address of your server")
         self._life = Life(texts, numbers, workers)
-        self._life.after_start = look_at_stored
+        self._life.after_start = functools.partial(look_at_stored, self._life.sharded)
         self._handles: dict[tuple[object, ...], Any] = {}
         super().__init__(Part(self._life, lambda node: node.space("main")))
 

@@ -1,19 +1,22 @@
 """Objects: turns the annotations of a class into a type of dunlin."""
 
+import dataclasses
 import functools
 import inspect
+import itertools
 import typing
 import weakref
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
+from uuid import UUID
 
 from . import _native
 from ._arguments import shown, text
 from ._caller import warn
 from ._collections import List, Map, Set
-from ._declarations import NO_DEFAULT, Declared, rules_of, target_of
+from ._declarations import NO_DEFAULT, SECRET, Declared, rules_of, take_limits, target_of
 from ._dispatcher import log
-from ._errors import FIELD_NAMES, NotFound, error
+from ._errors import FIELD_NAMES, Error, NotFound, error
 from ._fields import BoundedCounter, Expiry, Text
 from ._forms import (
     BoundedCounterForm,
@@ -30,9 +33,9 @@ from ._forms import (
 from ._origins import note_removal, origin, read_from
 from ._plain import View, plain
 from ._pydantic import schema_of
-from ._references import Later, Ref, refs_to
+from ._references import Later, Ref, refs_to, typed_key
 from ._snapshot import are_equal
-from ._values import FIELD_MARKS, UNIQUE, codec_of, warn_of_marks
+from ._values import FIELD_MARKS, KEY, UNIQUE, codec_of, is_strict, warn_of_marks
 
 if TYPE_CHECKING:
     from ._sharded import Sharded
@@ -50,9 +53,35 @@ Indexed: TypeAlias = Annotated[T, "indexed"]
 """Queries can select and order by this field. A Set selects its object by each element."""
 Unique: TypeAlias = Annotated[T, UNIQUE]
 """No other object of the class has this value, unless it is None. Set it with `create` and `update`. It is indexed."""
+Key: TypeAlias = Annotated[T, KEY]
+"""`id: Key[int]` shows the key of the object, and says that keys are an int, a UUID or a str. It cannot be assigned."""
 
 classes: "weakref.WeakSet[type[Object]]" = weakref.WeakSet()
 """All that have fields."""
+
+
+def refusal_of(cls: "type[Object]", name: str, value: object, problem: Exception) -> Exception:
+    """The error for a value that a field does not take, with the name of that field."""
+    is_secret = cls._forms[name].has_secret
+    is_usual = type(problem) in (TypeError, OverflowError, ValueError)
+    if isinstance(problem, Error) or not (is_usual or is_secret):
+        return problem
+    why = f"this {type(value).__name__} does not fit the field" if is_secret else problem
+    return (type(problem) if is_usual else ValueError)(f"{cls.__name__}.{name} = {SECRET if is_secret else shown(value)}: {why}")
+
+
+def _unreadable(of: "Object", name: str, problem: Exception) -> Exception:
+    """For a stored value that a validator of the program refuses. The error keeps its class."""
+    if isinstance(problem, Error) or is_strict():
+        return problem
+    where = f"{type(of).__name__}.{name} of the key {key(of)!r} has a stored value that the program refuses"
+    if of._forms[name].has_secret:
+        return error("invalid_value", where)
+    if type(problem) in (ValueError, TypeError, AssertionError):
+        problem.args = (f"{where}: {problem}",)
+    else:
+        problem.add_note(where)
+    return problem
 
 
 class _Member:
@@ -65,14 +94,17 @@ class _Member:
     def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
         if instance is None:
             return self
-        value = self.form.read(instance._field.member(self.name))
+        try:
+            value = self.form.read(instance._field.member(self.name))
+        except Exception as problem:  # noqa: BLE001
+            raise _unreadable(instance, self.name, problem) from None
         return read_from(instance, value) if self.form.has_origin else value
 
     def __set__(self, instance: "Object", value: object) -> None:
         try:
             self.form.assign(instance._field.member(self.name), value)
-        except (TypeError, OverflowError) as problem:
-            raise type(problem)(f"{type(instance).__name__}.{self.name} = {shown(value)}: {problem}") from None
+        except (TypeError, OverflowError, ValueError) as problem:
+            raise refusal_of(type(instance), self.name, value, problem) from None
 
     def __delete__(self, instance: "Object") -> None:
         field = instance._field.member(self.name)
@@ -117,10 +149,13 @@ class _ConvertedMember(_Member):
         try:
             return self._convert(self._was.from_native(old))
         except (ValueError, ArithmeticError) as problem:
+            if is_strict():
+                raise
             assert instance is not None
             assert isinstance(self.form, ValueForm)
             where = f"{type(instance).__name__}.{self.name}"
-            log.warning("convert= of %s of the key %r failed, so it reads as its default: %r", where, key(instance), problem)
+            why = SECRET if instance._dunlin_declared[self.name].secret else problem
+            log.warning("convert= of %s of the key %r failed, so it reads as its default: %r", where, key(instance), why)
             return self.form.watched.from_native(None)
 
 
@@ -136,7 +171,8 @@ class Object(View, metaclass=_WithoutDict):
 
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
     With `erase_wins`, only `create` makes an object, and no concurrent change brings an erased one back. A Unique field
-    and a cascade imply that. With `sharded`, the objects are in that sharded space.
+    and a cascade imply that. With `sharded`, the objects are in that sharded space. With `validate`, fields keep to the
+    ranges and lengths in their annotations, such as `Annotated[int, Field(ge=0)]`.
     """
 
     __slots__ = ("_field",)
@@ -147,16 +183,25 @@ class Object(View, metaclass=_WithoutDict):
     # Any other name may belong to the subclass, so each further one begins with `_dunlin_`.
     _dunlin_declared: ClassVar[dict[str, Declared]] = {}
     _dunlin_erase_wins: ClassVar[bool] = False
+    _dunlin_validates: ClassVar[bool] = False
+    _dunlin_key: ClassVar[str] = ""  # the name of its Key
+    _dunlin_key_type: ClassVar[type] = str
     _dunlin_sharded: ClassVar[Any] = None
     _dunlin_followers: ClassVar[list[Any]] = []  # their objects are erased with those of this class
 
     def __init_subclass__(
-        cls, name: str | None = None, erase_wins: bool = False, sharded: "Sharded | None" = None, **options: Any
+        cls,
+        name: str | None = None,
+        erase_wins: bool = False,
+        sharded: "Sharded | None" = None,
+        validate: bool | None = None,
+        **options: Any,
     ) -> None:
         super().__init_subclass__(**options)
         cls._name = text(name or cls.__name__, "name")
         structs: dict[str, type[Object]] = {}
-        hints = _hints_of(cls)
+        cls._dunlin_validates = cls._dunlin_validates if validate is None else validate
+        hints = _take_key(cls, _hints_of(cls))
         cls._dunlin_declared = {field: _declared_of(cls, field) for field in hints}
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
         erase_wins = erase_wins or any(base._dunlin_erase_wins for base in bases)
@@ -168,14 +213,15 @@ class Object(View, metaclass=_WithoutDict):
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
         declared = [(field, form.declaration()) for field, form in cls._forms.items()]
-        lives = [("", "erase_wins")] * cls._dunlin_erase_wins
-        cls._type = _native.Type(cls._name, declared + lives, list(map(type_of, structs.values()))) if declared else None
+        words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *_KEY_WORDS[cls._dunlin_key_type]]
+        whole = [("", word) for word in words]
+        cls._type = _native.Type(cls._name, declared + whole, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
             if isinstance(form, CounterForm):
                 setattr(cls, field, _native.CounterMember(type_of(cls), field))
             elif cls._dunlin_declared[field].convert:
                 setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
-            elif isinstance(form, ValueForm):
+            elif isinstance(form, ValueForm) and not (form.codec and form.codec.has_validator):
                 setattr(cls, field, _ValueMember(type_of(cls), field, form))
             else:
                 setattr(cls, field, _Member(field, form))
@@ -184,7 +230,7 @@ class Object(View, metaclass=_WithoutDict):
     @classmethod
     def __get_pydantic_core_schema__(cls, _: object, handler: Any) -> Any:
         """So the class can be the `response_model` of FastAPI, or a member of a model."""
-        return schema_of(cls, _hints_of(cls), handler)
+        return schema_of(cls, _hints_of(cls), {name for name, one in cls._dunlin_declared.items() if one.secret}, handler)
 
     def __new__(cls, *_: object, **__: object) -> Self:
         raise TypeError(f"objects come from a node: use node.open({cls.__name__}, key), or node.create({cls.__name__})")
@@ -211,19 +257,46 @@ class Object(View, metaclass=_WithoutDict):
 
         def read(name: str, form: Form) -> Any:
             if self._dunlin_declared[name].convert:
-                return getattr(self, name)
-            return form.read_state(functools.partial(self._field.member, name), state.get(name))
+                return plain(getattr(self, name))
+            try:
+                return plain(form.read_state(functools.partial(self._field.member, name), state.get(name)))
+            except Exception as problem:  # noqa: BLE001
+                raise _unreadable(self, name, problem) from None
 
-        return ((name, plain(read(name, form))) for name, form in self._forms.items())
+        own_key = [(self._dunlin_key, _own_key(self))] if self._dunlin_key else []
+        return itertools.chain(own_key, ((name, read(name, form)) for name, form in self._forms.items()))
 
     def _dunlin_plain_copy(self) -> dict[str, Any]:
         return dict(iter(self))  # dict(self) would call a field that is named `keys`
 
     def __repr__(self) -> str:
         try:
-            return f"{type(self).__name__}({', '.join(f'{name}={value!r}' for name, value in self)})"
+            return f"{type(self).__name__}({', '.join(_shown_field(self, name, value) for name, value in self)})"
         except NotFound:
             return f"<{type(self).__name__} {key(self)!r}, which is gone>"
+
+
+_KEY_WORDS: dict[type, list[str]] = {str: [], int: ["key<int>"], UUID: ["key<uuid>"]}
+
+
+def _shown_field(of: Object, name: str, value: object) -> str:
+    return f"{name}={SECRET}" if name in of._forms and of._forms[name].has_secret else f"{name}={value!r}"
+
+
+def _own_key(of: Object) -> Any:
+    return typed_key(type(of), key(of))
+
+
+def _take_key(cls: type[Object], hints: dict[str, Any]) -> dict[str, Any]:
+    """Returns the other annotations."""
+    keys = {name: typing.get_args(hint) for name, hint in hints.items() if KEY in getattr(hint, "__metadata__", ())}
+    for name, (kind, *marks) in keys.items():
+        if len(keys) > 1 or kind not in _KEY_WORDS or marks != [KEY] or name in vars(cls):
+            problem = "a class has one Key, of int, UUID or str, without a default or an index"
+            raise error("bad_struct", f"the field '{name}' of '{cls.__name__}': {problem}")
+        cls._dunlin_key, cls._dunlin_key_type = name, kind
+        setattr(cls, name, property(_own_key))
+    return {name: hint for name, hint in hints.items() if name not in keys}
 
 
 def type_of(cls: type[Object]) -> _native.Type:
@@ -325,12 +398,15 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
                     f"an Object can be an element of a Map or a List; elsewhere, use dunlin.Ref[{hint.__name__}], "
                     "or a frozen dataclass"
                 )
-            form = forms[name] = _form_of(hint, structs, declared.default, is_field=True)
+            limits = list(declared.limits)
+            bare = take_limits(hint, limits) if cls._dunlin_validates else hint
+            form = forms[name] = _form_of(bare, structs, declared.default, is_field=True)
+            form.has_secret = form.has_secret or declared.secret
             is_unique = typing.get_origin(hint) is Annotated and UNIQUE in typing.get_args(hint)[1:]
-            form.rules = rules_of(form, declared, is_unique=is_unique)
+            form.rules = rules_of(form, dataclasses.replace(declared, limits=tuple(limits)), is_unique=is_unique)
         except (TypeError, ValueError, OverflowError) as problem:
             raise error("bad_struct", f"the field '{name}' of '{cls.__name__}': {problem}") from None
-        has_default = declared.default is not NO_DEFAULT or declared.default_factory
+        has_default = declared.default is not NO_DEFAULT or declared.default_factory or declared.required
         if not has_default and form.is_value and form.codec and form.codec.needs_default:
             warn(
                 f"'{cls.__name__}.{name}' reads as {form.codec.decode(b'', '')!r} until it is written; "
@@ -406,6 +482,8 @@ def _merging_form(hint: Any, structs: dict[str, type[Object]]) -> Form | None:
 
 def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
     type_of(cls)
+    if cls._dunlin_key:
+        raise TypeError(f"an element has no Key; use dunlin.Ref[{cls.__name__}]")
     other = structs.get(cls._name, cls)
     declared, before = ({name: form.declaration() for name, form in one._forms.items()} for one in (cls, other))
     if declared != before:
@@ -442,7 +520,7 @@ def _field_of(given: Object, call: str) -> _native.Field:
 
 
 def key(of: Object) -> str:
-    """The key with which the object was opened."""
+    """The key of the object, as text. A field of the type Key has it as an int or a UUID."""
     return _field_of(of, "key").key()
 
 

@@ -17,9 +17,13 @@ def plain(value: Any) -> Any:
         return {key: plain(element) for key, element in value.items()}
     if kind in (list, _PoppedList, _FrozenList):
         return [plain(element) for element in value]
+    if issubclass(kind, set):
+        return {plain(element) if isinstance(element, Marked) else element for element in value}
     if issubclass(kind, bool | enum.Enum):
         return value
-    return next((base(value) for base in (int, float, str, set) if issubclass(kind, base)), value)
+    if issubclass(kind, Marked) and hasattr(kind, "_dunlin_key"):  # a Ref
+        return value._dunlin_key()
+    return next((base(value) for base in (int, float, str) if issubclass(kind, base)), value)
 
 
 @functools.cache

@@ -23,10 +23,13 @@ def _plain_type(hint: Any) -> Any:
     return _PLAIN_TYPES.get(hint, hint)
 
 
-def schema_of(cls: type, hints: dict[str, Any], handler: Any) -> Any:
+def schema_of(cls: type, hints: dict[str, Any], secrets: set[str], handler: Any) -> Any:
     """An object stays as it is until it is written out. A dict with its fields is valid too."""
     core = importlib.import_module("pydantic_core").core_schema
-    members = {name: core.typed_dict_field(handler.generate_schema(_plain_type(hint))) for name, hint in hints.items()}
+    members = {
+        name: core.typed_dict_field(handler.generate_schema(_plain_type(hint)), serialization_exclude=name in secrets)
+        for name, hint in hints.items()
+    }
     as_dict = core.typed_dict_schema(members, metadata={"pydantic_js_updates": {"title": cls.__name__}})
     return core.no_info_wrap_validator_function(
         lambda value, validate: value if isinstance(value, cls) else validate(value),

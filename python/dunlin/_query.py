@@ -24,7 +24,8 @@ from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, type_of
 from ._origins import read_from
-from ._values import Codec
+from ._references import AnyKey, key_text
+from ._values import Codec, stored_native
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Watch
 
@@ -451,9 +452,9 @@ class Query(_Selection[T]):
         if not isinstance(given, tuple | list) or len(given) != 2:
             raise TypeError(f"after() takes a row, which is a key and a value, and got {shown(row)}")
         key, value = text(given[0], "key"), given[1]
-        if not self._source.codec:
+        if not (codec := self._source.codec):
             return self._then(lambda query: query.after_key(key))
-        return self._then(lambda query: query.after(key, self._native_value(value)))
+        return self._then(lambda query: query.after(key, stored_native(codec, value)))
 
     def skip(self, count: int) -> "Query[T]":
         """Leaves out the first `count` rows."""
@@ -521,9 +522,9 @@ class Query(_Selection[T]):
         count: int = yield (yield from self._make()).count_rows()
         return count
 
-    def _rank(self, key: str) -> Steps[int | None]:
+    def _rank(self, key: AnyKey) -> Steps[int | None]:
         """The place of an object, from 0. None if it is not among the rows."""
-        rank: int | None = yield (yield from self._make()).rank(key)
+        rank: int | None = yield (yield from self._make()).rank(text(key_text(self._source.cls, key), "key"))
         return rank
 
     rows, arows = twins(_rows)

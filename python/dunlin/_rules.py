@@ -1,20 +1,20 @@
 """Rules: create, get, update and erase, in a space or at a holder. lib/rules/ does the work."""
 
 import re
-from collections.abc import Iterable
-from typing import Any, TypeAlias, TypeVar
+from collections.abc import Callable, Iterable
+from typing import Any, NamedTuple, TypeAlias, TypeVar
 
 from . import _native
 from ._arguments import shown, text
 from ._caller import warn
 from ._declarations import NO_DEFAULT
-from ._errors import error
+from ._errors import NotFound, error
 from ._forms import BoundedCounterForm
-from ._object import Object, declare_followers, erase, key, type_of
+from ._object import Object, declare_followers, erase, key, refusal_of, type_of
 from ._origins import read_from
-from ._references import Ref
+from ._references import Ref, key_text, typed_key
 from ._values import require
-from ._waiting import Steps
+from ._waiting import Lasting, Steps
 
 T = TypeVar("T", bound=Object)
 Scope: TypeAlias = _native.Space | _native.Sharded
@@ -27,6 +27,8 @@ def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
 
 
 def _no_field(cls: type[Object], name: str) -> TypeError:
+    if name == cls._dunlin_key:
+        return TypeError(f"'{cls.__name__}.{name}' is the key of the object, which is given once, and cannot change")
     return TypeError(f"'{cls.__name__}' has no field {shown(name)}; it has {', '.join(cls._forms)}")
 
 
@@ -38,9 +40,7 @@ def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
         try:
             states[name] = cls._forms[name].state_of(value)
         except (TypeError, OverflowError, ValueError) as problem:
-            if type(problem) not in (TypeError, OverflowError, ValueError):
-                raise
-            raise type(problem)(f"{cls.__name__}.{name} = {shown(value)}: {problem}") from None
+            raise refusal_of(cls, name, value, problem) from None
     return states
 
 
@@ -49,13 +49,50 @@ def life_of(of: Object) -> int | None:
     return _native.life(of._field) if isinstance(of._field, _native.Field) else None
 
 
+class Written(NamedTuple):
+    """The result of a write request (lib/write/request.hpp)."""
+
+    field: _native.Field | None
+    token: str  # from a holder
+    is_spread: bool
+    is_made: bool
+    outcome: bytes  # of a method
+
+
+def written(cls: type[Object], scope: Scope, name: str, request: _native.Operation) -> Steps[Written]:
+    done = Written(*(yield request))
+    if done.token:
+        cls._dunlin_sharded._note_change(scope, done.field.key() if done.field else name, done.token, done.is_spread)
+    return done
+
+
 def _write(cls: type[T], scope: Scope, name: str, how: str, values: dict[str, object], life: int | None) -> Steps[T]:
     call = type_of(cls), name, how, _states(cls, values), life
-    if isinstance(scope, _native.Space):
-        return object_of(cls, scope, _native.write_now(scope, *call) or (yield _native.write(scope, *call)))
-    field, token, is_spread = yield _native.write(scope, *call)
-    cls._dunlin_sharded._note_change(scope, field.key(), token, is_spread)
+    field = _native.write_now(scope, *call) if isinstance(scope, _native.Space) else None
+    field = field or (yield from written(cls, scope, name, _native.write(scope, *call))).field
+    assert field
     return object_of(cls, scope, field)
+
+
+def fill(cls: type[Object], scope: Scope, names: list[str], field: str, factory: Callable[[], object]) -> Steps[int]:
+    """Gives the field a value in those objects that have none at that moment. Returns how many it has changed."""
+    found = (yield from load(cls, scope, names)).values()
+    requests = {
+        key(one): _native.write(scope, type_of(cls), key(one), "fill", _states(cls, {field: factory()}), life_of(one))
+        for one in found
+        if not one._field.member(field).exists()
+    }
+    count = 0
+    for name, request in requests.items():
+        yield Lasting(request, None)
+        try:
+            done = Written(*request.result())
+        except NotFound:
+            if name in map(key, (yield from load(cls, scope, [name])).values()):  # so the target of a cascade is missing
+                raise
+        else:
+            count += done.is_made
+    return count
 
 
 def _warn_of_first_counts(cls: type[Object], values: dict[str, object]) -> None:
@@ -71,7 +108,7 @@ def _warn_of_first_counts(cls: type[Object], values: dict[str, object]) -> None:
 
 def create(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
     if name is None and "key" not in cls._forms:
-        name = values.pop("key", None)  # type: ignore[assignment]
+        name = key_text(cls, values.pop("key", None))
     if name is not None:
         require(name, str)
         if not name.encode():
@@ -94,7 +131,7 @@ def update(of: T, scope: Scope, values: dict[str, object]) -> Steps[T]:
 def erase_stored(of: Object, scope: Scope) -> Steps[None]:
     kind, name = type_of(type(of)), key(of)
     if isinstance(scope, _native.Sharded):
-        yield from _write(type(of), scope, name, "erase", {}, life_of(of))
+        yield from written(type(of), scope, name, _native.write(scope, kind, name, "erase", {}, life_of(of)))
     else:
         declare_followers(type(of), scope)
         field = scope.local(kind, name) or (yield scope.open(kind, name))
@@ -104,7 +141,7 @@ def erase_stored(of: Object, scope: Scope) -> Steps[None]:
 def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
     kind = type_of(cls)
     if name is None and list(values) == ["key"] and "key" not in cls._forms:
-        name = values.pop("key")  # type: ignore[assignment]
+        name = key_text(cls, values.pop("key"))
     if len(values) != (name is None):
         raise TypeError(f"get() takes a key or one Unique field, as in get({cls.__name__}, key) or get({cls.__name__}, field=value)")
     if name is not None:
@@ -134,8 +171,9 @@ def get_same(cls: type[T], scope: Scope, name: str, life: int | None) -> Steps[T
     return object_of(cls, scope, field)
 
 
-def load(cls: type[T], scope: Scope, keys: Iterable[str]) -> Steps[dict[str, T]]:
-    names = list(dict.fromkeys(keys))
+def load(cls: type[T], scope: Scope, keys: Iterable[Any]) -> Steps[dict[Any, T]]:
+    is_typed = cls._dunlin_key_type is not str
+    names = list(dict.fromkeys([key_text(cls, one) for one in keys] if is_typed else keys))
     try:
         loading = _native.load(scope, type_of(cls), names)
     except TypeError:
@@ -143,7 +181,7 @@ def load(cls: type[T], scope: Scope, keys: Iterable[str]) -> Steps[dict[str, T]]
             text(name, "key")
         raise
     fields: list[_native.Field] = yield loading
-    return {field.key(): object_of(cls, scope, field) for field in fields}
+    return {typed_key(cls, one.key()) if is_typed else one.key(): object_of(cls, scope, one) for one in fields}
 
 
 def class_of(refs: list[Ref[T]]) -> type[T]:

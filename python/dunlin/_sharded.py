@@ -15,7 +15,7 @@ from ._life import Life, Part, running_loop
 from ._object import Object, hints_of, is_snapshot, key, type_of
 from ._origins import origin
 from ._query import Objects, Source
-from ._rules import get_same, life_of
+from ._rules import get_same, life_of, object_of, written
 from ._space import Space, shard_of_method
 from ._values import Codec, Reader, codec_of
 from ._waiting import Steps, await_, twins, wait
@@ -113,7 +113,7 @@ class ShardFunction(Generic[P, R]):
         bound.apply_defaults()
         data, key = _encoded(self._arguments, bound.args), text(bound.args[0], "key")
         answer = yield (yield from self._part.get()).call(self._name, key, data, self._timeout)
-        return typing.cast(R, None if answer is None else next(iter(_decoded(self._result, answer)), None))
+        return typing.cast(R, next(iter(_decoded(self._result, answer)), None))
 
 
 class _RemoteMethod:
@@ -132,61 +132,42 @@ class _RemoteMethod:
             raise error("bad_struct", f"the method '{code.__name__}' of '{cls.__name__}': {problem}") from None
 
         self._sharded = sharded
-        self._function = self._offer(cls, code, for_older=False)
-        self._older_function = self._offer(cls, code, for_older=True)
+        self._name = code.__name__
+        handler = Handler(_unless_late(self._runner(cls, code)), tuple, bytes)
 
-    def _offer(self, cls: type[Object], code: Callable[..., Any], *, for_older: bool) -> ShardFunction[..., Any]:
-        """Release 0.4 sends only the arguments, without the life, and reads only the outcome, without the token."""
+        def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
+            scope = sharded._part.of(node)
+            _native.offer_method(scope, type_of(cls), self._name, dispatcher.mailbox, dispatcher.add(handler))
 
-        def find(here: Space, key: str, sent: bytes) -> Steps[tuple[Object, dict[str, object]]]:
-            life, arguments = ("", sent) if for_older else _decoded(_CALL, sent)
-            return (yield from get_same(cls, here._now(), key, int(life) if life else None)), self._values(arguments)
+        sharded._part.life.set_up_shards(setup)
 
-        def answer(here: Space, outcome: bytes) -> Steps[bytes]:
-            """A method that has failed may have made changes too."""
-            receipt = here._now().seal()
-            yield receipt.saved()
-            is_spread = yield _native.spread(here._now())
-            return outcome if for_older else _encoded(_ANSWER, [outcome, receipt.token(), is_spread])
-
-        def plain(here: Space, key: str, sent: bytes) -> bytes:
+    def _runner(self, cls: type[Object], code: Callable[..., Any]) -> Callable[..., Any]:
+        def plain(shard: _native.Space, field: _native.Field, sent: bytes, for_older: bool) -> bytes:
             try:
-                with here._as_shard_of_method():
-                    found, arguments = wait(find(here, key, sent))
-                    outcome = self._success(code(found, **arguments))
+                with Space(shard)._as_shard_of_method():
+                    return self._success(code(object_of(cls, shard, field), **self._values(sent)))
             except Exception as failure:  # noqa: BLE001
-                outcome = _failure(failure, for_older=for_older)
-            try:
-                return wait(answer(here, outcome))
-            except Error as failure:
-                return _unsaved(failure, for_older=for_older)
+                return _failure(failure, for_older=for_older)
 
-        async def coroutine(here: Space, key: str, sent: bytes) -> bytes:
+        async def coroutine(shard: _native.Space, field: _native.Field, sent: bytes, for_older: bool) -> bytes:
             try:
-                with here._as_shard_of_method():
-                    found, arguments = await await_(find(here, key, sent))
-                    outcome = self._success(await code(found, **arguments))
+                with Space(shard)._as_shard_of_method():
+                    return self._success(await code(object_of(cls, shard, field), **self._values(sent)))
             except Exception as failure:  # noqa: BLE001
-                outcome = _failure(failure, for_older=for_older)
-            try:
-                return await await_(answer(here, outcome))
-            except Error as failure:
-                return _unsaved(failure, for_older=for_older)
+                return _failure(failure, for_older=for_older)
 
         runner: Callable[..., Any] = coroutine if inspect.iscoroutinefunction(code) else plain
-        runner.__name__ = f"{cls._name}.{code.__name__}{'' if for_older else '#2'}"
-        return self._sharded.function(runner)
+        runner.__name__ = f"{cls._name}.{code.__name__}"
+        return runner
 
     def call(self, of: Object, arguments: tuple[object, ...], named: dict[str, object]) -> Steps[Any]:
         bound = self._signature.bind(*arguments, **named)
         bound.apply_defaults()
         data = _encoded(list(self._arguments.values()), list(bound.arguments.values()))
-        answer = yield from self._function._call(key(of), _encoded(_CALL, [str(life_of(of)), data]))
-        if answer is None:
-            outcome = yield from self._older_function._call(key(of), data)
-        else:
-            outcome, token, is_spread = _decoded(_ANSWER, answer)
-            self._sharded._note_change((yield from self._sharded._scope()), key(of), token, is_spread)
+        scope = yield from self._sharded._scope()
+        request = _native.call_method(scope, type_of(type(of)), key(of), self._name, data, life_of(of))
+        done = yield from written(type(of), scope, key(of), request)
+        of._field, outcome = done.field or of._field, done.outcome
         if outcome.startswith(b"y"):
             described, code, reason = _decoded(_RAISED, outcome)
             raise _raised.rebuild(described, error(code, reason))
@@ -212,22 +193,16 @@ def _failure(raised: Exception, *, for_older: bool) -> bytes:
     return _encoded(_RAISED, [_raised.describe(raised), "call_failed", reason])
 
 
-def _unsaved(raised: Error, *, for_older: bool) -> bytes:
-    outcome = _failure(raised, for_older=for_older)
-    return outcome if for_older else _encoded(_ANSWER, [outcome, "", True])
-
-
 _VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD, inspect.Parameter.POSITIONAL_ONLY)
 _FAILURE = [codec_of(str)] * 2  # the code and the text
 _RAISED = [codec_of(bytes), *_FAILURE]  # and before them, an exception of the program
-_CALL = [codec_of(str), codec_of(bytes)]  # the life and the arguments
-_ANSWER = [codec_of(bytes), codec_of(str), codec_of(bool)]  # the outcome, the token, and whether all holders have it
 
 
 def method(code: F) -> F:
     """Marks a method that changes its object. Called on a snapshot, it runs on the object itself.
 
-    If the class names a sharded space, it runs at a holder. Its parameters and its result must then be values.
+    If the class names a sharded space, it runs at a holder. Its parameters and its result must then be values, and the
+    snapshot on which it was called shows the object as it is afterwards.
     """
     require_function(code)
     remotes: dict[type, _RemoteMethod] = {}
@@ -285,7 +260,7 @@ class Sharded:
     def _adopt(self, cls: type[Object]) -> None:
         """For a class that names this space."""
         self.declare(cls)
-        self._part.life.set_up_shards(lambda node, _: _native.offer_writes(self._part.of(node), type_of(cls)))
+        self._part.life.set_up_shards(lambda node, _: _native.offer_older_writes(self._part.of(node), type_of(cls)))
         for _, member in inspect.getmembers_static(cls, inspect.isfunction):
             if (remotes := getattr(member, "dunlin_remotes", None)) is not None:
                 remotes[cls] = _RemoteMethod(self, cls, inspect.unwrap(member))

@@ -7,14 +7,14 @@ from contextvars import ContextVar
 from typing import Any, TypeVar, overload
 
 from . import _native, _rules
-from ._arguments import Duration, seconds, typed
+from ._arguments import Duration, seconds, shown, typed
 from ._errors import Error, error
 from ._life import Part
 from ._object import Object, require_object, type_of
 from ._origins import origin, read_from
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
-from ._references import Ref
+from ._references import AnyKey, Ref, key_text
 from ._values import require
 from ._waiting import Lasting, Steps, await_, only, twins, wait
 from ._watch import Change, Watch
@@ -22,6 +22,7 @@ from ._watch import Change, Watch
 T = TypeVar("T", bound=Object)
 _NO_KEYS = (str, type(Object))  # slips in place of the keys of open_many
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
+_FILLS_MAX = 128  # at a time
 _SHARD_TOKENS_MAX = 32
 
 
@@ -56,6 +57,11 @@ def shard_of_method(cls: type[Object], key: object, *, needs_atomic: bool = True
     return method.shard
 
 
+def _given_key(cls: type[Object], key: AnyKey | None, values: dict[str, object]) -> Any:
+    """It may be among the values, under the name of the Key."""
+    return key_text(cls, values.pop(getattr(cls, "_dunlin_key", ""), None) if key is None else key)
+
+
 class Space:
     """A set of objects with one history. A node is its own space `main`, and each shard is a space."""
 
@@ -67,7 +73,7 @@ class Space:
         """Its name. That of a node is "main"."""
         return self._now().name()
 
-    def open(self, cls: type[T], key: str) -> T:
+    def open(self, cls: type[T], key: AnyKey) -> T:
         """The object with this key. One that was never written is empty. It waits only if it must read the file, and
         for the cluster once after a start.
 
@@ -75,36 +81,36 @@ class Space:
         """
         return self._local(cls, key) or wait(self._open(cls, key))
 
-    async def aopen(self, cls: type[T], key: str) -> T:
+    async def aopen(self, cls: type[T], key: AnyKey) -> T:
         """`open` for asyncio."""
         return self._local(cls, key) or await await_(self._open(cls, key))
 
-    def open_many(self, cls: type[T], keys: Iterable[str]) -> list[T]:
+    def open_many(self, cls: type[T], keys: Iterable[AnyKey]) -> list[T]:
         """Like `open` for each key, in their order. The objects that are not in memory are loaded together."""
         keys, found = self._local_many(cls, keys)
         return found if all(found) else wait(self._open_missing(cls, keys, found))
 
-    async def aopen_many(self, cls: type[T], keys: Iterable[str]) -> list[T]:
+    async def aopen_many(self, cls: type[T], keys: Iterable[AnyKey]) -> list[T]:
         """`open_many` for asyncio."""
         keys, found = self._local_many(cls, keys)
         return found if all(found) else await await_(self._open_missing(cls, keys, found))
 
-    def create(self, cls: type[T], key: str | None = None, /, **fields: object) -> T:
-        """Makes an object with these values and the defaults, in one atomic. Without a key, it gets a UUID.
+    def create(self, cls: type[T], key: AnyKey | None = None, /, **fields: object) -> T:
+        """Makes an object with these values and the defaults, in one atomic. Without a key, it gets a random one.
 
         Raises Taken if the key or a Unique value is in use, and NotFound if the target of a cascade is missing.
         """
         return wait(self._create(cls, key, fields))
 
-    async def acreate(self, cls: type[T], key: str | None = None, /, **fields: object) -> T:
+    async def acreate(self, cls: type[T], key: AnyKey | None = None, /, **fields: object) -> T:
         """`create` for asyncio."""
         return await await_(self._create(cls, key, fields))
 
-    def get(self, what: type[T] | Ref[T], key: str | None = None, /, **unique: object) -> T:
+    def get(self, what: type[T] | Ref[T], key: AnyKey | None = None, /, **unique: object) -> T:
         """The object with this key, or with this value of a Unique field, or that a Ref names. Raises NotFound."""
         return wait(self._find(what, key, unique))
 
-    async def aget(self, what: type[T] | Ref[T], key: str | None = None, /, **unique: object) -> T:
+    async def aget(self, what: type[T] | Ref[T], key: AnyKey | None = None, /, **unique: object) -> T:
         """`get` for asyncio."""
         return await await_(self._find(what, key, unique))
 
@@ -128,18 +134,18 @@ class Space:
         await await_(self._erase(of))
 
     @overload
-    def load(self, refs: Iterable[Ref[T] | None], /) -> dict[str, T]: ...
+    def load(self, refs: Iterable[Ref[T] | None], /) -> dict[Any, T]: ...
     @overload
-    def load(self, cls: type[T], keys: Iterable[str], /) -> dict[str, T]: ...
-    def load(self, what: Any, keys: Iterable[str] | None = None, /) -> dict[str, Any]:
+    def load(self, cls: type[T], keys: Iterable[AnyKey], /) -> dict[Any, T]: ...
+    def load(self, what: Any, keys: Iterable[AnyKey] | None = None, /) -> dict[Any, Any]:
         """Snapshots of many objects, by their keys. Missing ones are left out."""
         return wait(self._load(what, keys))
 
     @overload
-    async def aload(self, refs: Iterable[Ref[T] | None], /) -> dict[str, T]: ...
+    async def aload(self, refs: Iterable[Ref[T] | None], /) -> dict[Any, T]: ...
     @overload
-    async def aload(self, cls: type[T], keys: Iterable[str], /) -> dict[str, T]: ...
-    async def aload(self, what: Any, keys: Iterable[str] | None = None, /) -> dict[str, Any]:
+    async def aload(self, cls: type[T], keys: Iterable[AnyKey], /) -> dict[Any, T]: ...
+    async def aload(self, what: Any, keys: Iterable[AnyKey] | None = None, /) -> dict[Any, Any]:
         """`load` for asyncio."""
         return await await_(self._load(what, keys))
 
@@ -222,6 +228,23 @@ class Space:
         """Waits until the disk has caught up, after an Overloaded."""
         yield (yield from self._get()).ready()
 
+    def _backfill(self, cls: type[Object], field: str) -> Steps[int]:
+        """Calls the default_factory of a field for each object that has no value in it. Returns how many it has changed.
+
+        They are saved when it returns. If it is interrupted, call it again: it goes on with the others.
+        """
+        objects, declared = self.all(cls), cls._dunlin_declared.get(field)
+        is_flag = declared and cls._forms[field].name in ("flag", "indexed<flag>")  # it cannot tell False from no value
+        if not (declared and declared.default_factory and cls._forms[field].is_value and not is_flag):
+            raise error("bad_call", f"'{cls.__name__}' has no field {shown(field)} with a single value and a default_factory")
+        scope, count, last = (yield from self._scope(cls)), 0, ""
+        while keys := (yield from objects._keys(after=last, limit=_FILLS_MAX)):
+            count += yield from _rules.fill(cls, scope, keys, field, declared.default_factory)
+            yield (yield from self._get()).seal().saved()
+            last = keys[-1]
+        return count
+
+    backfill, abackfill = twins(_backfill)
     reach, areach = twins(_reach)
     ready, aready = twins(_ready)
 
@@ -266,17 +289,18 @@ class Space:
                 raise error("bad_call", f"this {type(of).__name__} is no object of the space '{scope.name()}'")
         return scope
 
-    def _create(self, cls: type[T], key: str | None, fields: dict[str, object]) -> Steps[T]:
-        return (yield from _rules.create(cls, (yield from self._scope(cls, key)), key, fields))
+    def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
+        name = _given_key(cls, key, fields)
+        return (yield from _rules.create(cls, (yield from self._scope(cls, name)), name, fields))
 
-    def _find(self, what: type[T] | Ref[T], key: str | None, unique: dict[str, object]) -> Steps[T]:
+    def _find(self, what: type[T] | Ref[T], key: AnyKey | None, unique: dict[str, object]) -> Steps[T]:
         if what is None:
             raise TypeError("get() got None; test an optional Ref before you follow it")
         if isinstance(key, Ref) and not issubclass(key.target(), what):  # type: ignore[arg-type]
             raise TypeError(f"get() of {what!r} got a Ref[{key.target().__name__}]")
         cls: type[T] = what.target() if isinstance(what, Ref) else what
-        key = str(what) if isinstance(what, Ref) else key
-        return (yield from _rules.get(cls, (yield from self._scope(cls, key)), key, unique))
+        name = str(what) if isinstance(what, Ref) else _given_key(cls, key, unique)
+        return (yield from _rules.get(cls, (yield from self._scope(cls, name)), name, unique))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         return (yield from _rules.update(of, (yield from self._scope_of(of, "update")), fields))
@@ -284,7 +308,7 @@ class Space:
     def _erase(self, of: Object) -> Steps[None]:
         yield from _rules.erase_stored(of, (yield from self._scope_of(of, "erase")))
 
-    def _load(self, what: Any, keys: Iterable[str] | None) -> Steps[dict[str, Any]]:
+    def _load(self, what: Any, keys: Iterable[AnyKey] | None) -> Steps[dict[Any, Any]]:
         if keys is None:
             keys = refs = [] if isinstance(what, type) else [one for one in what if one is not None]
             if not refs and not isinstance(what, type):
@@ -297,7 +321,7 @@ class Space:
     def _now(self) -> _native.Space:
         return self._of.now() if isinstance(self._of, Part) else self._of
 
-    def _local(self, cls: type[T], key: str) -> T | None:
+    def _local(self, cls: type[T], key: AnyKey) -> T | None:
         """The hot path of each request. `_open` reports what is wrong with the arguments."""
         of = self._of
         try:
@@ -307,9 +331,10 @@ class Space:
                 of = of.native
             return of.instance(cls, cls._type, key)  # type: ignore[arg-type]
         except (TypeError, AttributeError):
-            return None
+            name = key_text(cls, key)
+            return None if name is key else self._local(cls, name)
 
-    def _local_many(self, cls: type[T], keys: Iterable[str]) -> tuple[list[str], list[Any]]:
+    def _local_many(self, cls: type[T], keys: Iterable[AnyKey]) -> tuple[list[Any], list[Any]]:
         """The keys, and what `_local` gives for each."""
         if isinstance(keys, _NO_KEYS):
             raise TypeError("open_many() takes a class, and then several keys; for one key, use open()")
@@ -324,7 +349,7 @@ class Space:
         type_of(cls)  # refuses a wrong class, also without keys
         return keys, [None] * len(keys)
 
-    def _open_missing(self, cls: type[T], keys: list[str], found: list[Any]) -> Steps[list[T]]:
+    def _open_missing(self, cls: type[T], keys: list[Any], found: list[Any]) -> Steps[list[T]]:
         cold = [at for at, one in enumerate(found) if one is None]
         for first in range(0, len(cold), _LOADS_MAX):
             some = cold[first : first + _LOADS_MAX]
@@ -332,11 +357,11 @@ class Space:
                 found[at] = one
         return found
 
-    def _open(self, cls: type[T], key: str) -> Steps[T]:
+    def _open(self, cls: type[T], key: AnyKey) -> Steps[T]:
         return (yield from self._open_together(cls, [key]))[0]
 
-    def _open_together(self, cls: type[T], keys: list[str]) -> Steps[list[T]]:
-        kind = type_of(cls)
+    def _open_together(self, cls: type[T], keys: list[Any]) -> Steps[list[T]]:
+        kind, keys = type_of(cls), [key_text(cls, key) for key in keys]
         for key in keys:
             require(key, str)
             key.encode()  # names a lone surrogate

@@ -8,7 +8,8 @@ import math
 import numbers
 import types
 import typing
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextvars import ContextVar
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Annotated, Any, Literal, TypeAlias
@@ -17,8 +18,9 @@ from uuid import UUID
 from . import _native
 from ._arguments import shown
 from ._caller import is_adding, warn
+from ._errors import error
 from ._plain import Marked, frozen
-from ._references import Later, Ref, key_of, refs_to
+from ._references import Later, Ref, key_of, key_text, key_type, key_words, refs_to
 
 UInt: TypeAlias = Annotated[int, "unsigned"]
 """A whole number from 0 to 2**64 - 1. Use it for a field that a program in C++ declares as unsigned."""
@@ -40,6 +42,29 @@ def require(value: object, kind: type) -> None:
         raise TypeError(f"a {kind.__name__} is needed here, not {type(value).__name__}")
 
 
+_is_strict = ContextVar("dunlin.strict", default=False)
+
+
+@contextlib.contextmanager
+def strictly() -> Iterator[None]:
+    """For a check: reading raises for a stored value that does not fit, where it would otherwise only warn."""
+    before = _is_strict.set(True)
+    try:
+        yield
+    finally:
+        _is_strict.reset(before)
+
+
+def is_strict() -> bool:
+    return _is_strict.get()
+
+
+def _warn_of_stored(text: str) -> None:
+    if is_strict():
+        raise ValueError(text)
+    warn(text)
+
+
 SURELY_FITS = 2**17  # characters; a value has at most 1 MiB
 _NATIVE_TYPES: dict[str, type] = {"i": int, "u": int, "d": float, "b": bool, "s": str, "n": str}
 
@@ -50,9 +75,10 @@ class Codec:
     empty: object = None  # the native that an empty field reads as, if the zero of its kind is no value of this type
     needs_default = False  # an empty field reads as a value that nobody has chosen
     has_order = True
+    has_validator = False  # reading runs code of the program, which may refuse a stored value
 
     def __init__(self, name: str, kind: str) -> None:
-        self.name = name
+        self.name = name  # its logical type, as in docs/dynamic.md
         self.kind = kind
         self.native_type = _NATIVE_TYPES.get(kind, bytes)
         self.structs: list[type] = []  # the dataclasses in it
@@ -174,6 +200,9 @@ class _Time(Codec):
 class _Date(_Time):
     """Its midnight in UTC."""
 
+    def __init__(self) -> None:
+        Codec.__init__(self, "date", "i")
+
     def to_native(self, value: date) -> int:
         require(value, date)
         if isinstance(value, datetime):
@@ -188,7 +217,7 @@ class _Date(_Time):
 
 class _TimeSpan(Codec):
     def __init__(self) -> None:
-        super().__init__("int", "i")
+        super().__init__("duration", "i")
 
     def to_native(self, value: timedelta) -> int:
         require(value, timedelta)
@@ -211,6 +240,7 @@ class _Decimal(Codec):
         if places is not None and not (isinstance(places, int) and 0 <= places <= _PLACES_MAX):
             raise TypeError(f"Places({shown(places)}): pass a number from 0 to {_PLACES_MAX}")
         self._places = places
+        self.name += "" if places is None else f" places {places:d}"
 
     def to_native(self, value: object) -> str:
         native = self.sought(value)
@@ -235,7 +265,7 @@ class _Uuid(Codec):
     empty = str(UUID(int=0))
 
     def __init__(self) -> None:
-        super().__init__("string", "s")
+        super().__init__("uuid", "s")
 
     def to_native(self, value: object) -> str:
         require(value, UUID)
@@ -256,6 +286,8 @@ class Reference(Codec):
         if not (isinstance(target, type) and (hasattr(target, "_forms") or issubclass(target, Later))):
             raise TypeError(f"a Ref names a subclass of dunlin.Object, and not {target!r}")
         self.refs = refs_to(target)
+        name = target.name if issubclass(target, Later) else vars(target).get("_name", "")
+        self.name = f"{key_words(target)} target {json.dumps(name)}"
 
     def to_native(self, value: object) -> str:
         if type(value) is self.refs:
@@ -263,10 +295,15 @@ class Reference(Codec):
         target = self.refs.target()
         if isinstance(value, target):
             return key_of(value)
+        if value != "" and not isinstance(value, Ref):
+            value = key_text(target, value)
         if not isinstance(value, str) or (isinstance(value, Ref) and not issubclass(value.target(), target)):
             given = f"Ref[{value.target().__name__}]" if isinstance(value, Ref) else type(value).__name__
             raise TypeError(f"a {target.__name__} or its key is needed here, not {given}")
-        return str(value)
+        try:
+            return str(key_type(target)(value)) if value else ""
+        except ValueError:
+            raise error("invalid_value", f"{shown(value)} is no key of {target.__name__}, whose keys have another type") from None
 
     sought = to_native
 
@@ -280,6 +317,15 @@ class _Choice(Codec):
     def decode(self, data: bytes, kind: str) -> Any:
         return super().decode(data, kind) if kind == self.kind or self.empty is None else self.from_native(self.empty)
 
+    def _declare(self, choices: list[tuple[str, object]]) -> None:
+        """Takes their names, which may be empty, and their natives. The node cannot list what it cannot store."""
+        with contextlib.suppress(OverflowError, ValueError):
+            for name, native in choices:
+                _native.encode(self.kind, native)
+                f"{name}{native}".encode()
+            words = [(f"{json.dumps(name)}: " if name else "") + json.dumps(native) for name, native in choices]
+            self.name += f" choices({', '.join(words)})"
+
 
 class _Enum(_Choice):
     def __init__(self, of: type[enum.Enum]) -> None:
@@ -292,6 +338,8 @@ class _Enum(_Choice):
             self.needs_default = True
             zero = self.from_native(plain.native_type())
             self.empty = self.to_native(zero if isinstance(zero, of) else next(iter(of)))
+            if not any("_missing_" in vars(base) for base in of.__mro__ if base.__module__ != "enum"):  # it may take more
+                self._declare([(one.name, self.to_native(one)) for one in of])
 
     def to_native(self, value: object) -> object:
         if not issubclass(self.of, int | str):
@@ -322,6 +370,7 @@ class _Literal(_Choice):
         super().__init__(plain.name, plain.kind)
         self._choices = choices
         self.empty = self.native_type() if self.native_type() in choices else choices[0]
+        self._declare([("", one) for one in choices])
 
     def to_native(self, value: object) -> object:
         native = super().to_native(value)
@@ -336,7 +385,7 @@ class _Json(Codec):
     has_order = False
 
     def __init__(self) -> None:
-        super().__init__("string", "s")
+        super().__init__("json", "s")
 
     def to_native(self, value: object) -> str:
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
@@ -348,7 +397,7 @@ class _Json(Codec):
         try:
             return frozen(json.loads(native or "null"))
         except (ValueError, RecursionError):
-            warn(f"another program has stored {native!r:.80}, which is no JSON; it reads as a string")
+            _warn_of_stored("another program has stored a text which is no JSON; it reads as a string")
             return native
 
 
@@ -376,13 +425,17 @@ class _Model(_Json):
         try:
             return self._of.model_validate_json(native)
         except ValueError:
+            if is_strict():
+                raise
             warn(f"a stored {self._of.__name__} is not valid any more, and is not checked; give new members a default")
             members = super().from_native(native)
             return self._of.model_construct(**members if isinstance(members, dict) else {})
 
 
 def _warn_of_other_type(what: str) -> None:
-    warn(f"{what} was stored with another type, and reads as empty; keep the old type, and give the new one a new name")
+    _warn_of_stored(
+        f"{what} was stored with another type, and reads as empty; keep the old type, and give the new one a new name"
+    )
 
 
 class _Optional(_Compound):
@@ -390,6 +443,7 @@ class _Optional(_Compound):
         super().__init__(f"variant<{of.name}>", "a")
         self.of = of
         self.structs = of.structs
+        self.has_validator = of.has_validator
         self.has_order = of.has_order
 
     def layout(self, name: str) -> _native.Layout:
@@ -414,6 +468,7 @@ class _Tuple(_Compound):
         self.of = of
         self.head = b"\xff[\xff]" + of.kind.encode()
         self.structs = of.structs
+        self.has_validator = of.has_validator
 
     def layout(self, name: str) -> _native.Layout:
         return _native.Layout(name, self.kind, [self.of.layout("")])
@@ -451,6 +506,7 @@ class _Struct(_Compound):
         self._compared = [f.name for f in dataclasses.fields(of) if f.compare]
         is_generated = getattr(getattr(of.__init__, "__code__", None), "co_filename", "") == "<string>"
         self._is_simple = is_generated and len(fields) == len(hints) and not hasattr(of, "__post_init__")
+        self.has_validator = not self._is_simple or any(codec.has_validator for codec in self.members.values())
 
     def layout(self, name: str) -> _native.Layout:
         return _native.Layout(name, self.kind, [codec.layout(member) for member, codec in self.members.items()])
@@ -550,6 +606,7 @@ class Watched(Codec):
 
 _CONVERTED = {datetime: _Time(), date: _Date(), timedelta: _TimeSpan(), Decimal: _Decimal(), UUID: _Uuid()}
 UNIQUE = "dunlin.unique"  # a plain "unique" may be a comment of an earlier program
+KEY = "dunlin.key"
 FIELD_MARKS = ("flag", "maximum", "minimum", "indexed", UNIQUE)
 
 
@@ -559,7 +616,10 @@ def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
         if isinstance(mark, Places):
             warn(f"{annotation!r}: Places has no effect here; it must enclose a Decimal, without | None")
         elif not isinstance(mark, str):
-            warn(f"{annotation!r}: dunlin ignores {mark!r}; check values before you store them")
+            advice = "check values before you store them. A class with validate=True checks a range or a length of a whole field"
+            warn(f"{annotation!r}: dunlin ignores {mark!r}; {advice}")
+        elif mark == KEY:
+            raise TypeError("Key must enclose a whole field, as in id: Key[int]")
         elif mark == UNIQUE:
             raise TypeError("Unique must enclose a whole field, as in Unique[str | None]")
         elif mark in FIELD_MARKS:
@@ -568,6 +628,15 @@ def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
 
 def inside_optional(codec: Codec) -> Codec | None:
     return codec.of if isinstance(codec, _Optional) else None
+
+
+def stored_native(codec: Codec, value: object) -> Any:
+    """Like `to_native` for a value that was read. That may be one that the type does not take any more."""
+    inner = inside_optional(codec) or codec
+    if isinstance(inner, _Choice | _Uuid) and type(value) is inner.native_type:
+        plain = Codec(inner.name, inner.kind)
+        return (plain if inner is codec else _Optional(plain)).to_native(value)
+    return codec.sought(value) if isinstance(inner, _Decimal) else codec.to_native(value)
 
 
 def _family(codec: Codec) -> str:

@@ -124,12 +124,12 @@ nb::list take_element(any_field const& map, nb::list const& keys) {
 
 /// It takes pairs of a key and a state.
 void put_elements(any_field const& map, nb::list const& pairs) {
-    std::vector<std::pair<dynamic_value, field_state>> all;
+    std::vector<std::pair<dynamic_value, field_content>> all;
     for (auto const pair : pairs)
         all.emplace_back(storable_value(map.get().form().value_kind, nb::object(pair[0])),
                          to_state(element_form(map), nb::object(pair[1])));
     map.change([&](dynamic_field const& d) {
-        for (auto const& [key, state] : all) write_state(d.at(key), state);
+        for (auto const& [key, state] : all) service::write_content(d.at(key), state);
     });
 }
 
@@ -138,7 +138,7 @@ nb::object put_missing_element(any_field const& map, nb::handle key, nb::handle 
     auto const k = value_for(map, key);
     auto const wanted = to_state(element_form(map), state);
     auto const now = map.change([&](dynamic_field const& d) {
-        if (!d.contains(k)) write_state(d.at(k), wanted);
+        if (!d.contains(k)) service::write_content(d.at(k), wanted);
         return read_state(map, d.at(k));
     });
     return from_state(element_form(map), now);
@@ -229,7 +229,7 @@ bool remove_named(any_field const& list, nb::handle name, nb::handle state) {
     return list.change([&](dynamic_field const& d) {
         for (std::size_t at = 0; at < d.size(); ++at) {
             if (element_name(d, at) != wanted) continue;
-            if (compared && read_state(list, d.field_at(at)) != *compared) return false;
+            if (compared && read_state(list, d.field_at(at)).content != *compared) return false;
             d.erase_at(at);
             return true;
         }

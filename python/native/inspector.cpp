@@ -19,27 +19,6 @@ struct mounted {
 };
 using any_mounted = held<std::shared_ptr<mounted>>;
 
-/// The router would ask the gateway of a holder, which a Python process does not have. Every holder takes these calls.
-awaitable<void> answer_from_holder(query_scope in, web::request const& q, web::target const& t, web::response& a) {
-    std::string const type(t[2]), key(t[3]);
-    service::object_request const one{type, key};
-    auto json = co_await service::get(in, one);
-    if (web::is_inspected(t)) {
-        a.body = R"({"value":)" + json + R"(,"fields":{}})";
-    } else if (json == "null") {
-        a.problem(404, "This object does not exist.");
-    } else if (q.method == web::verb::patch) {
-        service::change_request const change{type, key, std::string(q.body), "[]"};
-        a.body = co_await service::change(in, change);
-    } else if (q.method == web::verb::delete_) {
-        service::erase_request const erase{type, key};
-        co_await service::erase(in, erase);
-        a.status = 204;
-    } else {
-        a.body = std::move(json);
-    }
-}
-
 /// WSGI has no WebSockets. So the page asks again and again for what a watch would send first.
 awaitable<void> answer_with_first_report(web::router& router, web::request const& q, web::response& a) {
     auto const from = router.watch(q.target, {}, nullptr, a);
@@ -50,10 +29,12 @@ awaitable<void> answer_with_first_report(web::router& router, web::request const
 
 awaitable<void> route_request(mounted& to, web::request const& q, web::response& a) {
     web::target const t(q.target);
-    auto const shards = t.size() == 4 && !t.why() ? to.body->sharded_address(t[1]) : nullptr;
-    if (shards) {
+    auto const shards = web::is_inspected(t) && !t.why() ? to.body->sharded_address(t[1]) : nullptr;
+    if (shards) { // only the gateway of a holder could tell who has written the values
         query_scope const in(shards);
-        co_await answer_from_holder(in, q, t, a);
+        service::object_request const one{std::string(t[2]), std::string(t[3])};
+        auto const json = co_await service::get(in, one);
+        a.body = R"({"value":)" + json + R"(,"fields":{}})";
     } else if (web::is_inspected(t)) {
         co_await answer_with_first_report(to.router, q, a);
     } else if (auto const next = to.router.begin(q, true, a); next == web::outcome::waits) {
@@ -72,10 +53,7 @@ awaitable<web::response> answer_request(std::shared_ptr<mounted> to, std::string
     }
     try {
         co_await route_request(*to, reader.found(), a);
-    } catch (boost::system::system_error const& e) { a.problem(e); } catch (std::runtime_error const& e) {
-        bool const is_taken = std::string_view(e.what()).starts_with("dunlin.node.taken: ");
-        a.problem(is_taken ? 409 : 400, e.what()); // a holder has refused the change
-    }
+    } catch (boost::system::system_error const& e) { a.problem(e); }
     co_return a;
 }
 

@@ -1,152 +1,32 @@
 // Rules: create, update, get and snapshots, in a space or at the holder of a shard. Also the check of types.
-//
-// A write travels to a holder as a draft (notation: crdt/bytes/codec.hpp):
-//   draft := {bytes name of the field, state}
-//   state := u n, n x {u8 kind, bytes value}, u m, m x state
 #include "bindings.hpp"
 #include "states.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <boost/json/object.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/crdt/json/parse_json.hpp>
+#include <dunlin/crdt/type/description.hpp>
 #include <dunlin/dunlin.hpp>
-#include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/rules/places.hpp>
-#include <dunlin/lib/service/shard_survey.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
-#include <dunlin/lib/space/features/cleanups.hpp>
+#include <dunlin/lib/write/older/translators.hpp>
 
 namespace dunlin::python {
 
 namespace {
 using space_handle = held<dynamic_objects>;
 using sharded_handle = held<sharded>;
-using draft = std::vector<std::pair<std::string, field_state>>;
+using life_id = std::optional<std::uint64_t>;
+using service::write_action;
 
-draft draft_of(dynamic_type type, nb::dict const& states) {
-    draft all;
+service::draft draft_of(dynamic_type type, nb::dict const& states) {
+    service::draft all{type, {}};
     for (auto const [name, state] : states) {
         auto const& member = type.form().at(nb::cast<std::string>(name));
-        all.emplace_back(member.name, to_state(*member.form, state));
+        all.fields.emplace_back(&member, to_state(*member.form, state));
     }
     return all;
 }
-
-using life_id = std::optional<std::uint64_t>;
-
-rules::filler filler_of(dynamic_type type, draft all) {
-    return [type, all = std::move(all)](pinned const& object) {
-        dynamic_ref const fields(object, type.form());
-        for (auto const& [name, state] : all) write_state(fields[name], state);
-    };
-}
-
-awaitable<pinned> erase_life(space here, dynamic_type type, std::string key, life_id life) {
-    auto object = co_await rules::insider::open(here, type, key);
-    pinned(object).tied(life).erase();
-    co_return object;
-}
-
-awaitable<pinned> write_here(space const& here, dynamic_type type, std::string const& key, std::string const& how,
-                             rules::filler const& fill, life_id life) {
-    if (how == "erase") return erase_life(here, type, key, life);
-    return (how == "create" ? rules::create : rules::update)(here, type, key, fill, {false, life});
-}
-
-void put_state(field_state const& state, encoder& out) {
-    out.u(state.values.size());
-    for (auto const& one : state.values) {
-        out.u8(std::uint8_t(one.kind()));
-        out.bytes(one.bytes());
-    }
-    out.u(state.parts.size());
-    for (auto const& part : state.parts) put_state(part, out);
-}
-
-field_state take_state(decoder& in, unsigned depth = 0) {
-    field_state state;
-    if (depth > depth_max) in.fail();
-    for (auto n = in.count(2); n && in.ok(); --n) {
-        auto const kind = char(in.u8());
-        state.values.emplace_back(kind, std::string(in.bytes()));
-    }
-    for (auto n = in.count(2); n && in.ok(); --n) state.parts.push_back(take_state(in, depth + 1));
-    return state;
-}
-
-std::string draft_bytes(draft const& all) {
-    encoder out;
-    for (auto const& [name, state] : all) {
-        out.bytes(name);
-        put_state(state, out);
-    }
-    return out.take();
-}
-
-draft read_draft(bytes_view bytes) {
-    draft all;
-    decoder in(bytes);
-    while (!in.done()) {
-        std::string name(in.bytes());
-        all.emplace_back(std::move(name), take_state(in));
-    }
-    if (!in.ok()) sharding::throw_other_types();
-    return all;
-}
-
-// ---- in a sharded space
-
-std::string write_function(dynamic_type type) { return "write " + type.name().substr(0, 200); }
-
-/// key, "create", "update" or "erase", the draft, the life -> the snapshot, the time, the token, all holders have it
-awaitable<std::string> write_at_holder(dynamic_type type, space here, std::string arguments) {
-    auto const asked = sharding::decoded<std::string, std::string, std::string, life_id>(arguments);
-    auto const& key = std::get<0>(asked);
-    auto const& how = std::get<1>(asked);
-    auto const fill = filler_of(type, read_draft(std::get<2>(asked)));
-    auto const object = co_await write_here(here, type, key, how, fill, std::get<3>(asked));
-    if (how != "erase" && !object.exists()) throw_not_found(type.name(), key);
-    auto const token = here.seal().token();
-    auto const answer = sharding::encoded(snapshot_bytes(object_in(object)), object_in(object).now_ms(), token);
-    co_await rules::save_all(here);
-    bool const is_spread = co_await rules::spread(here);
-    co_return answer + sharding::encoded(is_spread);
-}
-
-/// The same for release 0.4, without the life, and with only the first two results.
-awaitable<std::string> write_for_older(dynamic_type type, space here, std::string arguments) {
-    auto const answer = co_await write_at_holder(type, here, arguments + sharding::encoded(life_id()));
-    auto const parts = sharding::decoded<std::string, std::int64_t, std::string, bool>(answer);
-    co_return sharding::encoded(std::get<0>(parts), std::get<1>(parts));
-}
-
-struct written_in_shard {
-    pinned snapshot;
-    std::string token; // empty from a holder of release 0.4
-    bool is_spread = true;
-};
-
-awaitable<written_in_shard> write_in_shard(sharding::address in, dynamic_type type, std::string key, std::string how,
-                                           std::string bytes, life_id life) {
-    constexpr std::chrono::seconds patience{30}; // a unique name may take ten seconds
-    auto const node = in.node.lock();
-    if (!node) throw boost::system::system_error(node_errc::stopped);
-    if (key.empty()) key = new_key(node->spaces.at("main")->context());
-    auto const arguments = sharding::encoded(key, how, bytes);
-    auto const shard = sharding::shard_of(in, key);
-    auto answer = co_await sharding::unless_older(
-        sharding::call(in, shard, write_function(type) + "#2", arguments + sharding::encoded(life), patience));
-    if (!answer) {
-        auto const older = co_await sharding::call(in, shard, write_function(type), arguments, patience);
-        answer = older + sharding::encoded(std::string(), true);
-    }
-    auto const [copy, now_ms, token, is_spread] =
-        sharding::decoded<std::string, std::int64_t, std::string, bool>(*answer);
-    auto* const made = read_snapshot(type, key, copy, now_ms);
-    if (!made) sharding::throw_other_types();
-    co_return written_in_shard{pinned(nullptr, made), token, is_spread};
-}
-
-// ---- for Python
 
 query_scope scope_in(dynamic_objects const& all) { return all.space(); }
 query_scope scope_in(sharded const& all) { return all.scope(); }
@@ -187,20 +67,58 @@ template <class T> void bind_reads(nb::module_& m) {
     });
 }
 
-operation write_in_space(space_handle const& s, dynamic_type type, std::string const& key, std::string const& how,
-                         nb::dict const& states, life_id life) {
-    auto const fill = filler_of(type, draft_of(type, states));
-    auto const make = [&](query_scope const& in) { return write_here(in.in(), type, key, how, fill, life); };
-    return spawning(s, make, as_object(s, type));
+/// Python gets: the object or None, the token, whether all holders have it, whether it was made, and a method's outcome.
+template <class T> operation writing(held<T> const& of, dynamic_type type, life_id life, service::write_request r) {
+    r.declared = &static_cast<struct_ops const&>(type);
+    r.condition.life = life;
+    auto const make = [&](query_scope const& in) { return service::write(in, std::move(r)); };
+    return spawning(of, make, [of, type](service::write_result done) -> for_python {
+        return [object = done.object.is_empty() ? later() : as_object(of, type)(std::move(done.object)),
+                token = done.token, is_spread = done.is_spread, is_made = done.is == service::verdict::made,
+                value = later_bytes(std::move(done.value))] {
+            return nb::make_tuple(object(), token, is_spread, is_made, value());
+        };
+    });
 }
 
-operation write_in_sharded(sharded_handle const& s, dynamic_type type, std::string const& key, std::string const& how,
-                           nb::dict const& states, life_id life) {
-    auto const bytes = draft_bytes(draft_of(type, states));
-    auto const make = [&](query_scope const& in) { return write_in_shard(*in.shards(), type, key, how, bytes, life); };
-    return spawning(s, make, [s, type](written_in_shard done) {
-        return later(
-            std::tuple(s.with(dynamic_field(std::move(done.snapshot), type.form())), done.token, done.is_spread));
+/// `how` is create, update, erase, or fill: that updates one field, unless it has a value.
+template <class T> operation write_values(held<T> const& of, dynamic_type type, std::string const& key,
+                                          std::string const& how, nb::dict const& states, life_id life) {
+    service::write_request r{type.name(), key,
+                             how == "create"  ? write_action::create
+                             : how == "erase" ? write_action::erase
+                                              : write_action::update};
+    auto const& values = r.values.emplace(draft_of(type, states));
+    if (auto const* const m = how == "fill" ? values.fields.at(0).first : nullptr)
+        r.condition.unwritten = field_id(m->stored_name, m->form->ops->kind());
+    return writing(of, type, life, std::move(r));
+}
+
+operation call_method(sharded_handle const& of, dynamic_type type, std::string const& key, std::string const& name,
+                      nb::bytes const& arguments, life_id life) {
+    service::write_request r{type.name(), key, write_action::call};
+    r.method = name;
+    r.arguments = string_of(arguments);
+    r.patience = std::chrono::seconds(10);
+    return writing(of, type, life, std::move(r));
+}
+
+void offer_method(sharded_handle const& s, dynamic_type type, std::string const& name, mailbox const& box,
+                  std::uint64_t handler) {
+    auto const code = [&e = s.its_engine(), node = std::weak_ptr(s.node()), type, box,
+                       handler](service::method_call c) {
+        auto const may_begin = [ticket = c.ticket] { return ticket->may_begin(machine_clock().steady_now()); };
+        space_handle const in(e, node.lock(), dynamic_objects(std::move(c.here)));
+        return request::ask(e, box, handler,
+                            [in, may_begin, object = as_object(in, type)(std::move(c.object)),
+                             arguments = later_bytes(std::move(c.arguments)), is_older = c.is_from_older] {
+                                return nb::make_tuple(nb::cpp_function(may_begin), later(in)(), object(), arguments(),
+                                                      is_older);
+                            });
+    };
+    s.read([&](sharded const& all) {
+        service::offer_method(all.address(), type.name(), name, code);
+        service::offer_older_method(all.address(), type.name(), name, code);
     });
 }
 
@@ -208,7 +126,11 @@ operation write_in_sharded(sharded_handle const& s, dynamic_type type, std::stri
 std::optional<any_field> write_now(space_handle const& s, dynamic_type type, std::string const& key,
                                    std::string const& how, nb::dict const& states, life_id life) {
     if (!engine::access(s.its_engine()).is_in_atomic()) return std::nullopt;
-    auto const fill = filler_of(type, draft_of(type, states));
+    auto const values = draft_of(type, states);
+    // The program may catch the error, and go on with its atomic. Any valid key stands for the one that create() makes.
+    std::string const some_key = rules::makes_uuids(type) ? "00000000-0000-0000-0000-000000000000" : "0";
+    values.check(how != "create" ? nullptr : key.empty() ? &some_key : &key);
+    auto const fill = [&](pinned const& object) { values.write_to(object); };
     return s.change([&](dynamic_objects const& all) {
         if (how == "create")
             return s.with(dynamic_ref(rules::create_now(all.space(), type, key, fill, {false}), type.form()));
@@ -223,19 +145,13 @@ void bind_writes(nb::module_& m) {
     auto const bind = [&](char const* name, auto write) {
         m.def(name, write, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
     };
-    bind("write", write_in_space);
-    bind("write", write_in_sharded);
+    bind("write", write_values<dynamic_objects>);
+    bind("write", write_values<sharded>);
     bind("write_now", write_now);
-    m.def("offer_writes", [](sharded_handle const& s, dynamic_type type) {
-        s.read([&](sharded const& all) {
-            all.function_of_bytes(write_function(type), std::bind_front(write_for_older, type));
-            all.function_of_bytes(write_function(type) + "#2", std::bind_front(write_at_holder, type));
-        });
-    });
-    m.def("spread", [](space_handle const& s) {
-        return spawning(
-            s, [](query_scope const& in) { return rules::spread(in.in()); },
-            [](bool is_spread) { return later(is_spread); });
+    bind("call_method", call_method);
+    m.def("offer_method", offer_method);
+    m.def("offer_older_writes", [](sharded_handle const& s, dynamic_type type) {
+        s.read([&](sharded const& all) { service::offer_older_writes(all.address(), type); });
     });
 }
 
@@ -245,7 +161,30 @@ type_list types_in(std::vector<dynamic_type> const& all) {
     return found;
 }
 
+/// None if the JSON is no such value. The node says why, when it gets the change.
+nb::object value_of_json(std::string const& type, std::string const& text) {
+    auto const as = read_description(type)->value;
+    std::string problem;
+    auto const bytes = value_from_json(as.kind, as.normalized(read_json(text, problem)), {as.sample()}, problem);
+    return bytes ? from_value(as.kind, *bytes) : nb::none();
+}
+
+/// Returns the object, and what is wrong with it (lib/type_check.hpp).
+auto read_stored_object(dynamic_type type, std::string const& key, nb::bytes const& snapshot) {
+    auto* const made = read_snapshot(type, key, string_of(snapshot), 0);
+    if (!made) throw nb::value_error("the program `dunlin` has another release than this package");
+    pinned const object(nullptr, made);
+    std::vector<std::tuple<std::string, std::string, std::string>> all;
+    for (auto const& one : stored_problems(type, key, made->value())) all.emplace_back(one.field, one.is, one.text);
+    return std::tuple(any_field(engine::current(), nullptr, dynamic_field(object, type.form())), all);
+}
+
 void bind_checks(nb::module_& m) {
+    m.def("value_of_json", value_of_json);
+    m.def("read_stored_object", read_stored_object);
+    m.def("stored_sharded_fields", [](sharded_handle const& s) {
+        return s.read([](sharded const& all) { return stored_fields_in(all.address()); });
+    });
     m.def("stored_fields", [](space_handle const& s) {
         return s.read([](dynamic_objects const& all) {
             boost::json::object out;

@@ -367,12 +367,7 @@ void bind_shards(nb::module_& m) {
                      return sharding::call(all.address(), sharding::shard_of(all.address(), key), name, bytes,
                                            deadline);
                  };
-                 if (!name.ends_with("#2")) return awaiting(s, make, later_bytes);
-                 return awaiting(
-                     s, [&](sharded const& all) { return sharding::unless_older(make(all)); },
-                     [](std::optional<std::string> answer) {
-                         return answer ? later_bytes(std::move(*answer)) : later();
-                     });
+                 return awaiting(s, make, later_bytes);
              })
         .def("is_later", is_later_change)
         .def("place_of",

@@ -10,27 +10,24 @@
 //   list of fields             [(Field, state)]; writing ignores the Field
 #pragma once
 #include "values.hpp"
+#include <dunlin/lib/write/draft.hpp>
 
 namespace dunlin::python {
 
 using any_field = held<dynamic_field>;
 
-struct field_state {
-    std::vector<dynamic_value> values; // the one value, the elements, or the keys
-    std::vector<field_state> parts;
-    std::vector<any_field> fields; // of a list of fields
+using service::field_content;
 
-    bool operator==(field_state const& other) const { return values == other.values && parts == other.parts; }
+struct field_state {
+    field_content content;
+    std::vector<any_field> fields; // the elements of its lists of fields, each before those inside of it
 };
 
-/// These two need the lock. `owner` is any field of the same node. A value or a text is assigned, and any other field
-/// is replaced.
+/// It needs the lock. `owner` is any field of the same node.
 field_state read_state(any_field const& owner, dynamic_field const& field);
-void write_state(dynamic_field const& field, field_state const& state);
-
 nb::object from_state(field_form const& form, field_state const& state);
 /// These three refuse a value that a field would refuse, so that no write stops halfway.
-field_state to_state(field_form const& form, nb::handle from);
+field_content to_state(field_form const& form, nb::handle from);
 dynamic_value storable_value(char kind, nb::handle from);
 std::vector<dynamic_value> to_values(char kind, nb::handle from);
 nb::list from_values(std::vector<dynamic_value> const& all);

@@ -1,6 +1,7 @@
 // Fuzzes the reader of `dunlin import`. It may only throw its own errors. Any text must come back from an export.
 //
 //   input := mode u8 | file
+#include "../../cli/table/json_parts.hpp"
 #include "../../cli/table/rows.hpp"
 #include "driver.hpp"
 #include <dunlin/crdt/bytes/value.hpp>
@@ -30,9 +31,21 @@ std::vector<cli::row> table_rows(std::string const& file, cli::file_hints const&
         [&](cli::row&& r) { all.push_back(std::move(r)); });
     return all;
 }
+
+bool cuts_as_dump(std::string const& file) {
+    std::istringstream in(file);
+    try {
+        cli::each_json_object(in, [&](std::string const& object) {
+            for (auto const& member : cli::json_members(object))
+                fuzz::must(file.find(member.second) != file.npos, "a part has changed");
+        });
+    } catch (std::runtime_error const&) { return false; }
+    return true;
+}
 } // namespace
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
+    if (size) cuts_as_dump(std::string(data + 1, data + size));
     fuzz::input in(data, size);
     auto const mode = in.u8();
     std::string const file(in.rest());

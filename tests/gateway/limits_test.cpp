@@ -4,7 +4,7 @@
 #include "watcher.hpp"
 #include <boost/asio/any_completion_handler.hpp>
 #include <boost/asio/bind_cancellation_slot.hpp>
-#include <dunlin/lib/gateway/kept_reply.hpp>
+#include <dunlin/lib/space/context/daily_total.hpp>
 
 namespace gateway_limits {
 using namespace gateway_test;
@@ -68,7 +68,7 @@ TEST(gateway_limits, kept_answers_are_limited) {
 
 TEST(gateway_limits, a_total_forgets_what_is_older_than_a_day) {
     using namespace std::chrono_literals;
-    dunlin::web::daily_total total;
+    dunlin::daily_total total;
     auto const begin = 500'000h; // since 1970
     total.add(5, begin);
     total.add(7, begin + 10h);

@@ -146,7 +146,7 @@ using all_types =
     boost::mp11::mp_list<purse, switches, extremes, beside, guarded, grown, visit, lobby, room, asked, choices, below>;
 
 struct space : lone::space {
-    using lone::space::space;
+    explicit space(std::uint8_t n) : lone::space(n) { body->types().schema.omit_descriptions(); }
     void know_types() {
         boost::mp11::mp_for_each<boost::mp11::mp_transform<std::type_identity, all_types>>(
             [&]<class T>(std::type_identity<T>) { (void)of<T>(); });

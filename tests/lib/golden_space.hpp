@@ -70,7 +70,7 @@ DUNLIN_OBJECT_AS("golden.whole", whole, gold, home)
 using lone::writer_of;
 
 struct golden_space : lone::space {
-    using lone::space::space;
+    explicit golden_space(std::uint8_t n) : lone::space(n) { body->types().schema.omit_descriptions(); }
 
     /// Makes the types known to the space. Call it before absorbing any entry: if the space first learns a type from a
     /// peer's entry, the first use of its struct seals the running turn.

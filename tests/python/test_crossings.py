@@ -24,7 +24,7 @@ from dunlin import Indexed, Ref, Unique
 FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
-FEATURES += ["stock", "job", "tenant", "erase_by_tool"]
+FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -53,8 +53,8 @@ class Shop:
         shards = node.sharded("users", shards=8, copies=1) if stage != "main" else None
 
         class User(dunlin.Object, sharded=shards if stage == "shards" else None):
-            email: Unique[str]
-            days: int | None = 30
+            email: Unique[str] = dunlin.field(required=True, secret=True)
+            days: int | None = dunlin.field(default=30, max=99)
             active: Indexed[bool] = True
             title: str | None = "none"
             bag: dunlin.Map[str, dunlin.Counter]
@@ -254,6 +254,13 @@ class History:
         key, values = next(self.names), self.some_values()
         self.shop.tenant.create(self.shop.Cart, key, **values)
         self.tenants[key] = {"things": set(), **DEFAULTS, **values}
+
+    def break_rule(self):
+        space = "users" if self.stage == "shards" else "main"
+        for key in list(self.users)[:1]:
+            with pytest.raises(dunlin.BadValue):
+                self.node.update(self.node.get(self.shop.User, key), title="x", days=100)
+            assert "at most 99" in tool("set", self.folder, "User", key, "days", "set", "100", "--space", space, status=1).stderr
 
     def erase_by_tool(self):
         key = self.some_user()[0]

@@ -77,9 +77,14 @@ export function actionsOf(structs, field, depth = 0) {
  */
 function inputsOf(name, {op, steps, takes, noun = "", startsEmpty}, present) {
     const asked = steps.map((step) => (step.ask ? valueInput({letter: "s", isOneLine: true}) : null))
-    const isFilled = op === "set" && !steps.length && !startsEmpty && present !== null && present !== undefined
+    const isFilled = op === "set" && !steps.length && !startsEmpty && ![null, undefined, "(secret)"].includes(present)
     const value = takes && valueInput(takes, isFilled ? present : undefined), first = value?.element.value
+    let isTouched = false
+    for (const event of ["input", "change", "pointerdown", "keydown"])
+        value?.element.addEventListener(event, () => (isTouched = true))
     function operation() {
+        // An input for a field without a value begins with its first choice, which the user may not want.
+        if (op === "set" && !steps.length && value && !isTouched && value.element.value === first) return null
         // Besides, an input may show less than the field has, such as the nanoseconds of a time.
         if (isFilled && value && value.element.value === first) return null
         const path = [name, ...steps.map((step, n) => asked[n]?.read() ?? step)]

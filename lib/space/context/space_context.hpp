@@ -8,6 +8,7 @@
 #include "../../../net/owned_error.hpp"
 #include "../../call/while_alive.hpp"
 #include "../../error.hpp"
+#include "daily_total.hpp"
 #include "figure_sender.hpp"
 #include "space_observer.hpp"
 #include "space_setup.hpp"
@@ -31,6 +32,7 @@ public:
     cluster_view cluster;               // the nodes that hold the space; set by the run_closer
     space_counts counts;
     figure_sender figures;
+    daily_total kept_replies; // their bytes (lib/write/kept_reply.hpp)
 
     void own(writer_id const& w);
     writer_id const& writer() const { return table.id(self); }

@@ -194,6 +194,8 @@ void space_turns::describe_types() {
     for (std::size_t k = 0; k < turn_.size(); ++k)
         if (auto& o = turn_[k]; !o.type->described && o.makes_entry() && !o.was_only_looked_at())
             types_.schema.describe(*o.type, context_.writer().node);
+    if (types_.schema.has_unmarked_secrets() && !turn_.empty() && turn_[0].makes_entry())
+        types_.schema.publish_secrets();
 }
 
 /// Makes the entries of the running turn: one, or more if it is larger than `entry_bytes`. Returns the number of the

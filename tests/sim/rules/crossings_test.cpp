@@ -17,7 +17,7 @@ using namespace decided;
 using text = std::string;
 
 struct fellow {
-    dunlin::unique<text> email;
+    dunlin::with_rules<dunlin::unique<text>, "required, max_length 9"> email;
     dunlin::with_default<bool, true> is_active;
     dunlin::indexed<dunlin::counter> visits;
     dunlin::set<text> tags;
@@ -40,8 +40,8 @@ struct ballast {
 };
 DUNLIN_OBJECT(ballast, bytes)
 
-std::array const features{"create",          "rename",       "edit",       "erase",
-                          "expire_and_take", "create_child", "move_child", "move_and_erase"};
+std::array const features{"create",       "rename",     "edit",           "erase",     "expire_and_take",
+                          "create_child", "move_child", "move_and_erase", "break_rule"};
 std::array const events{"none",   "power_cut", "restart", "away",      "pause",   "lag_in_main",
                         "cancel", "clock",     "cut",     "full_disk", "replace", "join"};
 
@@ -55,25 +55,30 @@ void edit(fellow& m, text word) {
 }
 
 /// One call, which returns when its change is on the disk.
-awaitable<void> act(dunlin::space in, text key, text what, text value) {
+template <class Place> awaitable<void> act(Place in, text key, text what, text value) {
     auto const fill = [&](fellow& m) {
         edit(m, value);
         if (what != "edit") m.email = std::exchange(value, {});
     };
     if (what == "create") {
-        co_await in.create<fellow>(key, fill);
+        co_await in.template create<fellow>(key, fill);
     } else if (what == "create_child") {
-        co_await in.create<letter>(key, [&](letter& l) { l.to = value; });
+        co_await in.template create<letter>(key, [&](letter& l) { l.to = value; });
     } else if (what == "move_child") {
-        auto const found = co_await in.get<letter>(key);
+        auto const found = co_await in.template get<letter>(key);
         co_await in.update(found, [&](letter& l) { l.to = value; });
     } else {
-        auto const found = co_await in.get<fellow>(key);
+        auto const found = co_await in.template get<fellow>(key);
         if (what == "rename" || what == "edit") co_await in.update(found, fill);
-        if (what == "expire") found->expires(1ms);
-        if (what == "erase") found.erase();
+        auto const expire = [](fellow& m) { m.expires(1s); };
+        if (what == "expire") co_await in.update(found, expire);
+        if constexpr (std::same_as<Place, dunlin::sharded>) {
+            if (what == "erase") co_await in.erase(found);
+        } else if (what == "erase") {
+            found.erase();
+        }
     }
-    co_await in.seal().saved();
+    if constexpr (std::same_as<Place, dunlin::space>) co_await in.seal().saved();
 }
 
 struct model {
@@ -99,6 +104,7 @@ struct model {
             std::erase_if(letters, [&](auto const& one) { return one.second == key; });
             return {};
         }
+        if (value.size() > 9) return dunlin::crdt_errc::invalid_value;
         auto const has_it = [&](auto const& one) { return one.first != key && one.second.email == value; };
         if (what != "edit" && std::ranges::any_of(members, has_it)) return node_errc::taken;
         if (what != "edit") members[key].email = value;
@@ -120,7 +126,7 @@ public:
             auto const all = n.sharded("club", dunlin::shard_options().shards(2).copies(3));
             shards_members_ ? all.declare<fellow>() : n.declare<fellow>();
             shards_letters_ ? all.declare<letter>() : n.declare<letter>();
-            shards_.insert_or_assign(i, std::pair(all, all.function("act", act)));
+            shards_.insert_or_assign(i, std::pair(all, all.function("act", act<dunlin::space>)));
         });
         for (std::size_t i = 0; i < size(); ++i) restart(i);
         advance(3s);
@@ -210,6 +216,7 @@ public:
 
 private:
     bool const shards_members_, shards_letters_;
+    unsigned calls_ = 0; // every second one is a write request, and the others are a shard function
     std::map<std::size_t, std::pair<dunlin::sharded, dunlin::shard_function<void, text, text>>> shards_;
 
     static void compare_fields(fellow const& found, std::vector<text> const& words) {
@@ -245,7 +252,9 @@ private:
     error_code outcome(std::size_t i, text const& what, text const& key, text const& value,
                        std::optional<std::chrono::microseconds> cancel_after) {
         bool const travels = what.ends_with("_child") ? shards_letters_ : shards_members_;
-        auto work = travels ? shards_.at(i).second(key, what, value) : act(node(i).space("main"), key, what, value);
+        auto work = !travels       ? act(node(i).space("main"), key, what, value)
+                    : ++calls_ % 2 ? shards_.at(i).second(key, what, value)
+                                   : act(shards_.at(i).first, key, what, value);
         auto const result = std::make_shared<std::optional<error_code>>();
         auto const signal = std::make_shared<boost::asio::cancellation_signal>();
         auto const ended = [result, signal](std::exception_ptr const& thrown) {
@@ -267,6 +276,7 @@ void use_feature(club& c, std::size_t i, text const& feature, std::mt19937_64& c
     auto const drawn = [&](char const* prefix) { return prefix + std::to_string(chance() % 4); };
     auto const key = drawn("m"), other = drawn("m"), email = drawn("e"), child = drawn("l");
     if (feature.ends_with("_child")) return c.call(i, feature, child, key);
+    if (feature == "break_rule") return c.call(i, "rename", key, "much too long");
     if (feature == "move_and_erase") {
         for (auto const& [moved, to] : std::map(c.expected.letters))
             if (to == key) c.call(i, "move_child", moved, other);
@@ -276,7 +286,7 @@ void use_feature(club& c, std::size_t i, text const& feature, std::mt19937_64& c
     if (!c.expected.members.contains(key)) return c.call(i, "expire", key);
     auto const freed = c.expected.members[key].email;
     c.call(i, "expire", key);
-    c.advance(3s);
+    c.advance(4s);
     c.call(i, "create", "heir", freed);
     c.call(i, "erase", "heir");
 }

@@ -48,6 +48,9 @@ std::int64_t object::lease_ms(header&, std::uint32_t writer, std::uint64_t stamp
 void object::announced(header&) { host.announced(); }
 void object::changes_sequence(header&) { host.changes_sequence(); }
 void object::changes_guarded(header&, std::string_view name) { host.changes_guarded(*this, name); }
+std::string object::name_of_member(unsigned number) const {
+    return type->name + "." + std::ranges::find(made_by->members(), number, &struct_ops::member::number)->name;
+}
 bool object::schema_has(header&, std::string_view of_type, std::uint32_t id) { return host.schema_has(of_type, id); }
 writers const* object::writer_ids(header&) { return &host.table(); }
 undo_log* object::undo(header&) {

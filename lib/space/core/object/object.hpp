@@ -82,10 +82,11 @@ struct object_type {
     /// `may_end`: an object of this type may have a deadline (crdt/expiry.hpp), at any depth. `may_end_below`: it may
     /// have one in an element of a map.
     bool may_end = false, may_end_below = false;
-    indexed_type* indexes = nullptr;     // the indexes of this type (indexes.hpp); null: none
-    std::shared_ptr<hash_order> by_hash; // the objects of this type that are in memory
-    std::shared_ptr<key_order> by_key;   // the same; null until the type is listed by key
-    std::shared_ptr<object> stand_in;    // what a ref shows whose life has ended (lib/pinned.cpp)
+    indexed_type* indexes = nullptr;       // the indexes of this type (indexes.hpp); null: none
+    std::shared_ptr<hash_order> by_hash;   // the objects of this type that are in memory
+    std::shared_ptr<key_order> by_key;     // the same; null until the type is listed by key
+    std::shared_ptr<object> stand_in;      // what a ref shows whose life has ended (lib/pinned.cpp)
+    kind_registry const* schema = nullptr; // null for a snapshot
 };
 
 /// Names one object, in memory or not. Ordered by name, never by address, so that the order is reproducible.
@@ -165,6 +166,7 @@ public:
     void announced(header& of) override;
     void changes_sequence(header& of) override;
     void changes_guarded(header& of, std::string_view name) override;
+    std::string name_of_member(unsigned number) const override;
     bool schema_has(header& of, std::string_view of_type, std::uint32_t id) override;
     writers const* writer_ids(header& of) override;
 

@@ -1,6 +1,9 @@
 #include "snapshots.hpp"
+#include "../../../../crdt/set.hpp"
+#include "../../../../crdt/text.hpp"
 #include "../../../../crdt/type/register_ops.hpp"
 #include "../../../error.hpp"
+#include <boost/json/value.hpp>
 #include <numeric>
 
 namespace dunlin {
@@ -9,12 +12,15 @@ namespace {
 class snapshot_host final : public object_host {
 public:
     object_type type;
+    bool allows_changes = false;
 
     snapshot_host(struct_ops const& ops, std::int64_t now_ms) : now_ms_(now_ms) {
         type.name = ops.name();
         type.ops = &ops;
     }
-    void touched(object& /*o*/) override { refuse_change_of_snapshot(); }
+    void touched(object& /*o*/) override {
+        if (!allows_changes) refuse_change_of_snapshot();
+    }
     void take_in_turn(object& /*o*/) override {}
     bool may_begin_anew(object& /*o*/) const override { return false; }
     void rights_changed(object& /*o*/) override {}
@@ -60,7 +66,33 @@ std::pair<type_ops const*, void*> place_for(object& o, std::uint32_t id) {
         for (auto const& was : now->rules->earlier)
             if (auto const& ops = raw_register(was.kind); field_id(now->name, ops.kind()) == id)
                 return {&ops, o.unknown(o.head(), true)->make(id, now->name, ops)};
+    static std::string const seeds = seeds_line("");
+    for (auto const& m : members)
+        if (o.made_by->converts_to_text() && field_id(seeds_line(m.name), "Ss") == id)
+            return {&set<std::string>::of(), o.unknown(o.head(), true)->make(id, seeds, set<std::string>::of())};
     return {};
+}
+
+/// A holder with an older program does not copy a string into the text that it has become.
+void show_earlier_strings(object& o) {
+    if (o.made_by->seeding_of(o.value()) != struct_ops::seeding::missing) return;
+    boost::json::value shown;
+    o.made_by->to_json(o.value(), shown);
+    for (auto const& m : o.made_by->members()) {
+        if (m.type != &text::of()) continue;
+        text whole;
+        whole = std::string_view(shown.at(m.name).as_string());
+        encoder unused;
+        entry_writers named;
+        named.begin(0);
+        delta_writer sealing(unused, named, dot(0, 1), 0);
+        m.type->flush(&whole, sealing);
+        auto* const field = static_cast<char*>(o.value()) + m.offset;
+        m.type->destroy(field);
+        m.type->make(field);
+        m.type->attach(field, o.head(), m.number);
+        copy_field(*m.type, &whole, field);
+    }
 }
 } // namespace
 
@@ -74,7 +106,7 @@ void copy_field(type_ops const& type, void const* from, void* to) {
     read_copy(type, to, state.view(), slots);
 }
 
-std::string snapshot_bytes(object const& o) {
+std::string snapshot_bytes(object const& o, bool travels) {
     encoder out, state;
     auto const add = [&](std::uint32_t id, type_ops const& type, void const* field) {
         if (type.ephemerals() == ephemerals_in::all || type.vacant(field)) return;
@@ -86,7 +118,9 @@ std::string snapshot_bytes(object const& o) {
     for (auto const& m : o.made_by->members()) add(m.id, *m.type, static_cast<char const*>(o.value()) + m.offset);
     if (o.undeclared)
         for (auto const& one : *o.undeclared)
-            if (o.made_by->successor_of(one.id)) add(one.id, *one.type, one.value);
+            if (one.name->starts_with(seeds_line("")) ||
+                (travels ? !is_own_field(*one.name) : o.made_by->successor_of(one.id) != nullptr))
+                add(one.id, *one.type, one.value);
     return out.take();
 }
 
@@ -108,8 +142,11 @@ object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view b
         return nullptr;
     }
     if (o->undeclared) type.lend_all(o->value());
+    if (type.converts_to_text()) show_earlier_strings(*o);
     return o;
 }
+
+void allow_changes(object& snapshot) { static_cast<snapshot_host&>(snapshot.host).allows_changes = true; }
 
 void unpin_snapshot(object& o) {
     if (--o.pins) return;

@@ -11,9 +11,12 @@
 namespace dunlin {
 
 /// The running turn must not have changed the object.
-std::string snapshot_bytes(object const& o);
+/// `travels`: it also has the undeclared fields, which the program of its reader may have.
+std::string snapshot_bytes(object const& o, bool travels = false);
 /// The result has one pin. Null if the bytes are malformed.
 object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms);
+/// Lets a new snapshot take changes, which go nowhere.
+void allow_changes(object& snapshot);
 /// Destroys it with its last pin.
 void unpin_snapshot(object& o);
 [[noreturn]] void refuse_change_of_snapshot();

@@ -26,6 +26,7 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
     if (auto known = find(name)) return *known;
     auto t = std::make_unique<object_type>();
     t->name = name;
+    t->schema = &kinds_;
     t->name_hash = hash_bytes(name);
     t->by_hash = std::make_shared<hash_order>();
     t->holds_rights = with_rights_.contains(name);
@@ -62,6 +63,7 @@ void type_registry::find_deadlines(object_type& type) const {
 
 bool type_registry::add_line(bytes_view text) {
     schema_line l;
+    if (auto one = description_line::read(text)) kinds_.describe(one->type, one->id, std::move(one->said));
     if (!read_line(text, l) || !kinds_.add(l.type, l.name, l.kind)) return false;
     ++lines_added_;
     if (l.kind == bounded_counter::of().kind() && with_rights_.emplace(l.type).second)

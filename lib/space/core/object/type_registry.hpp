@@ -40,7 +40,7 @@ public:
     /// From now on the objects of the type are made with the program's struct.
     void adopt(object_type& type, struct_ops const& ops);
 
-    /// Learns one field from a line of the schema (schema.hpp). Returns false if the line is not valid.
+    /// Learns a line of the schema (schema.hpp). Returns true if that is a valid line with the kind of a field.
     bool add_line(bytes_view line);
     std::uint64_t lines_added() const { return lines_added_; }
     bool may_have_ephemerals(object_type const& type) const {

@@ -1,5 +1,6 @@
 #include "filling.hpp"
 #include "../../../../crdt/json/value_from_json.hpp"
+#include "../../../../crdt/type/description.hpp"
 #include "../../../../net/explain.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -11,21 +12,25 @@ class filler {
     struct_shapes const& shapes_;
     std::function<void(operation const&)> const& change_;
     std::vector<std::string> path_;
+    bool const is_verbatim_;
+    bool is_secret_ = false; // a secret field is on the path
 
     void make(char const* name, boost::json::value const& argument) const {
         auto const* const either = argument.is_object() ? argument.get_object().if_contains("$either") : nullptr;
-        if (!either || !either->is_array() || either->get_array().size() != 2) return change_({path_, name, argument});
+        if (!either || !either->is_array() || either->get_array().size() != 2)
+            return change_({path_, name, argument, false, is_verbatim_});
         try {
-            change_({path_, name, either->at(0)});
+            change_({path_, name, either->at(0), false, is_verbatim_});
         } catch (boost::system::system_error const& e) {
             if (e.code() != crdt_errc::bad_operation) throw;
-            change_({path_, name, either->at(1)});
+            change_({path_, name, either->at(1), false, is_verbatim_});
         }
     }
 
     [[noreturn]] void refuse(boost::json::value const& value, char const* wanted) const {
-        throw boost::system::system_error(crdt_errc::bad_operation,
-                                          path_text(path_) + ": " + short_json(value) + " is not " + wanted);
+        throw boost::system::system_error(crdt_errc::bad_operation, path_text(path_) + ": " +
+                                                                        (is_secret_ ? secret_text : short_json(value)) +
+                                                                        " is not " + wanted);
     }
     boost::json::array const& list(boost::json::value const& value) const {
         return value.is_array() ? value.get_array() : (refuse(value, "a list"), value.get_array());
@@ -78,7 +83,8 @@ class filler {
         switch (kind[0]) {
         case 'C':
             // In a map, a counter that has returned to 0 still makes its key exist.
-            return value == 0 && path_.size() > 1 ? change_({path_, "add", value, true}) : make("add", value);
+            return value == 0 && path_.size() > 1 ? change_({path_, "add", value, true, is_verbatim_})
+                                                  : make("add", value);
         case 'B':
             return make("deposit", value);
         case 'F':
@@ -109,12 +115,13 @@ class filler {
     }
 
 public:
-    filler(struct_shapes const& shapes, std::function<void(operation const&)> const& change)
-        : shapes_(shapes), change_(change) {}
+    filler(struct_shapes const& shapes, std::function<void(operation const&)> const& change, bool is_verbatim)
+        : shapes_(shapes), change_(change), is_verbatim_(is_verbatim) {}
 
     void fill_member(std::string_view type, std::string const& name, boost::json::value const& value) {
         auto const& fields = shapes_.find(type)->second;
         auto const found = std::ranges::find(fields, name, &field_shape::name);
+        is_secret_ = is_secret_ || (found != fields.end() && found->described && found->described->is_secret);
         if (found != fields.end()) return fill_below(name, found->kind, value);
         std::string all;
         for (auto const& f : fields) all += (all.empty() ? "" : ", ") + f.name;
@@ -125,8 +132,9 @@ public:
 } // namespace
 
 void fill_field(struct_shapes const& shapes, std::string_view type, std::string const& field,
-                boost::json::value const& value, std::function<void(operation const&)> const& change) {
-    filler(shapes, change).fill_member(type, field, value);
+                boost::json::value const& value, std::function<void(operation const&)> const& change,
+                bool is_verbatim) {
+    filler(shapes, change, is_verbatim).fill_member(type, field, value);
 }
 
 } // namespace dunlin

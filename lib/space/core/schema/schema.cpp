@@ -1,6 +1,7 @@
 #include "schema.hpp"
 #include "../../../../net/system/crypto.hpp"
 #include <boost/json/object.hpp>
+#include <charconv>
 
 namespace dunlin {
 
@@ -43,6 +44,21 @@ bool read_line(std::string_view text, schema_line& line) {
     if (second == text.npos || text.find('\0', second + 1) != text.npos) return false;
     line = {text.substr(0, first), text.substr(first + 1, second - first - 1), text.substr(second + 1)};
     return !line.type.empty() && !line.name.empty() && !line.kind.empty();
+}
+
+std::string description_line::text() const {
+    return std::string(type) + '\0' + std::to_string(id) + '\0' + std::to_string(said.version) +
+           (said.is_of_struct ? 's' : 'd') + '\0' + said.text;
+}
+
+std::optional<description_line> description_line::read(std::string_view text) {
+    auto const last = text.rfind('\0');
+    schema_line head;
+    if (last == text.npos || !read_line(text.substr(0, last), head)) return std::nullopt;
+    description_line made{head.type, 0, {0, head.kind.ends_with('s'), std::string(text.substr(last + 1))}};
+    std::from_chars(head.name.data(), head.name.data() + head.name.size(), made.id);
+    std::from_chars(head.kind.data(), head.kind.data() + head.kind.size(), made.said.version);
+    return made.text() == text ? std::optional(std::move(made)) : std::nullopt;
 }
 
 kinds_of_fields kinds_of(set<std::string> const& lines, writers const& table) {

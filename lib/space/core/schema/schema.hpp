@@ -9,6 +9,10 @@
 // change. So every node that applies a delta can read it, and tools and older programs know all names and kinds. If one
 // name occurs with two kinds, these are two different fields.
 //
+// A line with four parts has the description of a field (crdt/type/description.hpp): the type, the id of the field in
+// decimal, a version that ends with `s` for a C++ struct or `d` for a dynamic type, and the text. The greatest version
+// counts. Releases up to 0.4 keep these lines, and ignore them.
+//
 // Folder lib/space/core/schema/: which types a space has, and which fields they have. Read next: space_schema.hpp, for
 // how nodes agree.
 #pragma once
@@ -36,6 +40,15 @@ struct schema_line {
 };
 /// Splits a schema line into type, field name and kind. Returns false if the text is malformed.
 bool read_line(std::string_view text, schema_line& line);
+
+struct description_line {
+    std::string_view type;
+    std::uint32_t id = 0;
+    kind_registry::described said{};
+
+    std::string text() const;
+    static std::optional<description_line> read(std::string_view text);
+};
 
 /// Maps (type name, field name) to the kinds of that field, and each kind to the id of the node that declared it, in
 /// hex. The id is empty if the node is not known.

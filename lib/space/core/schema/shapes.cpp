@@ -1,8 +1,8 @@
 #include "shapes.hpp"
 #include "../../../../crdt/bytes/value.hpp"
 #include "../../../../crdt/json/json_text.hpp"
+#include "../../../../crdt/type/description.hpp"
 #include "../../../../crdt/type/register_ops.hpp"
-#include "declared_value.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -10,7 +10,7 @@
 namespace dunlin {
 
 namespace {
-/// Finds what an optional of C++ holds, by trying values on a field that belongs to no object. A variant that takes
+/// Finds what a std::variant holds, by trying values on a field that belongs to no object. A variant that takes
 /// values of several kinds gives 0.
 char kind_in_optional(type_ops const& ops) {
     std::vector<std::max_align_t> field(ops.size() / sizeof(std::max_align_t) + 1);
@@ -41,14 +41,16 @@ char kind_in_optional(type_ops const& ops) {
 
 bool holds_time(type_ops const& ops) { return ops.is_time() && ops.kind().ends_with('i'); }
 
-void describe_values(struct_ops const& type, struct_ops::member const& m, field_shape& shape) {
-    if (auto const declared = declared_value_of(type, m.name)) {
-        if (!declared->sample.empty() && declared->kind != 'v') shape.inner = declared->inner;
-        shape.has_times = declared->has_times && !holds_time(*m.type);
-    } else if (m.type->kind() == "Ra") {
-        shape.inner = kind_in_optional(*m.type);
-        shape.has_times = m.type->is_time();
-    }
+void describe_values(field_description const* said, type_ops const& type, field_shape& shape) {
+    if (!said) return;
+    auto const& value = said->value;
+    if (!value.inside.empty() && value.kind != 'v') shape.inner = value.inside[0].kind;
+    shape.has_times = value.has_times() && !holds_time(type);
+    if (said->has_rules() || !said->default_json.empty() || !value.without_optional().target.empty())
+        shape.described = std::make_shared<field_description>(*said);
+}
+
+void describe_rules(struct_ops::member const& m, field_shape& shape) {
     if (!m.rules) return;
     shape.is_unique = m.rules->is_unique;
     for (auto const& was : m.rules->earlier) shape.was += was.kind;
@@ -74,7 +76,10 @@ void add_shapes(kind_registry const& kinds, struct_ops const& type, struct_shape
     std::vector<field_shape> described(declared.size());
     for (std::size_t k = 0; auto const& m : declared) {
         auto& shape = described[k++];
-        describe_values(type, m, shape);
+        describe_values(description_of(type, &m, m.id, &kinds), *m.type, shape);
+        if (type.is_struct() && m.type->kind() == "Ra" && (!shape.inner || shape.inner == 'u'))
+            shape.inner = kind_in_optional(*m.type);
+        describe_rules(m, shape);
         for (auto const was : shape.converts_to ? std::string() : shape.was)
             if (auto const& ops = raw_register(was); !kinds.find(type.name(), field_id(m.name, ops.kind())))
                 fields.emplace_back(m.name, &ops);
@@ -86,6 +91,10 @@ void add_shapes(kind_registry const& kinds, struct_ops const& type, struct_shape
     described.resize(fields.size());
     for (std::size_t k = 0; auto const& [name, ops] : fields) {
         auto& shape = described[k];
+        if (k >= declared.size())
+            describe_values(description_of(type, nullptr, field_id(name, ops->kind()), &kinds), *ops, shape);
+        if (auto const* const keys = description_of_keys(type, &kinds); keys && keys->has_rules())
+            shape.key = keys->value.name;
         shape.name = json_name(k++ < declared.size() || uses[name] == 1 ? name : name + ":" + ops->kind());
         shape.kind = plain_kind(ops->kind());
         shape.is_time = holds_time(*ops);
@@ -124,6 +133,8 @@ std::string shapes_json(struct_shapes const& all) {
             if (f.is_unique) list.back().get_object()["unique"] = true;
             if (!f.was.empty()) list.back().get_object()["was"] = f.was;
             if (f.converts_to) list.back().get_object()["to"] = std::string(1, f.converts_to);
+            if (f.described) list.back().get_object()["description"] = f.described->text();
+            if (!f.key.empty()) list.back().get_object()["key"] = f.key;
         }
     }
     return json_text(std::move(out));

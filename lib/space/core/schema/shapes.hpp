@@ -13,6 +13,8 @@ struct field_shape {
     bool is_unique = false;
     std::string was{};    // the kinds of its earlier types (crdt/changed_from.hpp)
     char converts_to = 0; // the kind that a usual_conversion() makes of them; 0: only the program can convert
+    std::shared_ptr<field_description const> described{}; // null if the members above say all
+    std::string key{};                                    // the logical type of the keys of its objects; empty: any
 };
 /// By the name of the struct. The fields that the program declares come first, in its order. An earlier field that only
 /// the program can convert is always listed, so that an import can fill it.
@@ -20,7 +22,8 @@ using struct_shapes = std::map<std::string, std::vector<field_shape>, std::less<
 
 struct_shapes shapes_of(type_registry const& types, struct_ops const& type);
 /// {"player":[{"name":"bag","kind":"MsC","type":"map<string, counter>","time":false}]}
-/// If they are set, a field also has "inner":"i", "times":true, "unique":true, "was":"si" and "to":"n".
+/// If they are set, a field also has "inner":"i", "times":true, "unique":true, "was":"si", "to":"n",
+/// "description":"int min 0" and "key":"uuid".
 std::string shapes_json(struct_shapes const& all);
 
 /// The kind as a C++ programmer knows it: "MsC" is "map<string, counter>".

@@ -1,5 +1,5 @@
 #include "space_schema.hpp"
-#include "../../../../crdt/type/struct.hpp"
+#include "../../../../crdt/type/description.hpp"
 #include "../../../../net/explain.hpp"
 #include "schema.hpp"
 #include "shapes.hpp"
@@ -20,6 +20,17 @@ void add_known(kind_registry const& kinds, std::string const& type, std::vector<
         auto below = depth < depth_max ? l.type->nested() : nullptr;
         if (below) add_known(kinds, below->name(), lines, depth + 1);
     });
+}
+
+/// A rollback brings an earlier description back. But two programs that differ for good must not add a line at each
+/// start. So in the end the description stays that came later for the first time.
+bool has_returned_too_often(set<std::string> const& lines, description_line const& wanted, std::string const& newest) {
+    constexpr std::size_t returns_max = 8;
+    std::map<std::string, std::set<std::uint64_t>> versions;
+    for (auto const text : lines)
+        if (auto const one = description_line::read(text); one && one->type == wanted.type && one->id == wanted.id)
+            versions[one->said.text].insert(one->said.version);
+    return versions[wanted.said.text].size() >= returns_max && versions[wanted.said.text] <= versions[newest];
 }
 } // namespace
 
@@ -42,6 +53,7 @@ void space_schema::add_own_field(object_type& type, std::string const& name, std
 
 void space_schema::declare(struct_ops const& ops) {
     note_conversions(ops);
+    if (ops.has_secrets()) with_secrets_.push_back(&ops);
     for (auto& l : schema_lines(ops)) note(l, {}, source::program);
 }
 
@@ -89,6 +101,58 @@ void space_schema::describe(object_type& type, node_id const& self) {
         types_.add_line(l);
     }
     type.described_at = types_.lines_added();
+    if (type.known && !type.name.starts_with("dunlin")) publish_descriptions(*type.ops);
+}
+
+void space_schema::publish_secrets() {
+    for (auto const* const type : std::exchange(with_secrets_, {})) publish_descriptions(*type);
+}
+
+void space_schema::publish_descriptions(struct_ops const& type) {
+    if (omits_descriptions_ || !published_.insert(&type).second) return;
+    publish(type, 0, type.keys().get());
+    for (auto const& m : type.members()) {
+        if (!m.id) continue;
+        warn_of_missing_rule(type, m);
+        publish(type, m.id, m.description.get());
+        if (auto const* const below = m.type->nested()) publish_descriptions(*below);
+    }
+    // A field that the program has dropped stays secret, but a new object does not need it any more.
+    types_.kinds().each_field(type.name(), [&](std::uint32_t id, auto const&) {
+        auto const* const stored = id ? types_.kinds().description(type.name(), id) : nullptr;
+        if (!stored || stored->is_of_struct != type.is_struct() ||
+            std::ranges::count(type.members(), id, &struct_ops::member::id))
+            return;
+        auto dropped = *stored->field;
+        dropped.is_required = false;
+        if (dropped.value.has_limits() && dropped.default_json.empty()) dropped.default_json = "null";
+        publish(type, id, &dropped);
+    });
+}
+
+void space_schema::publish(struct_ops const& type, std::uint32_t id, field_description const* own) {
+    constexpr std::size_t text_max = 64 << 10;
+    auto const* const stored = types_.kinds().description(type.name(), id);
+    if (stored ? defers_to(*stored, type, own) : !own || own->is_plain()) return;
+    auto text = own ? own->text() : "any";
+    if (text.size() > text_max)
+        text = field_description{.is_required = own->is_required, .is_secret = own->is_secret}.text();
+    description_line const line{type.name(), id, {stored ? stored->version + 1 : 1, type.is_struct(), text}};
+    auto& lines = static_cast<schema_object*>(object_->value())->lines;
+    if (stored && (stored->text == text || has_returned_too_often(lines, line, stored->text))) return;
+    if (lines.contains(line.text())) return;
+    lines.insert(line.text());
+    types_.add_line(line.text());
+}
+
+void space_schema::warn_of_missing_rule(struct_ops const& type, struct_ops::member const& m) const {
+    auto const* const stored = types_.kinds().description(type.name(), m.id);
+    if (!stored || !stored->field->is_unique || stored->is_of_struct == type.is_struct()) return;
+    if (m.rules && m.rules->is_unique) return;
+    alarm_({"the field " + json_name(m.name) + " of " + json_name(type.name()) +
+                " is unique in another program of the cluster, but not in this one, so this one can make duplicates; "
+                "declare it as unique here too",
+            json_name(type.name()), json_name(m.name), ""});
 }
 
 /// Records the kind of a field. The members of a nested struct have names such as "outer.inner", so "outer" counts as a

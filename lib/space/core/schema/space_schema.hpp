@@ -35,6 +35,11 @@ public:
     /// Adds the fields of `type` to the schema object, if they are missing there. They travel in the same entry as the
     /// first change to an object of that type, and before it.
     void describe(object_type& type, node_id const& self);
+    /// A field that has become secret is marked with the next entry, whatever that changes.
+    bool has_unmarked_secrets() const { return !with_secrets_.empty(); }
+    void publish_secrets();
+    /// For tests that compare entries with those of releases which had no descriptions.
+    void omit_descriptions() { omits_descriptions_ = true; }
     /// Adds the fields that a delta of the schema object declares to the type registry. This is done before the delta
     /// is joined, because the other deltas of the entry cannot be read without these fields. The fields stay in the
     /// registry even if the entry is refused: they are only names, and their number is bounded. Returns false if the
@@ -64,8 +69,14 @@ private:
     };
     std::map<std::pair<std::string, std::string>, kinds_of_name> names_; // by type and name
     std::string self_;
+    std::set<struct_ops const*> published_; // once in a run, or two versions of a program would take turns for ever
+    std::vector<struct_ops const*> with_secrets_;
+    bool omits_descriptions_ = false;
 
     enum class source { program, new_line, stored_line };
+    void publish_descriptions(struct_ops const& type);
+    void publish(struct_ops const& type, std::uint32_t id, field_description const* own);
+    void warn_of_missing_rule(struct_ops const& type, struct_ops::member const& m) const;
     void note_conversions(struct_ops const& ops, unsigned depth = 0);
     void note(bytes_view line, std::string const& node, source from);
     void warn_of_two_kinds(std::string_view type, std::string_view name, kinds_of_name& kinds);
