@@ -5,6 +5,9 @@ function(dunlin_clang_tidy name)
   if(NOT TARGET stack_redis_service) # hiredis is not installed
     list(FILTER files EXCLUDE REGEX "/redis_service\\.cpp$")
   endif()
+  if(NOT TARGET httplib_service)
+    list(FILTER files EXCLUDE REGEX "/httplib_service\\.cpp$")
+  endif()
   if(NOT TARGET etcd_client) # nghttp2 is not installed
     list(FILTER files EXCLUDE REGEX "/etcd_client\\.cpp$")
   endif()

@@ -21,7 +21,7 @@ std::int64_t bounded_counter::share::given_to(std::uint32_t slot) const {
     return 0;
 }
 
-bounded_counter::bounded_counter(bounded_counter&& other) noexcept
+bounded_counter::bounded_counter(bounded_counter&& other)
     : field(static_cast<field&&>(other)), self_(other.self_), available_(std::exchange(other.available_, 0)),
       total_(std::exchange(other.total_, 0)), low_(other.low_), body_(std::exchange(other.body_, nullptr)) {}
 

@@ -68,7 +68,7 @@ public:
     };
 
     bounded_counter() = default;
-    bounded_counter(bounded_counter&& other) noexcept;
+    bounded_counter(bounded_counter&& other);
     ~bounded_counter() { delete body_; }
 
     /// Adds n >= 0. This node can spend it at once.

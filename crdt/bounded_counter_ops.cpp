@@ -303,7 +303,7 @@ private:
 };
 
 type_ops const& bounded_counter::of() {
-    static bounded_counter_ops const one;
+    static auto const& one = *new bounded_counter_ops;
     return one;
 }
 

@@ -45,12 +45,12 @@ template <class Old, class F, auto Forth = nullptr, auto Back = nullptr> class c
 public:
     using F::operator=;
     static field_rules const& rules() {
-        static field_rules const one = [] {
+        static auto const& one = *new field_rules([] {
             field_rules all;
             if constexpr (requires { F::rules(); }) all = F::rules();
             all.earlier.push_back({value_codec<Old>::kind, made<Old, now, Forth>(), made<now, Old, Back>(), is_usual});
             return all;
-        }();
+        }());
         return one;
     }
 };

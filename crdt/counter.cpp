@@ -20,7 +20,7 @@ template <class Slots> auto place_of(Slots& slots, std::uint32_t writer) {
 }
 } // namespace
 
-counter::counter(counter&& other) noexcept
+counter::counter(counter&& other)
     : field(static_cast<field&&>(other)), many_(other.many_), wide_(other.wide_), erased_(other.erased_),
       self_(other.self_), total_(other.total_) {
     if (many_)

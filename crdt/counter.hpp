@@ -51,7 +51,7 @@ public:
     };
 
     counter() = default;
-    counter(counter&& other) noexcept;
+    counter(counter&& other);
     ~counter() {
         if (many_) delete body_;
     }

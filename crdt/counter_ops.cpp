@@ -14,6 +14,14 @@ public:
     counter_ops() : type_ops("C", sizeof(counter)) {}
 
     void make(void* v) const override { new (v) counter; }
+    void freeze(void const* from, void* to, owner&) const override {
+        auto const& x = at(from);
+        auto& copy = at(to);
+        x.many_ ? void(copy.body_ = new counter::body(*x.body_)) : void(copy.one_ = x.one_);
+        copy.many_ = x.many_;
+        copy.wide_ = x.wide_;
+        copy.total_ = x.total_;
+    }
     void destroy(void* v) const override { at(v).~counter(); }
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
 
@@ -347,7 +355,7 @@ private:
 };
 
 type_ops const& counter::of() {
-    static counter_ops const one;
+    static auto const& one = *new counter_ops;
     return one;
 }
 

@@ -11,6 +11,7 @@
 #pragma once
 #include "bytes/value.hpp"
 #include <compare>
+#include <iosfwd>
 #include <optional>
 
 namespace dunlin {
@@ -29,6 +30,10 @@ public:
     std::string text() const;
     std::string const& bytes() const { return bytes_; }
     auto operator<=>(decimal const&) const = default;
+    template <class Traits>
+    friend std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& out, decimal const& x) {
+        return out << x.text();
+    }
 
 private:
     std::string bytes_ = "\x80";

@@ -121,7 +121,7 @@ public:
 };
 
 type_ops const& disable_wins_flag::of() {
-    static disable_wins_flag_ops const one;
+    static auto const& one = *new disable_wins_flag_ops;
     return one;
 }
 

@@ -25,7 +25,7 @@ namespace dunlin {
 class disable_wins_flag : public field {
 public:
     disable_wins_flag() = default;
-    disable_wins_flag(disable_wins_flag&&) noexcept = default;
+    disable_wins_flag(disable_wins_flag&&) = default;
 
     void enable() {
         touch();

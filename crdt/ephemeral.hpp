@@ -85,9 +85,10 @@ class ephemeral_body : public field {
 
 protected:
     ephemeral_body() = default;
-    ephemeral_body(ephemeral_body&&) noexcept = default;
+    ephemeral_body(ephemeral_body&&) = default;
 
     template <class T> void say(T& value, T&& with) {
+        check_times(with);
         if (!fits(with)) throw_out_of_bound("an ephemeral value is at most 16 KiB");
         if (is_attached() && !is_dirty()) check_place();
         change_to(value, std::move(with), change::said);
@@ -195,14 +196,13 @@ public:
     T const& value() const { return value_; }
     operator T const&() const { return value_; }
     T const* operator->() const { return &value_; }
-    template <not_a_field U> friend bool operator==(ephemeral const& x, U const& y)
-        requires requires(T const& v) { v == y; }
-    {
-        return x.value_ == y;
+    template <not_a_field U> friend bool operator==(ephemeral const& x, U const& y) requires requires(T const& v) {
+        v == y;
     }
+    { return x.value_ == y; }
 
     static type_ops const& of() {
-        static ephemeral_ops const one(access(value_codec<T>::kind));
+        static auto const& one = *new ephemeral_ops(access(value_codec<T>::kind));
         return one;
     }
     static ephemeral_access access(char kind) {

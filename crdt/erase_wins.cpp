@@ -13,7 +13,7 @@ std::string const& erase_wins::name() {
 
 erase_wins::erase_wins() = default;
 erase_wins::~erase_wins() = default;
-erase_wins::erase_wins(erase_wins&& other) noexcept
+erase_wins::erase_wins(erase_wins&& other) // NOLINT(*-noexcept-move-constructor)
     : field(static_cast<field&&>(other)), is_new_(other.is_new_), id_(other.id_), beginning_(other.beginning_),
       rare_(std::move(other.rare_)) {}
 
@@ -180,7 +180,7 @@ private:
 };
 
 type_ops const& erase_wins::of() {
-    static erase_wins_ops const one;
+    static auto const& one = *new erase_wins_ops;
     return one;
 }
 

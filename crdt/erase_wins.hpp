@@ -34,7 +34,7 @@ public:
     static std::string const& name();
 
     erase_wins();
-    erase_wins(erase_wins&& other) noexcept;
+    erase_wins(erase_wins&& other); // NOLINT(*-noexcept-move-constructor): see field
     erase_wins(erase_wins const&) = delete;
     erase_wins& operator=(erase_wins const&) = delete;
     erase_wins& operator=(erase_wins&&) = delete;

@@ -30,7 +30,7 @@ std::chrono::milliseconds expiry::left() const {
 }
 
 type_ops const& expiry::of() {
-    static auto const one = make_register_ops(access_of<expiry, std::int64_t>('i'), register_view::expiry);
+    static auto const& one = *new auto(make_register_ops(access_of<expiry, std::int64_t>('i'), register_view::expiry));
     return *one;
 }
 

@@ -84,7 +84,7 @@ public:
 };
 
 type_ops const& flag::of() {
-    static flag_ops const one;
+    static auto const& one = *new flag_ops;
     return one;
 }
 

@@ -22,7 +22,7 @@ namespace dunlin {
 class flag : public field {
 public:
     flag() = default;
-    flag(flag&&) noexcept = default;
+    flag(flag&&) = default;
 
     void enable() {
         touch();

@@ -74,6 +74,11 @@ public:
     using F::operator=;
     indexed() = default;
     indexed(indexed&&) = default;
+    indexed& operator=(indexed const& other) requires requires(F& f) { f = f.value(); }
+    {
+        F::operator=(other.value());
+        return *this;
+    }
 
     /// Writes bytes that sort like the values. -0.0 is written as 0.0; NaN comes after all other doubles.
     static void put_value(value_type const& v, encoder& out) {

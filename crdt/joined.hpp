@@ -42,14 +42,17 @@ namespace dunlin {
 /// What joined<L> requires. The static_asserts of joined<L> say which part is missing.
 template <class L>
 concept lattice = value<L> && std::default_initializable<L> && std::copyable<L> && std::equality_comparable<L> &&
-                  requires(L& x, L const& y) { x.join(y); };
+    requires(L& x, L const& y) {
+    x.join(y);
+};
 
 template <class L> class joined : public register_body {
     static_assert(std::default_initializable<L>,
                   "a lattice begins at its bottom: L() is what is there when nothing was said");
     static_assert(std::copyable<L>, "a lattice is a value: it is copied and assigned");
     static_assert(std::equality_comparable<L>, "a lattice has operator==: a join that adds nothing is no change");
-    static_assert(requires(L& x, L const& y) { x.join(y); }, "a lattice has `void join(L const& other)`");
+    static_assert(
+        requires(L & x, L const& y) { x.join(y); }, "a lattice has `void join(L const& other)`");
     static_assert(value<L>, "a lattice has bytes: it is described (BOOST_DESCRIBE_STRUCT) and holds values, or it has "
                             "`void encode(dunlin::encoder&) const` and `void decode(dunlin::decoder&)`");
     friend class register_body;
@@ -102,16 +105,17 @@ public:
     L const* operator->() const { return &value(); }
 
     static type_ops const& of() {
-        static auto const one = [] {
+        static auto const& one = *new auto([] {
             auto access = access_of<joined, L>(value_codec<L>::kind);
             access.holds = holds;
+            access.read = [](void const* v) { static_cast<joined const*>(v)->value(); };
             access.join = [](void* v, bytes_view b) {
                 L other{};
                 if (read(b, other) <= fit::part) static_cast<joined*>(v)->join(other);
             };
             access.get = [](void* v, bytes_view b) { return read(b, static_cast<joined*>(v)->value_); };
             return make_register_ops(access, register_view::siblings);
-        }();
+        }());
         return *one;
     }
 };

@@ -28,7 +28,10 @@ protected:
 
 public:
     latest() = default;
-    latest(latest&&) = default;
+    /// A field of an object keeps its value, and is copied. So std::swap works.
+    latest(latest&& other)
+        : register_body(other.is_attached() ? static_cast<latest&&>(latest()) : std::move(other)),
+          value_(other.is_attached() ? T(other.value_) : T(std::move(other.value_))) {}
 
     latest& operator=(T v) {
         write_to(value_, std::move(v));
@@ -57,7 +60,7 @@ public:
     }
 
     static type_ops const& of() {
-        static auto const one = make_register_ops(access(value_codec<T>::kind), register_view::latest);
+        static auto const& one = *new auto(make_register_ops(access(value_codec<T>::kind), register_view::latest));
         return *one;
     }
     static value_access access(char kind) { return access_of<latest, T>(kind); }

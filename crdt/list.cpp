@@ -21,10 +21,14 @@ std::string list_problem(std::size_t at, std::size_t count, std::size_t size) {
 } // namespace
 
 list_body::list_body() = default;
-list_body::~list_body() = default;
-list_body::list_body(list_body&& other) noexcept
-    : field(static_cast<field&&>(other)), elements_(std::move(other.elements_)) {
+list_body::~list_body() { drop_elements(); }
+list_body::list_body(list_body&& other) : field(static_cast<field&&>(other)), elements_(std::move(other.elements_)) {
     if (elements_) elements_->list = this;
+}
+
+void list_body::drop_elements() {
+    if (elements_ && elements_->list == this && elements_->is_shared()) elements_->leave_list(owner_of_erased());
+    elements_.reset();
 }
 
 void list_body::check_position(std::size_t at, std::size_t count) const {
@@ -39,7 +43,7 @@ void list_body::erase(std::size_t at, std::size_t count) {
     check_position(at, count);
     if (count == 0) return;
     touch_sequence();
-    elements_->erase(at, count);
+    elements_->changing().erase(at, count);
 }
 
 void list_body::move(std::size_t from, std::size_t to) {
@@ -47,37 +51,55 @@ void list_body::move(std::size_t from, std::size_t to) {
     check_position(to, 1);
     if (from == to) return;
     touch_sequence();
-    elements_->move(from, to);
+    elements_->changing().move(from, to);
 }
 
 void list_body::insert_cells(std::size_t at, std::span<sequence::cell const> cells, char kind, type_ops const* child) {
     check_position(at, 0);
     if (cells.empty()) return;
     touch_sequence();
-    if (!elements_) elements_ = std::make_unique<elements>(*this, kind, child);
-    elements_->insert(at, cells);
+    if (!elements_) elements_ = new elements(*this, kind, child);
+    elements_->changing().insert(at, cells);
 }
 
 void list_body::set_bytes(std::size_t at, bytes_view value) {
     check_position(at, 1);
     touch_sequence();
-    elements_->set(at, value);
+    elements_->changing().set(at, value);
 }
 
-bytes_view list_body::bytes(std::size_t at) const {
-    auto& content = elements_->order.units()[std::uint32_t(at)];
-    if (!content.is_none()) return content.view();
-    auto r = elements_->find(elements_->order.at(std::uint32_t(at)));
-    return r ? bytes_view(r->value) : bytes_view();
+bytes_view list_body::bytes(std::size_t at) const { return elements_->value_at(at); }
+void const* list_body::child(std::size_t at) const { return elements_->child_at(at, false); }
+void* list_body::make_child(std::size_t at) { return elements_->child_at(at, true); }
+
+// ---- loops
+
+sequence::loop list_body::loop(std::size_t from, std::size_t to) const { return {elements_.get(), from, to}; }
+
+void list_body::follow(sequence::loop& of, loan_ptr& before, std::size_t at) {
+    auto const size = static_cast<elements const&>(*of.content).order.size();
+    if (at >= size) throw boost::system::system_error(crdt_errc::out_of_bound, list_problem(at, 1, size));
+    if (of.lent->is_old) before = of.lent;
+    of.lent.reset(); // so the next change copies only one leaf
+    of = {of.content.get(), at, at + 1};
 }
 
-void const* list_body::child(std::size_t at) const {
-    auto r = elements_->find(elements_->order.at(std::uint32_t(at)));
-    return r && r->child ? r->child_value() : nullptr;
+/// Null if the list has changed since the loop began, or has no such position.
+static list_body::elements* unchanged_elements(sequence::loop const& of, std::size_t at) {
+    auto* const all = static_cast<list_body::elements*>(of.content.get());
+    return all && !of.lent->is_old && at < all->order.size() ? all : nullptr;
 }
 
-void* list_body::make_child(std::size_t at) {
-    return elements_->reach(elements_->order.at(std::uint32_t(at))).make_child();
+bytes_view list_body::bytes_in(sequence::loop const& of, std::size_t at) {
+    if (auto const* const all = unchanged_elements(of, at)) return all->value_at(at);
+    if (!of.lent || !of.lent->is_old || at < of.lent->from || at >= of.lent->to)
+        throw_out_of_bound("this iterator is outside of the elements that its list had when it was made");
+    return of.lent->kept->values[at - of.lent->from];
+}
+
+void* list_body::child_in(sequence::loop const& of, std::size_t at, bool makes) {
+    auto* const all = unchanged_elements(of, at);
+    return all ? all->child_at(at, makes) : const_cast<char*>(bytes_in(of, at).data());
 }
 
 // ---- cursors --------------------------------------------------------------------------------------------------------
@@ -86,6 +108,7 @@ list_cursor list_body::cursor(std::size_t at) const {
     check_position(at, 0);
     list_cursor c;
     if (at == size()) return c;
+    elements::reading const locked(elements_.get());
     auto unit = elements_->order.at(std::uint32_t(at));
     elements_->order.keep_new_ids();
     auto r = elements_->find(unit);
@@ -101,6 +124,7 @@ list_cursor list_body::cursor(std::size_t at) const {
 std::optional<std::size_t> list_body::position(list_cursor const& c) const {
     if (c.at_end_) return size();
     if (!elements_ || (!c.author() && c.next_entry_ != elements_->next_entry)) return {}; // the insert was undone
+    elements::reading const locked(elements_.get());
     auto unit = elements_->order.find(c.author(), c.n_);
     return unit ? elements_->position(*unit) : std::nullopt;
 }
@@ -120,11 +144,15 @@ class list_ops final : public type_ops {
     static elements const* in(void const* v) { return static_cast<list_body const*>(v)->elements_.get(); }
     elements& make_in(void* v) const {
         auto& all = at(v).elements_;
-        if (!all) all = std::make_unique<elements>(at(v), kind_, child_);
+        if (!all) all = new elements(at(v), kind_, child_);
         return *all;
     }
+    elements& change_in(void* v) const {
+        make_in(v).frozen.reset();
+        return make_in(v).changing();
+    }
     static void free_if_vacant(void* v) {
-        if (in(v) && in(v)->is_unused()) at(v).elements_.reset();
+        if (in(v) && in(v)->is_unused()) at(v).drop_elements();
     }
 
 public:
@@ -151,6 +179,7 @@ public:
         return child_ && depth < depth_max ? elements::ephemeral_at(below, depth, *child_) : nullptr;
     }
     bool holds_ephemeral(void const* v) const override {
+        elements::reading const locked(in(v));
         return ephemerals() != ephemerals_in::nothing && in(v) && in(v)->holds_ephemeral();
     }
     void show(void* v, showing const& s) const override {
@@ -167,6 +196,7 @@ public:
 
     bool flush(void* v, delta_writer& f) const override {
         f.more = false;
+        if (in(v)) at(v).elements_->frozen.reset();
         bool written = in(v) && at(v).elements_->flush(f);
         if (f.more) return true;
         free_if_vacant(v);
@@ -175,7 +205,7 @@ public:
     }
     std::size_t weigh(void const* v) const override { return in(v) ? in(v)->weigh() : 0; }
     void rollback(void* v) const override {
-        if (in(v)) at(v).elements_->rollback();
+        if (in(v)) at(v).elements_->changing().rollback();
         free_if_vacant(v);
         at(v).settle();
     }
@@ -231,16 +261,16 @@ public:
 
     void check(delta_validator& c) const override { elements::check_delta(c, kind_, child_); }
     void join_delta(void* v, delta_reader& a) const override {
-        make_in(v).join_delta(a);
+        change_in(v).join_delta(a);
         free_if_vacant(v);
     }
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
         list_body nothing;
         if (other && in(other))
-            make_in(v).join(*in(other), j);
+            change_in(v).join(*in(other), j);
         else if (in(v)) // the other node may have freed the whole list (sequence/freed.hpp)
-            at(v).elements_->join(elements(nothing, kind_, child_), j);
+            change_in(v).join(elements(nothing, kind_, child_), j);
         free_if_vacant(v);
     }
 
@@ -254,22 +284,37 @@ public:
     bool holds_sequence(void const* v) const override { return !static_cast<list_body const*>(v)->empty(); }
     bool may_forget() const override { return true; }
 
+    /// Elements with deadlines need the time of their snapshot, so they are not shared.
+    void freeze(void const* from, void* to, owner& refusing) const override {
+        if (vacant(from)) return;
+        auto& last = static_cast<list_body const*>(from)->elements_->frozen;
+        auto& copy = at(to).elements_;
+        if (last) return void(copy = static_cast<elements*>(last.get()));
+        copy_field(*this, from, to);
+        if (!copy || may_end()) return;
+        copy->leave_list(refusing);
+        last = copy;
+    }
     void each_slot(void const* v, slot_set& s) const override {
+        elements::reading const locked(in(v));
         if (in(v)) in(v)->each_slot(s);
     }
     void encode(void const* v, state_writer& s) const override {
+        elements::reading const locked(in(v));
         if (in(v)) return in(v)->encode(s);
         list_body nothing;
         elements(nothing, kind_, child_).encode(s);
     }
     void decode(void* v, state_reader& l) const override {
         make_in(v).decode(l);
+        if (l.is_copy) make_in(v).mark_as_copy();
         free_if_vacant(v);
     }
 
     void to_json(void const* v, boost::json::value& out) const override {
         auto& all = out.emplace_array();
         if (!live(v)) return;
+        elements::reading const locked(in(v));
         auto& x = *in(v);
         x.each(0, x.order.size(), [&](sequence::unit_id unit, sequence::cell const& content) {
             auto& one = all.emplace_back(nullptr);
@@ -281,7 +326,9 @@ public:
         });
     }
     void apply(applying& a) const override;
-    std::size_t heap_bytes(void const* v) const override { return in(v) ? in(v)->heap_bytes() : 0; }
+    std::size_t heap_bytes(void const* v) const override {
+        return in(v) ? in(v)->heap_bytes() * (in(v)->frozen ? 2 : 1) : 0;
+    }
 
 private:
     void child_to_json(list_body::record const* r, boost::json::value& out) const {

@@ -43,6 +43,7 @@
 #include "bytes/value.hpp"
 #include "object.hpp"
 #include "sequence/cell.hpp"
+#include "sequence/shared.hpp"
 #include "sequence/version.hpp"
 #include <iterator>
 #include <memory>
@@ -83,6 +84,7 @@ public:
 /// A list whose values are bytes. list_ops works on it; list<T> adds the C++ type.
 class list_body : public field {
     friend class list_ops;
+    template <class> friend class list_range;
 
 public:
     struct record;
@@ -113,7 +115,7 @@ public:
 
 protected:
     list_body();
-    list_body(list_body&& other) noexcept;
+    list_body(list_body&& other);
     ~list_body();
 
     /// `kind` is the kind of the values. If the elements are fields, `child` is their type and `kind` is 0.
@@ -125,32 +127,52 @@ protected:
     void const* child(std::size_t at) const;
     void* make_child(std::size_t at);
     void check_position(std::size_t at, std::size_t count) const;
+    /// The same for an iterator. They throw out_of_bound.
+    sequence::loop loop(std::size_t from, std::size_t to) const;
+    /// Lets the iterator see what is at this position now.
+    static void follow(sequence::loop& of, loan_ptr& before, std::size_t at);
+    static bytes_view bytes_in(sequence::loop const& of, std::size_t at);
+    static void* child_in(sequence::loop const& of, std::size_t at, bool makes);
 
 private:
-    std::unique_ptr<elements> elements_; // null: nothing was ever written
+    boost::intrusive_ptr<elements> elements_; // null: nothing was ever written
+
+    void drop_elements();
 };
 static_assert(sizeof(list_body) == 16);
 
 /// For a list of values, `kind` is their kind and `child` is null.
 std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child, value_type_test element = {});
 
-/// Elements of a list by their positions. Valid until the next change of the list.
+/// Elements of a list by their positions. It has those that the list had when the range was made, also if they are
+/// moved or erased later. Views and references last as long as the range or one of its iterators.
 template <class List> class list_range {
-    List* of_ = nullptr;
+    sequence::loop of_;
     std::size_t from_ = 0, to_ = 0;
 
 public:
     class iterator {
-        List* of_ = nullptr;
+        mutable sequence::loop of_;
+        mutable loan_ptr before_; // for what it has given last
+        mutable bool follows_ = false;
         std::size_t at_ = 0;
+
+        /// A loop that asks for end() again after a change means the list as it is then.
+        std::size_t beside(iterator const& other) const {
+            if (of_.lent != other.of_.lent && of_.lent && of_.lent->is_old) follows_ = true;
+            return at_;
+        }
 
     public:
         using value_type = typename List::value_type;
         using difference_type = std::ptrdiff_t;
         iterator() = default;
-        iterator(List* of, std::size_t at) : of_(of), at_(at) {}
-        decltype(auto) operator*() const { return of_->read(at_); }
-        decltype(auto) operator[](difference_type n) const { return *(*this + n); }
+        iterator(sequence::loop of, std::size_t at) : of_(std::move(of)), at_(at) {}
+        decltype(auto) operator*() const { return (*this)[0]; }
+        decltype(auto) operator[](difference_type n) const {
+            if (follows_) list_body::follow(of_, before_, at_ + std::size_t(n));
+            return List::template read<List>(of_, at_ + std::size_t(n));
+        }
         iterator& operator+=(difference_type n) {
             at_ += std::size_t(n);
             return *this;
@@ -171,12 +193,14 @@ public:
         friend iterator operator+(iterator i, difference_type n) { return i += n; }
         friend iterator operator+(difference_type n, iterator i) { return i += n; }
         friend iterator operator-(iterator i, difference_type n) { return i -= n; }
-        friend difference_type operator-(iterator x, iterator y) { return difference_type(x.at_ - y.at_); }
-        friend bool operator==(iterator x, iterator y) { return x.at_ == y.at_; }
-        friend auto operator<=>(iterator x, iterator y) { return x.at_ <=> y.at_; }
+        friend difference_type operator-(iterator const& x, iterator const& y) {
+            return difference_type(x.beside(y) - y.beside(x));
+        }
+        friend bool operator==(iterator const& x, iterator const& y) { return x.beside(y) == y.beside(x); }
+        friend auto operator<=>(iterator const& x, iterator const& y) { return x.beside(y) <=> y.beside(x); }
     };
     list_range() = default;
-    list_range(List& of, std::size_t from, std::size_t to) : of_(&of), from_(from), to_(to) {}
+    list_range(List& of, std::size_t from, std::size_t to) : of_(of.loop(from, to)), from_(from), to_(to) {}
     iterator begin() const { return {of_, from_}; }
     iterator end() const { return {of_, to_}; }
     std::size_t size() const { return to_ - from_; }
@@ -195,8 +219,8 @@ public:
     }
     /// The last n elements, or all if there are fewer.
     list_range<List const> last(std::size_t n) const { return {self(), size() - std::min(n, size()), size()}; }
-    auto begin() const { return range(0, size()).begin(); }
-    auto end() const { return range(0, size()).end(); }
+    auto begin() const { return typename list_range<List const>::iterator(loop(0, size()), 0); }
+    auto end() const { return typename list_range<List const>::iterator(loop(0, size()), size()); }
     decltype(auto) operator[](std::size_t at) { return self().at(at); }
     decltype(auto) operator[](std::size_t at) const { return self().at(at); }
     decltype(auto) front() { return self().at(0); }
@@ -221,13 +245,19 @@ public:
     class reference {
         list* of_;
         std::size_t at_;
+        field_anchor anchor_;
 
     public:
-        reference(list& of, std::size_t at) : of_(&of), at_(at) {}
+        reference(list& of, std::size_t at) : of_(&of), at_(at), anchor_(of) {}
         reference(reference const&) = default;
-        T value() const { return std::as_const(*of_)[at_]; }
+        static constexpr bool is_handle = true;
+        T value() const {
+            anchor_.require();
+            return std::as_const(*of_)[at_];
+        }
         operator T() const { return value(); }
         reference const& operator=(argument x) const {
+            anchor_.require();
             of_->set(at_, x);
             return *this;
         }
@@ -241,7 +271,7 @@ public:
     };
 
     list() = default;
-    list(list&&) noexcept = default;
+    list(list&&) = default;
 
     reference at(std::size_t at) {
         this->check_position(at, 1);
@@ -249,7 +279,7 @@ public:
     }
     T at(std::size_t at) const {
         this->check_position(at, 1);
-        return T(read(at));
+        return T(view_of(this->bytes(at)));
     }
     void set(std::size_t at, argument x) {
         with_bytes(x, [&](bytes_view b) { this->set_bytes(at, b); });
@@ -271,22 +301,25 @@ public:
     }
 
     static type_ops const& of() {
-        static auto const one = make_list_ops(kind, nullptr, value_type_test::of<T>());
+        static auto const& one = *new auto(make_list_ops(kind, nullptr, value_type_test::of<T>()));
         return *one;
     }
 
 private:
-    /// For strings, returns a std::string_view that is valid until the next change.
-    typename value_codec<T>::view read(std::size_t at) const {
+    static typename value_codec<T>::view view_of(bytes_view bytes) {
         typename value_codec<T>::view x{};
-        value_codec<T>::get(this->bytes(at), x);
+        value_codec<T>::get(bytes, x);
         return x;
+    }
+    template <class> static auto read(sequence::loop const& of, std::size_t at) {
+        return view_of(list_body::bytes_in(of, at));
     }
     template <class F> static void with_bytes(argument x, F f) {
         if constexpr (std::same_as<T, std::string>) {
             if (x.size() > value_bytes_max) throw_out_of_bound("a list's value is at most 1 MiB");
             return f(x);
         } else {
+            check_times(x);
             if (!value_fits(x)) throw_out_of_bound("a list's value is at most 1 MiB");
             encoder out;
             value_codec<T>::put(out, x);
@@ -305,16 +338,16 @@ public:
     using value_type = T;
 
     list() = default;
-    list(list&&) noexcept = default;
+    list(list&&) = default;
 
-    /// The reference is valid as long as the element is in the list.
+    /// The reference is valid as long as the element is in the list. Across a wait, keep a cursor() instead.
     T& at(std::size_t at) {
         this->check_position(at, 1);
         return *static_cast<T*>(this->make_child(at));
     }
     T const& at(std::size_t at) const {
         this->check_position(at, 1);
-        return read(at);
+        return or_empty(this->child(at));
     }
     /// Inserts an empty element, and returns it: tasks.push_back().title = "Milk".
     T& insert(std::size_t at) {
@@ -328,25 +361,29 @@ public:
     using reading::begin;
     using reading::end;
     /// To change the elements: for (auto& t : tasks) t.done = true.
-    auto begin() { return list_range<list>(*this, 0, this->size()).begin(); }
-    auto end() { return list_range<list>(*this, 0, this->size()).end(); }
+    auto begin() { return typename list_range<list>::iterator(this->loop(0, this->size()), 0); }
+    auto end() { return typename list_range<list>::iterator(this->loop(0, this->size()), this->size()); }
 
     static type_ops const& of() {
-        static auto const one = [] {
+        static auto const& one = *new auto([] {
             if (ops_of<T>().size() != sizeof(T))
                 throw_bad_struct("a class over a field, in a list, has members of its own, which nobody would keep");
             return make_list_ops(0, &ops_of<T>());
-        }();
+        }());
         return *one;
     }
 
 private:
-    T const& read(std::size_t at) const {
+    static T const& or_empty(void const* x) {
         static T const nothing{};
-        auto x = static_cast<T const*>(this->child(at));
-        return x ? *x : nothing;
+        return x ? *static_cast<T const*>(x) : nothing;
     }
-    T& read(std::size_t at) { return *static_cast<T*>(this->make_child(at)); }
+    template <class List> static auto& read(sequence::loop const& of, std::size_t at) {
+        if constexpr (std::is_const_v<List>)
+            return or_empty(list_body::child_in(of, at, false));
+        else
+            return *static_cast<T*>(list_body::child_in(of, at, true));
+    }
 };
 
 } // namespace dunlin

@@ -86,7 +86,7 @@ bool list_body::elements::flush(delta_writer& f) {
     // f.erased tells a field that an erase of its container already names the removed dots. A list always names what it
     // removes in its own delta, so the flag is cleared while the list is written.
     auto above = std::exchange(f.erased, false);
-    if (order.has_changed() && order.is_undone()) order.rollback();
+    if (order.has_changed() && order.is_undone()) changing().order.rollback();
     bool edits = order.flush(f);
     if (next_entry && (order.own_first_entry() || !f.more)) *std::exchange(next_entry, {}) = order.own_first_entry();
     auto changes = f.more ? 0 : write_changes(f, edits);

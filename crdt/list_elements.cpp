@@ -9,10 +9,22 @@ constexpr std::int64_t pause_ms = 60'000; // wait before retrying an erase that 
 
 // ---- records --------------------------------------------------------------------------------------------------------
 
+/// A string stays on the heap, so that a loop can take it over.
+list_body::record::record(elements& all, sequence::unit_id unit) : of(all), element(unit), place(unit) {
+    if (all.kind == 's') value.reserve(value.capacity() + 1);
+}
+
 list_body::record::~record() {
-    if (!child) return;
-    of.child->destroy(child_value());
-    ::operator delete(child);
+    if (is_there) **is_there = false;
+    if (child) of.loops.dispose(child, *of.child);
+}
+
+owner* list_body::record::read_only() { return above() ? above()->up->read_only() : nullptr; }
+
+std::shared_ptr<bool const> list_body::record::lifetime(header&) {
+    elements::reading const locked(&of);
+    if (!is_there) is_there = std::make_unique<std::shared_ptr<bool>>(std::make_shared<bool>(true));
+    return *is_there;
 }
 
 void* list_body::record::make_child() {
@@ -32,8 +44,7 @@ bool list_body::record::is_blank() const {
 void list_body::record::touched(header&) {
     of.list->touch_sequence();
     // If the program changes the field of an erased element, the element stays erased.
-    bool is_there = of.order.is_shown(place);
-    of.note(*this, changed | (is_there ? 0 : unsigned(ended)));
+    of.note(*this, changed | (of.order.is_shown(place) ? 0 : unsigned(ended)));
 }
 
 undo_log* list_body::record::undo(header&) { return of.list->undo(); }
@@ -109,6 +120,56 @@ void list_body::elements::drop(record& r) {
     records_.erase(key(r.element));
 }
 
+// ---- reading
+
+bytes_view list_body::elements::value_at(std::size_t at) const {
+    reading const locked(this);
+    auto& content = order.units()[std::uint32_t(at)];
+    if (!content.is_none()) return content.view();
+    auto r = find(order.at(std::uint32_t(at)));
+    return r ? bytes_view(r->value) : bytes_view();
+}
+
+void* list_body::elements::child_at(std::size_t at, bool makes) {
+    reading const locked(this);
+    auto const unit = order.at(std::uint32_t(at));
+    if (makes) return reach(unit).make_child();
+    auto r = find(unit);
+    return r && r->child ? r->child_value() : nullptr;
+}
+
+/// The value of a field is an empty view at its address.
+void list_body::elements::hand_over() {
+    auto& old = loops.hand_over();
+    auto& kept = *old.kept;
+    each(old.from, old.to - old.from, [&](unit_id unit, sequence::cell const& content) {
+        if (child) {
+            auto& r = reach(unit);
+            kept.values.emplace_back(static_cast<char const*>(r.make_child()), 0);
+            kept.elements.push_back(r.child);
+        } else if (auto* const r = content.is_none() ? find(unit) : nullptr) {
+            auto const value = std::make_shared<std::string>();
+            value->swap(r->value);
+            r->value.reserve(value->capacity());
+            r->value = *value;
+            kept.values.emplace_back(*value);
+            kept.memory.push_back(value);
+        } else {
+            kept.values.push_back(content.view());
+        }
+    });
+    std::ranges::sort(kept.elements);
+    if (!child) kept.memory.push_back(order.relocate(old.from, old.to - old.from));
+}
+
+void list_body::elements::leave_list(owner& refusing) {
+    no_list_ = std::make_unique<no_list>();
+    no_list_->head = {&refusing, 0, header::frozen};
+    list = &no_list_->field;
+    list->attach(no_list_->head, 0);
+    for (auto& [unit, r] : records_) r->undeclared.reset(); // their types belong to the space
+}
+
 // ---- changes of this turn -------------------------------------------------------------------------------------------
 
 void list_body::elements::note(record& r, unsigned mark, bool is_new) {
@@ -151,7 +212,7 @@ void list_body::elements::set(std::size_t at, bytes_view value) {
     bool is_new = false;
     auto& r = reach(order.at(std::uint32_t(at)), &is_new);
     note(r, record::set, is_new);
-    r.value = std::move(copy);
+    r.value = copy;
 }
 
 void list_body::elements::rollback() {
@@ -169,7 +230,7 @@ void list_body::elements::rollback() {
             drop(r);
             continue;
         }
-        r.value = std::move(s.value);
+        r.value = s.value;
         r.marks = 0;
     }
     steps.clear();

@@ -46,9 +46,10 @@ struct list_body::record final : owner {
     std::string value;
     header* child = nullptr; // the child's value follows this header in memory
     std::unique_ptr<undeclared_fields> undeclared;
+    std::unique_ptr<std::shared_ptr<bool>> is_there; // null until a handle points into the child
     unsigned marks = 0;
 
-    record(elements& all, sequence::unit_id unit) : of(all), element(unit), place(unit) {}
+    record(elements& all, sequence::unit_id unit);
     ~record();
     record(record const&) = delete;
 
@@ -67,13 +68,15 @@ struct list_body::record final : owner {
     bool schema_has(header&, std::string_view type, std::uint32_t id) override;
     writers const* writer_ids(header&) override;
     std::size_t path_bytes(header&) override;
+    owner* read_only() override;
+    std::shared_ptr<bool const> lifetime(header&) override;
 
 private:
     /// The header of the list; null if the list is detached.
     header* above() const;
 };
 
-class list_body::elements {
+class list_body::elements final : public sequence::shared_content {
 public:
     using unit_id = sequence::unit_id;
     using body = sequence::body<sequence::cells>;
@@ -98,6 +101,16 @@ public:
 
     elements(list_body& l, char k, type_ops const* c) : list(&l), kind(k), child(c) {}
     elements(elements const&) = delete;
+
+    /// Call it before each change of the order or of a value.
+    elements& changing() {
+        if (loops.is_lent()) hand_over();
+        return *this;
+    }
+    /// Lets it outlive its list.
+    void leave_list(owner& refusing);
+    bytes_view value_at(std::size_t at) const;
+    void* child_at(std::size_t at, bool makes);
 
     bool is_vacant() const { return order.is_vacant() && records_.empty(); }
     /// True if this object can be freed without losing anything.
@@ -157,6 +170,15 @@ private:
     removal seen_;            // the changes in `lives` of the elements that this turn has erased or moved
     std::size_t written_ = 0; // how many of `steps` the entries of this turn have written so far
 
+    /// Stands in for the list after leave_list().
+    struct no_list {
+        header head;
+        struct : list_body {
+        } field;
+    };
+    std::unique_ptr<no_list> no_list_;
+
+    void hand_over();
     static std::uint64_t key(unit_id x) { return std::uint64_t(x.author) << 32 | x.n; }
     record& record_of(unit_id element, bool* is_new = nullptr);
     /// True if the unit itself holds a value. If an element has a record, the value is in the record instead.

@@ -37,15 +37,35 @@ template <class T> type_ops const& ops_of(); // crdt/object.hpp
 /// A map whose keys are bytes. map_ops works on it; map<K, V> adds the C++ types.
 class map_body : public field {
     friend class map_ops;
+    friend class row_loop;
     class rows;
     std::uint32_t size_ = 0; // live children that this turn has not changed
     std::unique_ptr<rows> rows_;
 
+    /// In a snapshot, these stand in for the table.
+    frozen_rows const* frozen() const;
+    bool still_has(row_loop const& at) const { return look(at.key()) == at.child(); }
+
 protected:
     map_body();
-    map_body(map_body&& other) noexcept;
+    map_body(map_body&& other);
     ~map_body();
 
+    /// A loop in the order of the keys.
+    class ordered_loop : public row_loop {
+        std::optional<std::string> to_;
+        boost::container::small_vector<std::uint32_t, 32> ahead_; // positions
+        bool has_read_all_ = false;
+
+        void read(bytes_view from, bool past);
+
+    public:
+        ordered_loop() = default;
+        ordered_loop(map_body const& of, bytes_view from, std::optional<std::string> to);
+        void next();
+    };
+
+    row_loop begin_loop() const;
     bool erase_key(bytes_view key);
     void check_erase(std::uint32_t at);
     void const* look(bytes_view key) const;
@@ -95,22 +115,34 @@ template <class V> class element
     type_ops const* child_; // the type of map_'s children
     std::string path_;
 
-    V& reach() const { return *static_cast<V*>(map_->reach_path(*child_, path_)); }
-    V const* look() const { return static_cast<V const*>(map_->look_path(path_)); }
+    field_anchor anchor_; // for a map in an element of a list
+
+    template <class> friend class element;
+    template <class Outer> element(element<Outer> const& in, std::string path)
+        : map_(in.map_), child_(in.child_), path_(std::move(path)), anchor_(in.anchor_) {}
+
+    V& reach() const {
+        anchor_.require();
+        return *static_cast<V*>(map_->reach_path(*child_, path_));
+    }
+    V const* look() const { return static_cast<V const*>(anchor_.holds() ? map_->look_path(path_) : nullptr); }
+    /// Its fields refuse changes by themselves.
+    V* in_snapshot(owner& refusing) const {
+        static auto const& blank = *new auto(make_element(ops_of<V>(), refusing));
+        auto const* const found = look();
+        return found ? const_cast<V*>(found) : reinterpret_cast<V*>(blank.get() + 1);
+    }
     static V const& nothing() {
         static V const empty{};
         return empty;
     }
 
 public:
-    element(map_body& m, type_ops const& child, std::string path) : map_(&m), child_(&child), path_(std::move(path)) {}
+    element(map_body& m, type_ops const& child, std::string path)
+        : map_(&m), child_(&child), path_(std::move(path)), anchor_(m) {}
 
     /// True if something under this key is live.
-    explicit operator bool() const
-        requires(!std::convertible_to<V const&, bool>)
-    {
-        return look();
-    }
+    explicit operator bool() const requires(!std::convertible_to<V const&, bool>) { return look(); }
     bool exists() const { return look(); }
     /// The child, or an empty V if there is none.
     V const& operator*() const {
@@ -118,97 +150,80 @@ public:
         return v ? *v : nothing();
     }
     /// For changes, and for calls of methods: creates the child if it is missing.
-    V* operator->() const { return &reach(); }
-    template <class T>
-        requires std::convertible_to<V const&, T>
-    operator T() const {
-        return **this;
+    V* operator->() const {
+        anchor_.require();
+        auto* const refusing = map_->is_attached() && !map_->is_dirty() ? map_->head().up->read_only() : nullptr;
+        return refusing ? in_snapshot(*refusing) : &reach();
     }
+    template <class T>
+    requires std::convertible_to<V const&, T>
+    operator T() const { return **this; }
 
     /// For a field with operator(): online["alice"](30s).
-    template <class X> void operator()(X&& x) const
-        requires requires(V& v) { v(x); }
-    {
-        reach()(std::forward<X>(x));
-    }
-    template <class X> element const& operator+=(X&& x) const
-        requires requires(V& v) { v += x; }
+    template <class X> void operator()(X&& x) const requires requires(V& v) { v(x); }
+    { reach()(std::forward<X>(x)); }
+    template <class X> element const& operator+=(X&& x) const requires requires(V& v) { v += x; }
     {
         reach() += std::forward<X>(x);
         return *this;
     }
-    template <class X> element const& operator-=(X&& x) const
-        requires requires(V& v) { v -= x; }
+    template <class X> element const& operator-=(X&& x) const requires requires(V& v) { v -= x; }
     {
         reach() -= std::forward<X>(x);
         return *this;
     }
     template <class X>
-        requires(std::derived_from<V, for_sums_use_dunlin_counter> && !requires(V& v, X&& x) { v += x; })
-    void operator+=(X&&) const = delete; // for sums use dunlin::counter
-    element const& operator++() const
-        requires requires(V& v) { ++v; }
+    requires(std::derived_from<V, for_sums_use_dunlin_counter> && !requires(V & v, X&& x) { v += x; }) void
+    operator+=(X&&) const = delete; // for sums use dunlin::counter
+    element const& operator++() const requires requires(V& v) { ++v; }
     {
         ++reach();
         return *this;
     }
-    element const& operator--() const
-        requires requires(V& v) { --v; }
+    element const& operator--() const requires requires(V& v) { --v; }
     {
         --reach();
         return *this;
     }
-    auto operator++(int) const
-        requires requires(V& v) { v++; }
-    {
-        return reach()++;
-    }
-    auto operator--(int) const
-        requires requires(V& v) { v--; }
-    {
-        return reach()--;
-    }
+    auto operator++(int) const requires requires(V& v) { v++; }
+    { return reach()++; }
+    auto operator--(int) const requires requires(V& v) { v--; }
+    { return reach()--; }
     element(element const&) = default;
     element(element&&) = default;
     element& operator=(element const&) & = default; // rebinds this variable; writes nothing to the map
     element& operator=(element&&) & = default;
     /// scores["ann"] = scores["bob"] writes the value.
-    void operator=(element const& other) const&&
-        requires requires(V& v) { v = v.value(); }
-    {
-        reach() = (*other).value();
-    }
+    void operator=(element const& other) const&& requires requires(V& v) { v = v.value(); }
+    { reach() = (*other).value(); }
     template <class X = typename braces<V>::type> element const& operator=(X&& x) const
-        requires(!std::same_as<std::remove_cvref_t<X>, element> && requires(V& v) { v = std::forward<X>(x); })
-    {
+        requires(!std::same_as<std::remove_cvref_t<X>, element> && requires(V & v) { v = std::forward<X>(x); }) {
         reach() = std::forward<X>(x);
         return *this;
     }
     /// For a map in a map: names an element of the inner map. Creates nothing.
-    template <class Key> auto operator[](Key const& k) const
-        requires requires { typename V::mapped_type; }
+    template <class Key> auto operator[](Key const& k) const requires requires { typename V::mapped_type; }
     {
+        check_times(k);
         encoder path;
         path.raw(path_);
         path.bytes(value_bytes<typename V::key_type>(k).view());
-        return element<typename V::mapped_type>(*map_, *child_, path.take());
+        return element<typename V::mapped_type>(*this, path.take());
     }
 
-    friend bool operator==(element const& a, element const& b)
-        requires requires(V const& v) { v == v; }
-    {
-        return *a == *b;
-    }
-    template <class U> friend bool operator==(element const& e, U const& x)
-        requires(!std::derived_from<U, any_element> && requires(V const& v) { v == x; })
-    {
+    friend bool operator==(element const& a, element const& b) requires requires(V const& v) { v == v; }
+    { return *a == *b; }
+    template <class U>
+    friend bool operator==(element const& e, U const& x) requires(!std::derived_from<U, any_element> &&
+                                                                  requires(V const& v) { v == x; }) {
         return *e == x;
     }
     /// Prints a struct, or a field that prints as its value. Other elements are printed through a conversion: to
     /// shown_field (type_ops.hpp), or to a type for which the program defines <<.
     template <text_stream Out>
-        requires(!std::derived_from<V, field> || prints_as_value<V>)
-    friend std::basic_ostream<char, typename Out::traits_type>& operator<<(Out& out, element const& e) {
+    requires(!std::derived_from<V, field> ||
+             prints_as_value<V>) friend std::basic_ostream<char, typename Out::traits_type>&
+    operator<<(Out& out, element const& e) {
         if constexpr (std::derived_from<V, field>)
             return out << *e;
         else
@@ -226,9 +241,10 @@ public:
     using argument = typename set<K>::argument;
 
     map() = default;
-    map(map&&) noexcept = default;
+    map(map&&) = default;
 
     element<V> operator[](argument k) {
+        check_times(k);
         encoder path;
         auto child = &ops_of<V>();
         auto& root = outermost(path, child);
@@ -240,33 +256,41 @@ public:
     /// Returns true if the key was in the map.
     bool erase(argument k) { return erase_key(value_bytes<K>(k).view()); }
 
-    /// Pairs of key and child, in no order. Valid until the next change of the map.
-    class iterator {
-        map const* of_;
-        std::uint32_t at_;
-        void skip() {
-            while (at_ < of_->row_count() && !of_->shown(at_)) ++at_;
-        }
+    /// Gives pairs of key and child. The map may change during a loop (type/row_loop.hpp). A pair lasts as long as its
+    /// iterator, and after that until the next change.
+    template <class Loop> class basic_iterator {
+        Loop loop_;
 
     public:
         using value_type = std::pair<key_view, V const&>;
         using difference_type = std::ptrdiff_t;
-        iterator(map const& of, std::uint32_t at) : of_(&of), at_(at) { skip(); }
+
+        basic_iterator() = default;
+        explicit basic_iterator(Loop loop) : loop_(std::move(loop)) {}
         value_type operator*() const {
             key_view k{};
-            value_codec<K>::get(of_->key(at_), k);
-            // The child is returned even if it has expired since the iterator found it.
-            return {k, *static_cast<V const*>(of_->child_at(at_))};
+            value_codec<K>::get(loop_.key(), k);
+            return {k, *static_cast<V const*>(loop_.child())};
         }
-        iterator& operator++() {
-            ++at_;
-            skip();
+        basic_iterator& operator++() {
+            if constexpr (std::same_as<Loop, row_loop>)
+                loop_.template next<map_body>();
+            else
+                loop_.next();
             return *this;
         }
-        bool operator==(iterator const& other) const { return at_ == other.at_; }
+        basic_iterator operator++(int) {
+            auto before = *this;
+            ++*this;
+            return before;
+        }
+        bool operator==(basic_iterator const& other) const { return loop_ == other.loop_; }
+        bool operator==(std::default_sentinel_t) const { return loop_.has_ended(); }
     };
-    iterator begin() const { return {*this, 0}; }
-    iterator end() const { return {*this, row_count()}; }
+    /// In no order.
+    using iterator = basic_iterator<row_loop>;
+    iterator begin() const { return iterator(begin_loop()); }
+    iterator end() const { return {}; }
 
     /// Encodes k as a bound of a range of keys. Older releases may have stored the key 0.0 as -0.0, which sorts just
     /// before it. So for 0.0 this returns the bytes of -0.0, and both keys fall on the same side of the bound.
@@ -282,42 +306,18 @@ public:
 
     /// Pairs of key and child in the order of the keys: numbers by size, strings by bytes. The first use sorts the
     /// keys. From then on the map keeps the order: 48 bytes more per key, and O(log n) more for each new or erased key.
-    /// Valid until the next change of the map.
     class ordered_view {
         map const* of_;
+        field_anchor anchor_;
         std::string from_;
         std::optional<std::string> to_;
 
     public:
-        class iterator {
-            ordered_view const* view_;
-            std::array<std::uint32_t, 32> read_{}; // positions that were read ahead
-            std::size_t at_ = 0, count_ = 0;
-            void read(bytes_view from, bool past) {
-                bytes_view to = view_->to_ ? bytes_view(*view_->to_) : bytes_view();
-                at_ = 0;
-                count_ = view_->of_->in_order(from, past, view_->to_ ? &to : nullptr, read_);
-            }
+        using iterator = basic_iterator<ordered_loop>;
 
-        public:
-            using value_type = std::pair<key_view, V const&>;
-            using difference_type = std::ptrdiff_t;
-            explicit iterator(ordered_view const& v) : view_(&v) { read(v.from_, false); }
-            value_type operator*() const {
-                key_view k{};
-                value_codec<K>::get(view_->of_->key(read_[at_]), k);
-                return {k, *static_cast<V const*>(view_->of_->child_at(read_[at_]))};
-            }
-            iterator& operator++() {
-                if (++at_ == count_ && count_ == read_.size()) read(view_->of_->key(read_[at_ - 1]), true);
-                return *this;
-            }
-            void operator++(int) { ++*this; }
-            bool operator==(std::default_sentinel_t) const { return at_ == count_; }
-        };
         ordered_view(map const& of, std::string from, std::optional<std::string> to)
-            : of_(&of), from_(std::move(from)), to_(std::move(to)) {}
-        iterator begin() const { return iterator(*this); }
+            : of_(&of), anchor_(of), from_(std::move(from)), to_(std::move(to)) {}
+        iterator begin() const { return anchor_.holds() ? iterator(ordered_loop(*of_, from_, to_)) : iterator(); }
         std::default_sentinel_t end() const { return {}; }
     };
     ordered_view ordered() const { return {*this, {}, std::nullopt}; }
@@ -336,14 +336,14 @@ public:
     }
 
     static type_ops const& of() {
-        static auto const one = [] {
+        static auto const& one = *new auto([] {
             if (ops_of<V>().size() != sizeof(V))
                 throw_bad_struct("a class over a field, below a map, has members of its own, which nobody would keep");
             if (ops_of<V>().is_ephemeral_alone())
                 throw_bad_struct("a struct of ephemerals alone, below a map, would never be there: "
                                  "use dunlin::ephemeral of a described struct");
             return make_map_ops(value_codec<K>::kind, ops_of<V>(), value_type_test::of<K>());
-        }();
+        }());
         return *one;
     }
 };

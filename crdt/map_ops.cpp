@@ -52,6 +52,7 @@ void map_ops::end(void* v, expiry_walk& e) const {
 }
 
 bool map_ops::vacant(void const* v) const {
+    if (at(v).frozen()) return false;
     auto r = at(v).rows_.get();
     if (!r || ephemerals() != ephemerals_in::some) return !r || ephemerals() == ephemerals_in::all;
     for (std::uint32_t p = 0; p < r->table_.size(); ++p)
@@ -112,6 +113,8 @@ void map_ops::to_json(void const* v, boost::json::value& out) const {
     auto& o = out.emplace_object();
     auto r = at(v).rows_.get();
     if (!r) return;
+    if (auto const* const all = at(v).frozen())
+        all->each([&](auto const& one) { child_.to_json(one.child + 1, o[value_to_key(key_, one.key.view())]); });
     for (auto p : r->table_.sorted())
         if (r->shows(p)) child_.to_json(r->value(p), o[value_to_key(key_, r->table_[p].key.view())]);
 }
@@ -138,10 +141,11 @@ void map_ops::apply(applying& a) const {
 std::size_t map_ops::heap_bytes(void const* v) const {
     auto r = at(v).rows_.get();
     if (!r) return 0;
-    std::size_t n =
-        sizeof(rows) + r->table_.heap_bytes() + r->changes.capacity() * 4 + (r->order_ ? r->order_->size() * 48 : 0);
+    std::size_t n = sizeof(rows) + r->table_.heap_bytes() + r->changes.capacity() * 4 +
+                    (r->order_ ? r->order_.load()->size() * 48 : 0);
     auto const size = r->table_.size();
     n += size * ((sizeof(header) + child_.size() + 8 + 15) / 16 * 16); // malloc adds 8 bytes and rounds up
+    if (r->table_.snapshot) n += size * (sizeof(header) + child_.size() + 64);
     // Measures an evenly spread sample of fewer than 512 children, because each child costs a cache miss.
     auto const step = std::max<std::uint32_t>(size / 256, 1);
     std::size_t measured = 0, below = 0;

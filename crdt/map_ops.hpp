@@ -77,6 +77,7 @@ public:
     bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return child_.may_forget(); }
 
+    void freeze(void const* from, void* to, owner& refusing) const override;
     void each_slot(void const* v, slot_set& s) const override;
     void encode(void const* v, state_writer& s) const override;
     void decode(void* v, state_reader& l) const override;

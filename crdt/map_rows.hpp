@@ -11,6 +11,7 @@
 #include "map.hpp"
 #include "type/struct.hpp"
 #include "type/undeclared_fields.hpp"
+#include <atomic>
 #include <set>
 
 namespace dunlin {
@@ -40,10 +41,16 @@ public:
         template <class A, class B> bool operator()(A const& a, B const& b) const { return key(a) < key(b); }
     };
     /// The children in the order of their keys; null until somebody reads the map in order.
-    std::unique_ptr<std::set<header*, by_key>> order_;
+    /// Several threads may read a copy.
+    std::atomic<std::set<header*, by_key>*> order_ = nullptr;
+    /// Of the children that handles point into. Null until there is one.
+    std::unique_ptr<boost::unordered_flat_map<header*, std::shared_ptr<bool>>> lifetimes_;
+    bool is_copy = false;
 
     rows(map_body& m, type_ops const& c) : of(&m), child(c), may_end(c.may_end()) {}
     ~rows() {
+        table_.part_from_loops();
+        delete order_.load();
         for (std::uint32_t p = 0; p < table_.size(); ++p) destroy(table_[p].payload);
     }
 
@@ -101,27 +108,39 @@ public:
         child.make(h + 1);
         child.attach(h + 1, *h, 0);
         table_[at].payload = h;
-        if (order_) order_->insert(h);
+        if (auto* const order = order_.load()) order->insert(h);
         return at;
     }
     void destroy(header* h) {
-        child.destroy(h + 1);
         if (!unknown_.empty()) unknown_.erase(h);
         if (!past_.empty()) past_.erase(h);
-        ::operator delete(h);
+        if (lifetimes_ && lifetimes_->contains(h)) {
+            *lifetimes_->at(h) = false;
+            lifetimes_->erase(h);
+        }
+        table_.loops.dispose(h, child);
     }
     void erase(std::uint32_t at) {
-        if (order_) order_->erase(table_[at].payload);
+        table_.part_from_loops();
+        if (auto* const order = order_.load()) order->erase(table_[at].payload);
         destroy(table_[at].payload);
         table_.erase(at);
         if (at < table_.size()) table_[at].payload->place = at;
     }
     std::set<header*, by_key> const& in_order() {
-        if (!order_) {
-            order_ = std::make_unique<std::set<header*, by_key>>(by_key{this});
-            for (auto p : table_.sorted()) order_->insert(order_->end(), table_[p].payload);
-        }
-        return *order_;
+        auto* order = order_.load();
+        if (order) return *order;
+        auto made = std::make_unique<std::set<header*, by_key>>(by_key{this});
+        for (auto p : table_.sorted()) made->insert(made->end(), table_[p].payload);
+        return order_.compare_exchange_strong(order, made.get()) ? *made.release() : *order;
+    }
+
+    owner* read_only() override { return of->is_attached() ? of->head().up->read_only() : nullptr; }
+    std::shared_ptr<bool const> lifetime(header& h) override {
+        if (is_copy) return nullptr;
+        if (!lifetimes_) lifetimes_ = std::make_unique<decltype(lifetimes_)::element_type>();
+        auto& one = (*lifetimes_)[&h];
+        return one ? one : one = std::make_shared<bool>(true);
     }
     map_body* outermost(header& h, void const* inside, encoder& path, type_ops const*& outer_child) override {
         auto root = of->is_attached() ? of->head().up->outermost(of->head(), of, path, outer_child) : nullptr;
@@ -176,6 +195,7 @@ public:
     /// be deleted.
     bool resettle(std::uint32_t at) {
         auto& key = table_[at].key;
+        if (table_.snapshot) table_.snapshot.note(key.view());
         of->size_ -= key.mark() == counted;
         bool alive = child.live(value(at));
         key.mark(alive ? counted : hidden);

@@ -35,12 +35,36 @@ void map_ops::sweep(void* v, tombstone_walk& w) const {
     trim(at(v), [&](void* child) { child_.sweep(child, w); });
 }
 
+/// Which elements with deadlines are shown depends on the time, so snapshots cannot share those.
+void map_ops::freeze(void const* from, void* to, owner& refusing) const {
+    if (!live(from)) return;
+    auto& r = *at(from).rows_;
+    if (r.may_end || r.table_.has_alikes() || !r.unknown_.empty()) return copy_field(*this, from, to);
+    auto const& all = r.table_.frozen([&](std::uint32_t p) -> std::optional<frozen_rows::row> {
+        if (!r.live(p)) return std::nullopt;
+        auto const copy = make_element(child_, refusing);
+        child_.freeze(r.value(p), copy.get() + 1, refusing);
+        return frozen_rows::row{short_bytes(r.table_[p].key.view()), copy.get(), {}, copy};
+    });
+    rows_of(at(to)).table_.snapshot.set(all);
+    at(to).size_ = all.size();
+    at(to).set_type_flag(true);
+}
+
 void map_ops::each_slot(void const* v, slot_set& s) const {
+    if (auto const* const all = at(v).frozen()) all->each([&](auto const& one) { child_.each_slot(one.child + 1, s); });
     if (auto r = at(v).rows_.get())
         for (std::uint32_t p = 0; p < r->table_.size(); ++p) child_.each_slot(r->value(p), s);
 }
 
 void map_ops::encode(void const* v, state_writer& s) const {
+    if (auto const* const all = at(v).frozen()) {
+        s.out.u(all->size());
+        return all->each([&](auto const& one) {
+            put_value(s.out, key_, one.key.view());
+            child_.encode(one.child + 1, s);
+        });
+    }
     auto r = at(v).rows_.get();
     auto start = s.out.size();
     s.out.u8(0);
@@ -62,6 +86,7 @@ void map_ops::decode(void* v, state_reader& l) const {
     if (n == 0) return;
     if (++l.depth > depth_max || ephemerals() == ephemerals_in::all) return l.in.fail();
     auto& r = rows_of(x);
+    r.is_copy = l.is_copy;
     std::string last;
     for (std::uint64_t k = 0; k < n && l.in.ok(); ++k) {
         auto key = cut_value(l.in, key_);

@@ -44,7 +44,8 @@ public:
     operator T const&() const { return value_; }
 
     static type_ops const& of() {
-        static auto const one = make_register_ops(access_of<maximum, T>(value_codec<T>::kind), register_view::maximum);
+        static auto const& one =
+            *new auto(make_register_ops(access_of<maximum, T>(value_codec<T>::kind), register_view::maximum));
         return *one;
     }
 };
@@ -75,7 +76,8 @@ public:
     operator T const&() const { return value_; }
 
     static type_ops const& of() {
-        static auto const one = make_register_ops(access_of<minimum, T>(value_codec<T>::kind), register_view::minimum);
+        static auto const& one =
+            *new auto(make_register_ops(access_of<minimum, T>(value_codec<T>::kind), register_view::minimum));
         return *one;
     }
 };

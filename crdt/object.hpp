@@ -7,7 +7,7 @@
 //       dunlin::fields("player", dunlin::named("name", &player::name), dunlin::named("score", &player::score));
 //
 // On the wire and on disk, structs and fields are identified by these names, never by position. So you can add and move
-// fields; a renamed field is a new field. Use the macros in the namespace of the struct. The compiler reports a member
+// fields; a rename needs stored_as.hpp. Use the macros in the namespace of the struct. The compiler reports a member
 // that is not a field, and a field or a base that is not listed.
 //
 // Folder crdt/: the types that a user names, one header each. You can read the files of one type without those of
@@ -64,6 +64,12 @@ concept field_type = std::derived_from<T, field> && requires {
     { T::of() } -> std::convertible_to<type_ops const&>;
 };
 
+/// The type of &T::field names the base that has the field.
+template <class B, class T>
+concept base_of = std::derived_from<T, B>;
+/// The struct of a call that takes a member of B. The caller may name a derived one.
+template <class Named, class B> using named_or = std::conditional_t<std::is_void_v<Named>, B, Named>;
+
 /// Calls f(name, member pointer) for each listed field, in order.
 template <class T, class F> constexpr void for_each_field(F f) {
     if constexpr (is_listed<T>)
@@ -103,6 +109,7 @@ void add_members(std::vector<struct_ops::member>& to, std::string const& prefix,
             field_type<member> || described<member>,
             "a member of this struct is no field of dunlin: use latest<T>, counter, flag, set<T> or map<K, V>");
         auto at = offset + std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*pointer)) - place);
+        if constexpr (requires { member::stored_name; }) name = member::stored_name;
         if constexpr (described<member>)
             add_members<member>(to, prefix + name + ".", at);
         else if constexpr (requires {
@@ -132,17 +139,24 @@ template <class T> struct_ops const& struct_of() {
     static_assert(
         !holds<bounded_counter, T>() || !holds<expiry, T>(),
         "an object with a bounded_counter cannot end by an expiry: rights to spend may be at nodes that are away");
-    static struct_ops const one = [] {
+    static auto const& one = *new struct_ops([] {
         std::vector<struct_ops::member> members;
         add_members<T>(members, "", 0);
         return struct_ops(
             public_name<T>(), sizeof(T), [](void* at) { new (at) T; }, [](void* v) { static_cast<T*>(v)->~T(); },
             std::move(members), *key_words<T>() ? read_description(key_words<T>()) : nullptr);
-    }();
+    }());
     return one;
 }
 
+template <class T>
+concept field_of_whole_object = field_type<T> && requires {
+    { T::rules() } -> std::same_as<field_rules const&>;
+};
+
 template <class T> type_ops const& ops_of() {
+    static_assert(!field_of_whole_object<T>, "unique, a cascade and changed_from have no effect on an element of a map "
+                                             "or a list: make it a member of an object");
     static_assert(!holds<bounded_counter, T>(),
                   "a bounded_counter cannot lie below a map: erasing its key would take rights away that "
                   "are spent elsewhere; give it an object of its own and keep the object's key");

@@ -53,7 +53,7 @@ public:
     }
 
     static type_ops const& of() {
-        static auto const one = make_register_ops(access(value_codec<T>::kind), register_view::presence);
+        static auto const& one = *new auto(make_register_ops(access(value_codec<T>::kind), register_view::presence));
         return *one;
     }
     static value_access access(char kind) { return access_of<present, T>(kind); }

@@ -39,7 +39,7 @@ public:
     }
     static field_rules const& rules() requires(Then == cascade) {
         static_assert(holds<erase_wins, T>(), "the target of a cascade needs a member dunlin::erase_wins");
-        static field_rules const one{.cascade_from = public_name<T>()};
+        static auto const& one = *new field_rules{.cascade_from = public_name<T>()};
         return one;
     }
 };

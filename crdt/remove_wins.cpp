@@ -5,7 +5,17 @@
 
 namespace dunlin {
 
+remove_wins_body::remove_wins_body(remove_wins_body&& other)
+    : field(static_cast<field&&>(other)), size_(std::exchange(other.size_, 0)), rows_(std::move(other.rows_)) {
+    set_operations::tell_loops_of_move(*this);
+}
+
+remove_wins_body::~remove_wins_body() { set_operations::leave_to_loops(*this); }
+
+row_loop remove_wins_body::begin_loop() const { return set_operations::begin_loop(*this); }
+
 bool remove_wins_body::shown(std::uint32_t at) const {
+    if (frozen()) return true;
     auto& row = rows_->elements[at];
     return row.key.mark() == settled ? row.payload.in() : row.key.mark() == added;
 }
@@ -32,6 +42,7 @@ bool remove_wins_body::erase_bytes(bytes_view element) {
 }
 
 bool remove_wins_body::contains_bytes(bytes_view element) const {
+    if (frozen()) return frozen()->find(element);
     if (!rows_) return false;
     auto at = rows_->elements.find_alike(element, [this](auto p) { return shown(p); });
     return at != rows_->elements.none && shown(at);
@@ -43,8 +54,9 @@ void remove_wins_body::clear_all() {
 }
 
 void remove_wins_body::reset() {
-    if (!rows_ || (rows_->elements.size() == 0 && !rows_->forgotten)) return;
+    if (!rows_ || (row_count() == 0 && !rows_->forgotten)) return;
     touch();
+    rows_->elements.part_from_loops();
     auto fresh = std::make_unique<rows>();
     fresh->forgotten = true;
     // `before` keeps the rows from before the first reset of this turn. A second reset can drop the current rows,
@@ -85,6 +97,7 @@ class remove_wins_ops final : public type_ops {
     template <class F> static void each_row_down(body& x, F f) {
         if (!x.rows_) return;
         auto& t = x.rows_->elements;
+        t.snapshot.forget();
         for (auto p = t.size(); p--;) {
             x.size_ -= t[p].payload.in();
             f(t[p]);
@@ -121,8 +134,11 @@ public:
             f.put(gone);
         }
         std::size_t done = 0;
-        for (; done < r.changed.size() && !(written && f.full()); ++done, ++written)
-            one(r.elements[r.changed[done]], f);
+        for (; done < r.changed.size() && !(written && f.full()); ++done, ++written) {
+            auto& row = r.elements[r.changed[done]];
+            r.elements.snapshot.note(row.key.view());
+            one(row, f);
+        }
         f.more = done < r.changed.size();
         drop_positions(r.changed, done);
         if (!written && gone.empty()) {
@@ -199,6 +215,7 @@ public:
         for (auto n = head / 2; n && a.in.ok(); --n) {
             auto element = cut_value(a.in, element_);
             auto what = a.in.u();
+            x.rows_->elements.snapshot.note(element);
             auto gone = a.pairs(what / 2);
             // The change replaces the author's older dot. If a malicious delta names an element twice, this also
             // removes the dot of its first change, so that the dot is never both an insert and an erase.
@@ -237,7 +254,11 @@ public:
         }
     }
 
+    void freeze(void const* from, void* to, owner&) const override {
+        set_operations::freeze(*this, at(from), at(to), &dots::inserts);
+    }
     void each_slot(void const* v, slot_set& s) const override {
+        if (at(v).frozen()) return at(v).frozen()->each_slot(s);
         auto r = at(v).rows_.get();
         // Include the rows from before a reset in this turn: the next delta names their writers too.
         for (auto some : {r, r ? r->before.get() : nullptr})
@@ -245,6 +266,7 @@ public:
                 some->elements[p].payload.each([&](dot d) { s.add(d.slot()); });
     }
     void encode(void const* v, state_writer& s) const override {
+        if (at(v).frozen()) return at(v).frozen()->encode(element_, true, s);
         auto r = at(v).rows_.get();
         auto start = s.out.size();
         s.out.u8(0);
@@ -282,6 +304,7 @@ public:
     }
 
     void to_json(void const* v, boost::json::value& out) const override {
+        if (at(v).frozen()) return at(v).frozen()->to_json(element_, out);
         auto& list = out.emplace_array();
         auto& x = at(v);
         if (!x.rows_) return;

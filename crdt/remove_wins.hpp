@@ -23,6 +23,7 @@ namespace dunlin {
 class remove_wins_body : public field {
     friend class remove_wins_ops;
     friend struct set_operations;
+    friend class row_loop;
     enum mark : unsigned { settled, added, removed };
     struct dots {
         dot_set inserts, erases;
@@ -46,20 +47,27 @@ class remove_wins_body : public field {
     std::uint32_t size_ = 0; // number of elements in the set
     std::unique_ptr<rows> rows_;
 
+    /// In a snapshot, these stand in for the table.
+    frozen_rows const* frozen() const { return has_type_flag() ? &rows_->elements.snapshot.rows() : nullptr; }
+    bool still_has(row_loop const& at) const { return contains_bytes(at.key()); }
+
     bool change(bytes_view element, mark to);
 
 protected:
     remove_wins_body() = default;
-    remove_wins_body(remove_wins_body&& other) noexcept
-        : field(static_cast<field&&>(other)), size_(std::exchange(other.size_, 0)), rows_(std::move(other.rows_)) {}
+    remove_wins_body(remove_wins_body&& other);
+    ~remove_wins_body();
 
+    row_loop begin_loop() const;
     bool insert_bytes(bytes_view element) { return !change(element, added); }
     bool erase_bytes(bytes_view element);
     bool contains_bytes(bytes_view element) const;
     void clear_all();
-    std::uint32_t row_count() const { return rows_ ? rows_->elements.size() : 0; }
+    std::uint32_t row_count() const { return frozen() ? size_ : rows_ ? rows_->elements.size() : 0; }
     bool shown(std::uint32_t at) const;
-    bytes_view bytes(std::uint32_t at) const { return rows_->elements[at].key.view(); }
+    bytes_view bytes(std::uint32_t at) const {
+        return (frozen() ? (*frozen())[at].key : rows_->elements[at].key).view();
+    }
 
 public:
     /// Removes all inserts and erases that this node has seen. The set is then empty. Unlike clear(), reset() does not

@@ -4,6 +4,15 @@
 
 namespace dunlin {
 
+set_body::set_body(set_body&& other)
+    : field(static_cast<field&&>(other)), size_(std::exchange(other.size_, 0)), rows_(std::move(other.rows_)) {
+    set_operations::tell_loops_of_move(*this);
+}
+
+set_body::~set_body() { set_operations::leave_to_loops(*this); }
+
+row_loop set_body::begin_loop() const { return set_operations::begin_loop(*this); }
+
 bool set_body::insert_bytes(bytes_view element) {
     if (element.size() > value_bytes_max) throw_out_of_bound("set: an element is at most 1 MiB");
     touch();
@@ -18,6 +27,7 @@ bool set_body::insert_bytes(bytes_view element) {
 }
 
 bool set_body::erase_bytes(bytes_view element) {
+    if (frozen() && contains_bytes(element)) touch(); // it throws
     bool was_in = false;
     if (rows_)
         rows_->elements.each_alike(element, [&](std::uint32_t at) {
@@ -38,9 +48,12 @@ std::uint32_t set_body::find_shown(bytes_view element) const {
     return at != none && shown(at) ? at : none;
 }
 
-bool set_body::contains_bytes(bytes_view element) const { return find_shown(element) != table<dot_set>::none; }
+bool set_body::contains_bytes(bytes_view element) const {
+    return frozen() ? frozen()->find(element) != nullptr : find_shown(element) != table<dot_set>::none;
+}
 
 dot set_body::said_by_bytes(bytes_view element) const {
+    if (auto const* const row = frozen() ? frozen()->find(element) : nullptr) return row->said;
     dot one;
     if (auto at = find_shown(element); at != table<dot_set>::none)
         rows_->elements[at].payload.each([&](dot d) { one = std::max(one, d); });
@@ -48,8 +61,9 @@ dot set_body::said_by_bytes(bytes_view element) const {
 }
 
 void set_body::clear_all() {
-    if (!rows_ || (rows_->elements.size() == 0 && !rows_->cleared)) return;
+    if (!rows_ || (row_count() == 0 && !rows_->cleared)) return;
     touch();
+    rows_->elements.part_from_loops();
     auto fresh = std::make_unique<rows>();
     fresh->cleared = true;
     // `before` keeps the rows from before the first clear of this turn. A second clear can drop the current rows,
@@ -116,6 +130,7 @@ public:
         std::size_t done = 0;
         for (; done < r.changed.size() && !(written && f.full()); ++done) {
             auto p = r.changed[done];
+            r.elements.snapshot.note(r.elements[p].key.view());
             written += one(r.elements[p], f);
             if (r.elements[p].key.mark() == body::removed)
                 sweep.push_back(p);
@@ -211,6 +226,7 @@ public:
         for (auto n = head / 2; n && a.in.ok(); --n) {
             auto element = cut_value(a.in, element_);
             auto what = a.in.u();
+            x.rows_->elements.snapshot.note(element);
             auto gone = a.pairs(what / 2);
             auto p = what & 1 ? t.insert(element).first : t.find(element);
             if (p == t.none) continue;
@@ -224,6 +240,7 @@ public:
         auto& x = at(v);
         if (!x.rows_) return;
         auto& t = x.rows_->elements;
+        t.snapshot.forget();
         if (covers_all(r, t))
             x.rows_.reset(); // much faster than erasing each row from the index
         else
@@ -235,6 +252,7 @@ public:
     }
     void join(void* v, void const* other, join_context const& j) const override {
         auto& x = at(v);
+        if (x.rows_) x.rows_->elements.snapshot.forget();
         auto theirs = other ? at(other).rows_.get() : nullptr;
         if (x.rows_)
             for (auto p = x.rows_->elements.size(); p--;) {
@@ -257,7 +275,11 @@ public:
         count(x);
     }
 
+    void freeze(void const* from, void* to, owner&) const override {
+        set_operations::freeze(*this, at(from), at(to), std::identity());
+    }
     void each_slot(void const* v, slot_set& s) const override {
+        if (at(v).frozen()) return at(v).frozen()->each_slot(s);
         auto r = at(v).rows_.get();
         // Include the rows from before a clear in this turn: the next delta names their writers too.
         for (auto some : {r, r ? r->before.get() : nullptr})
@@ -265,6 +287,7 @@ public:
                 some->elements[p].payload.each([&](dot d) { s.add(d.slot()); });
     }
     void encode(void const* v, state_writer& s) const override {
+        if (at(v).frozen()) return at(v).frozen()->encode(element_, false, s);
         auto r = at(v).rows_.get();
         s.out.u(r ? r->elements.size() : 0);
         if (!r) return;
@@ -293,6 +316,7 @@ public:
     }
 
     void to_json(void const* v, boost::json::value& out) const override {
+        if (at(v).frozen()) return at(v).frozen()->to_json(element_, out);
         auto& list = out.emplace_array();
         auto r = at(v).rows_.get();
         if (!r) return;

@@ -30,6 +30,7 @@ namespace dunlin {
 class set_body : public field {
     friend class set_ops;
     friend struct set_operations;
+    friend class row_loop;
     enum mark : unsigned { settled, added, removed };
     struct rows {
         table<dot_set> elements;
@@ -40,19 +41,26 @@ class set_body : public field {
     std::uint32_t size_ = 0; // number of elements that are shown
     std::unique_ptr<rows> rows_;
 
+    /// In a snapshot, these stand in for the table.
+    frozen_rows const* frozen() const { return has_type_flag() ? &rows_->elements.snapshot.rows() : nullptr; }
+    bool still_has(row_loop const& at) const { return contains_bytes(at.key()); }
+
 protected:
     set_body() = default;
-    set_body(set_body&& other) noexcept
-        : field(static_cast<field&&>(other)), size_(std::exchange(other.size_, 0)), rows_(std::move(other.rows_)) {}
+    set_body(set_body&& other);
+    ~set_body();
 
+    row_loop begin_loop() const;
     bool insert_bytes(bytes_view element);
     bool erase_bytes(bytes_view element);
     std::uint32_t find_shown(bytes_view element) const;
     bool contains_bytes(bytes_view element) const;
     dot said_by_bytes(bytes_view element) const;
-    std::uint32_t row_count() const { return rows_ ? rows_->elements.size() : 0; }
-    bool shown(std::uint32_t at) const { return rows_->elements[at].key.mark() != removed; }
-    bytes_view bytes(std::uint32_t at) const { return rows_->elements[at].key.view(); }
+    std::uint32_t row_count() const { return frozen() ? size_ : rows_ ? rows_->elements.size() : 0; }
+    bool shown(std::uint32_t at) const { return frozen() || rows_->elements[at].key.mark() != removed; }
+    bytes_view bytes(std::uint32_t at) const {
+        return (frozen() ? (*frozen())[at].key : rows_->elements[at].key).view();
+    }
     void clear_all();
 
 public:
@@ -118,60 +126,48 @@ public:
     using argument = std::conditional_t<std::same_as<T, std::string>, std::string_view, T const&>;
 
     set() = default;
-    set(set&&) noexcept = default;
+    set(set&&) = default;
 
     /// Returns true if the element was not in the set. Otherwise the element is inserted again, and so survives erases
     /// that have not seen this insert.
     bool insert(argument x) {
+        check_times(x);
         value_bytes<T> bytes(x);
         if (grows_only && body::contains_bytes(bytes.view())) return false;
         return body::insert_bytes(bytes.view());
     }
     /// Returns true if the element was in the set. With remove_wins, erasing an absent element is a change too: the
     /// erase wins over concurrent inserts.
-    bool erase(argument x)
-        requires(!grows_only)
-    {
-        return body::erase_bytes(value_bytes<T>(x).view());
-    }
+    bool erase(argument x) requires(!grows_only) { return body::erase_bytes(value_bytes<T>(x).view()); }
     /// Erases each element that is in the set.
-    void clear()
-        requires(!grows_only)
-    {
-        body::clear_all();
-    }
+    void clear() requires(!grows_only) { body::clear_all(); }
     void operator[](argument) const = delete; // a set has no [ ]: use insert(x) and contains(x)
     bool contains(argument x) const { return body::contains_bytes(value_bytes<T>(x).view()); }
 
     /// The dot of an insert that keeps x in the set; there may be several. None if x is absent, or was only inserted in
     /// this turn. For callers that need to know the writer.
-    dot said_by(argument x) const
-        requires(std::same_as<body, set_body>)
-    {
+    dot said_by(argument x) const requires(std::same_as<body, set_body>) {
         return body::said_by_bytes(value_bytes<T>(x).view());
     }
 
-    /// The elements, in no order. Valid until the next change; strings are views into the set.
+    /// The elements, in no order. The set may change during a loop (type/row_loop.hpp). Strings are views, which last
+    /// as long as their iterator, and after that until the next change.
     class iterator {
-        set const* of_;
-        std::uint32_t at_;
-        void skip() {
-            while (at_ < of_->row_count() && !of_->shown(at_)) ++at_;
-        }
+        row_loop loop_;
 
     public:
         using value_type = typename set::value_type;
         using difference_type = std::ptrdiff_t;
-        iterator() : of_(nullptr), at_(0) {}
-        iterator(set const& of, std::uint32_t at) : of_(&of), at_(at) { skip(); }
+
+        iterator() = default;
+        explicit iterator(row_loop loop) : loop_(std::move(loop)) {}
         value_type operator*() const {
             value_type x{};
-            value_codec<T>::get(of_->bytes(at_), x);
+            value_codec<T>::get(loop_.key(), x);
             return x;
         }
         iterator& operator++() {
-            ++at_;
-            skip();
+            loop_.next<body>();
             return *this;
         }
         iterator operator++(int) {
@@ -179,15 +175,16 @@ public:
             ++*this;
             return before;
         }
-        bool operator==(iterator const& other) const { return at_ == other.at_; }
+        bool operator==(iterator const& other) const { return loop_ == other.loop_; }
     };
-    iterator begin() const { return {*this, 0}; }
-    iterator end() const { return {*this, body::row_count()}; }
+    iterator begin() const { return iterator(body::begin_loop()); }
+    iterator end() const { return {}; }
 
     static type_ops const& of() {
-        static auto const one = std::same_as<Policy, remove_wins>
-                                    ? make_remove_wins_ops(value_codec<T>::kind, value_type_test::of<T>())
-                                    : make_set_ops(Policy::letter, value_codec<T>::kind, value_type_test::of<T>());
+        static auto const& one =
+            *new auto(std::same_as<Policy, remove_wins>
+                          ? make_remove_wins_ops(value_codec<T>::kind, value_type_test::of<T>())
+                          : make_set_ops(Policy::letter, value_codec<T>::kind, value_type_test::of<T>()));
         return *one;
     }
 };

@@ -45,8 +45,8 @@ public:
     T const& value() const { return value_; }
 
     static type_ops const& of() {
-        static auto const one =
-            make_register_ops(access_of<siblings, T>(value_codec<T>::kind), register_view::siblings);
+        static auto const& one =
+            *new auto(make_register_ops(access_of<siblings, T>(value_codec<T>::kind), register_view::siblings));
         return *one;
     }
 };

@@ -1,5 +1,5 @@
 #include "text.hpp"
-#include "sequence/body.hpp"
+#include "text_body.hpp"
 #include "type/applying.hpp"
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
@@ -53,7 +53,7 @@ bool is_inside(char byte) { return (std::uint8_t(byte) & 0xC0) == 0x80; }
 } // namespace
 
 text::text() = default;
-text::text(text&& other) noexcept = default;
+text::text(text&& other) = default;
 text::~text() = default;
 
 void text::check_utf8(std::string_view what) {
@@ -90,7 +90,8 @@ void text::replace(std::size_t at, std::size_t count, std::string_view what) {
     if (count == npos) count = size() - at;
     if (count == 0 && what.empty()) return;
     touch_sequence();
-    if (!body_) body_ = std::make_unique<body>();
+    if (!body_) body_ = new body;
+    body_->changing();
     // `copy` must be a copy of `what`, because `what` may point into this text, which the lambda changes.
     auto change = [&](char const* copy) {
         if (count) body_->erase(std::uint32_t(at), std::uint32_t(count));
@@ -107,6 +108,7 @@ std::size_t text::size() const { return body_ ? body_->size() : 0; }
 
 std::string text::slice(std::size_t at, std::size_t count) const {
     check_place(at, count);
+    body::reading const locked(body_.get());
     std::string all;
     count = std::min(count, size() - at);
     if (count == size() && body_) all.reserve(body_->units().total().utf8());
@@ -121,10 +123,31 @@ text::piece_range text::pieces(std::size_t at, std::size_t count) const {
     return {*this, at, at + std::min(count, size() - at)};
 }
 
+text::piece_range::piece_range(text const& of, std::size_t at, std::size_t end)
+    : of_(of.body_.get(), at, end), at_(at), end_(end) {}
+
+void text::body::hand_over() {
+    auto& old = loops.hand_over();
+    auto const content = std::make_shared<std::string>();
+    units().read(old.from, old.to - old.from,
+                 [&](char const* from, std::uint32_t bytes) { content->append(from, bytes); });
+    old.kept->values = {*content};
+    old.kept->memory = {content, relocate(old.from, old.to - old.from)};
+}
+
 /// Returns the part of the text that begins at `at` and is contiguous in memory, but at most `most` code points. Sets
 /// `units` to the number of code points returned.
-std::string_view text::piece(std::size_t at, std::size_t most, std::size_t& units) const {
-    auto place = body_->units().before(std::uint32_t(at));
+std::string_view text::piece(sequence::loop const& of, std::size_t at, std::size_t most, std::size_t& units) {
+    if (of.lent->is_old) {
+        auto rest = of.lent->kept->values[0];
+        auto const bytes_of = [&](std::size_t n) {
+            return points::pieces(rest.data(), std::uint32_t(rest.size()), std::uint32_t(n));
+        };
+        rest.remove_prefix(bytes_of(at - of.lent->from));
+        return rest.substr(0, bytes_of(units = most));
+    }
+    body::reading const locked(of.content.get());
+    auto place = static_cast<body const&>(*of.content).units().before(std::uint32_t(at));
     auto& content = place.at->content;
     auto begin = tree::content_before(place);
     auto from = content.data() + begin;
@@ -145,10 +168,12 @@ bool text::is(std::string_view other) const {
 
 std::size_t text::utf8_offset(std::size_t at) const {
     check_place(at, 0);
+    body::reading const locked(body_.get());
     return at ? body_->units().extent_before(std::uint32_t(at)).utf8() : 0;
 }
 std::size_t text::utf16_offset(std::size_t at) const {
     check_place(at, 0);
+    body::reading const locked(body_.get());
     return at ? body_->units().extent_before(std::uint32_t(at)).utf16() : 0;
 }
 std::size_t text::from_utf8(std::size_t offset) const { return position_of(offset, utf8_offset(size()), true); }
@@ -160,6 +185,7 @@ std::size_t text::position_of(std::size_t offset, std::size_t all, bool in_utf8)
                                                                        " in UTF-" + (in_utf8 ? "8" : "16") +
                                                                        ": it ends at " + std::to_string(all));
     if (offset == 0) return 0;
+    body::reading const locked(body_.get());
     return body_->units().position_of(std::uint32_t(offset),
                                       in_utf8 ? tree::measured_in::utf8 : tree::measured_in::utf16);
 }
@@ -171,7 +197,8 @@ class text_ops final : public type_ops {
     static text const& at(void const* v) { return *static_cast<text const*>(v); }
     static text::body& body_of(void* v) {
         auto& body = at(v).body_;
-        if (!body) body = std::make_unique<text::body>();
+        if (!body) body = new text::body;
+        body->changing();
         return *body;
     }
     static void free_if_vacant(void* v) {
@@ -189,7 +216,7 @@ public:
 
     bool flush(void* v, delta_writer& f) const override {
         f.more = false;
-        if (at(v).body_ && at(v).body_->is_undone()) at(v).body_->rollback();
+        if (at(v).body_ && at(v).body_->is_undone()) body_of(v).rollback();
         bool written = at(v).body_ && at(v).body_->flush(f);
         if (f.more) return true;
         free_if_vacant(v);
@@ -198,7 +225,7 @@ public:
     }
     std::size_t weigh(void const* v) const override { return at(v).body_ ? at(v).body_->weigh() : 0; }
     void rollback(void* v) const override {
-        if (at(v).body_) at(v).body_->rollback();
+        if (at(v).body_) body_of(v).rollback();
         free_if_vacant(v);
         at(v).settle();
     }
@@ -232,20 +259,29 @@ public:
         if (other && at(other).body_)
             body_of(v).join(*at(other).body_, j);
         else if (at(v).body_) // the other node may have freed the whole text (sequence/freed.hpp)
-            at(v).body_->join(text::body(), j);
+            body_of(v).join(text::body(), j);
         free_if_vacant(v);
     }
     bool holds_sequence(void const* v) const override { return !at(v).empty(); }
     bool may_forget() const override { return true; }
 
+    void freeze(void const* from, void* to, owner&) const override {
+        if (vacant(from)) return;
+        auto& last = at(from).body_->frozen;
+        if (last) return void(at(to).body_ = static_cast<text::body*>(last.get()));
+        copy_field(*this, from, to);
+        last = at(to).body_;
+    }
     void each_slot(void const* v, slot_set& s) const override {
         if (at(v).body_) at(v).body_->each_slot(s);
     }
     void encode(void const* v, state_writer& s) const override {
+        text::body::reading const locked(at(v).body_.get());
         at(v).body_ ? at(v).body_->encode(s) : text::body().encode(s);
     }
     void decode(void* v, state_reader& l) const override {
         body_of(v).decode(l);
+        if (l.is_copy) at(v).body_->mark_as_copy();
         free_if_vacant(v);
     }
 
@@ -255,7 +291,7 @@ public:
     }
     void apply(applying& a) const override;
     std::size_t heap_bytes(void const* v) const override {
-        return at(v).body_ ? sizeof(text::body) + 8 + at(v).body_->heap_bytes() : 0;
+        return at(v).body_ ? (sizeof(text::body) + 8 + at(v).body_->heap_bytes()) * (at(v).body_->frozen ? 2 : 1) : 0;
     }
 };
 
@@ -301,7 +337,7 @@ void text_ops::apply(applying& a) const {
 }
 
 type_ops const& text::of() {
-    static text_ops const one;
+    static auto const& one = *new text_ops;
     return one;
 }
 

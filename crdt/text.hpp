@@ -18,6 +18,7 @@
 // Errors  out_of_bound for a position that is not there, not_utf8 for bytes that are not valid UTF-8.
 // Source  Weidner and Kleppmann, The Art of the Fugue, 2023 (arXiv 2305.00583).
 #pragma once
+#include "sequence/shared.hpp"
 #include "sequence/version.hpp"
 #include "type/type_ops.hpp"
 #include <memory>
@@ -27,17 +28,12 @@
 
 namespace dunlin {
 
-namespace sequence {
-struct code_points;
-template <class Content> class body;
-} // namespace sequence
-
 class text : public field {
 public:
     static constexpr std::size_t npos = std::string_view::npos; // as a count: up to the end
 
     text();
-    text(text&& other) noexcept;
+    text(text&& other);
     ~text();
 
     /// Replaces the text. A prefix and a suffix that are unchanged are kept, so others can go on typing there.
@@ -63,7 +59,8 @@ public:
     std::string slice(std::size_t at, std::size_t count = npos) const;
 
     /// Returns the text in pieces, without copying it: for (std::string_view piece : note.pieces()). No piece ends
-    /// inside a code point. Valid until the next change.
+    /// inside a code point. A loop sees the text as it was at this call. A piece lasts as long as its range, and after
+    /// that until the next change.
     class piece_range;
     piece_range pieces(std::size_t at = 0, std::size_t count = npos) const;
 
@@ -121,15 +118,15 @@ public:
 private:
     friend class text_ops;
     friend class text_summary;
-    using body = sequence::body<sequence::code_points>;
-    std::unique_ptr<body> body_; // null if the text holds nothing, not even markers of erased characters
+    class body;
+    boost::intrusive_ptr<body> body_; // null if the text holds nothing, not even markers of erased characters
 
     static void check_utf8(std::string_view what);
     void check_place(std::size_t at, std::size_t count) const;
     bool is(std::string_view other) const;
     std::size_t position_of(std::size_t offset, std::size_t all, bool in_utf8) const;
     std::u32string code_points(std::size_t at, std::size_t count) const;
-    std::string_view piece(std::size_t at, std::size_t most, std::size_t& units) const;
+    static std::string_view piece(sequence::loop const& of, std::size_t at, std::size_t most, std::size_t& units);
 };
 static_assert(sizeof(text) == 16);
 
@@ -146,22 +143,24 @@ class text::cursor {
 };
 
 class text::piece_range {
-    text const* of_;
+    sequence::loop of_;
     std::size_t at_, end_;
 
 public:
     class iterator {
-        text const* of_;
+        sequence::loop of_;
         std::size_t at_, end_, units_ = 0;
         std::string_view piece_;
         void read() {
-            if (at_ < end_) piece_ = of_->piece(at_, end_ - at_, units_);
+            if (at_ < end_) piece_ = piece(of_, at_, end_ - at_, units_);
         }
 
     public:
         using value_type = std::string_view;
         using difference_type = std::ptrdiff_t;
-        iterator(text const* of, std::size_t at, std::size_t end) : of_(of), at_(at), end_(end) { read(); }
+        iterator(sequence::loop of, std::size_t at, std::size_t end) : of_(std::move(of)), at_(at), end_(end) {
+            read();
+        }
         std::string_view operator*() const { return piece_; }
         iterator& operator++() {
             at_ += units_;
@@ -171,7 +170,7 @@ public:
         void operator++(int) { ++*this; }
         bool operator==(std::default_sentinel_t) const { return at_ == end_; }
     };
-    piece_range(text const& of, std::size_t at, std::size_t end) : of_(&of), at_(at), end_(end) {}
+    piece_range(text const& of, std::size_t at, std::size_t end);
     iterator begin() const { return {of_, at_, end_}; }
     std::default_sentinel_t end() const { return {}; }
 };

@@ -1,5 +1,5 @@
 #include "text_summary.hpp"
-#include "sequence/body.hpp"
+#include "text_body.hpp"
 #include <map>
 
 namespace dunlin {

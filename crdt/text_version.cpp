@@ -1,6 +1,6 @@
 // Cursors and versions of a text.
-#include "sequence/body.hpp"
 #include "text.hpp"
+#include "text_body.hpp"
 #include "visible.hpp"
 
 namespace dunlin {
@@ -9,6 +9,7 @@ namespace dunlin {
 
 text::cursor text::hold(std::size_t at, keeps neighbour) const {
     check_place(at, 0);
+    body::reading const locked(body_.get());
     bool is_behind = neighbour == keeps::left;
     auto beside = body_ ? body_->hold(std::uint32_t(at), is_behind).beside : sequence::edge;
     auto first = beside == sequence::edge ? dot() : body_->name(beside).first;
@@ -17,6 +18,7 @@ text::cursor text::hold(std::size_t at, keeps neighbour) const {
 
 std::size_t text::position(cursor const& c) const {
     if (!body_) return c.last_ = 0;
+    body::reading const locked(body_.get());
     sequence::unit_id beside{c.author_, c.n_};
     if (beside != sequence::edge) {
         // Reloading the text may renumber its authors. Then is_same is false, and the author is found by c.first_.

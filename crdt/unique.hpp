@@ -17,7 +17,7 @@ namespace dunlin {
 template <class T> class guarded_latest : public latest<T> {
 public:
     guarded_latest() = default;
-    guarded_latest(guarded_latest&&) noexcept = default;
+    guarded_latest(guarded_latest&&) = default;
     guarded_latest(guarded_latest const&) = delete;
     guarded_latest& operator=(guarded_latest&&) = delete;
     guarded_latest& operator=(guarded_latest const&) = delete;
@@ -35,7 +35,7 @@ template <class T> class unique_value : public guarded_latest<T> {
 public:
     using guarded_latest<T>::operator=;
     static field_rules const& rules() {
-        static field_rules const one{.is_unique = true};
+        static auto const& one = *new field_rules{.is_unique = true};
         return one;
     }
 };

@@ -37,12 +37,12 @@ public:
     void reset() { this->reset_to(empty()); }
 
     static type_ops const& of() {
-        static auto const one = [] {
+        static auto const& one = *new auto([] {
             encoder bytes;
             value_codec<T>::put(bytes, empty());
             auto const access = register_body::access_of<with_default, T>(value_codec<T>::kind);
             return make_register_ops(access, register_view::latest, bytes.take());
-        }();
+        }());
         return *one;
     }
 };

@@ -22,7 +22,7 @@ template <class F, rule_text Rules> class field_with_rules : public F {
     using value_in_field = std::conditional_t<has_one_value, value_of_field<F>, std::nullptr_t>;
 
     value_in_field allowed(value_in_field v) const {
-        static auto const description = read_description(field_words::of<field_with_rules>());
+        static auto const& description = *new auto(read_description(field_words::of<field_with_rules>()));
         encoder bytes;
         value_codec<value_in_field>::put(bytes, v);
         check_assigned(*this, *description, bytes.view());
@@ -31,7 +31,7 @@ template <class F, rule_text Rules> class field_with_rules : public F {
 
 public:
     field_with_rules() = default;
-    field_with_rules(field_with_rules&&) noexcept = default;
+    field_with_rules(field_with_rules&&) = default;
     field_with_rules(field_with_rules const&) = delete;
     field_with_rules& operator=(field_with_rules&&) = delete;
     ~field_with_rules() = default;

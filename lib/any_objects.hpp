@@ -15,6 +15,10 @@
 //          read_only, with too_few_rights (a bounded counter), and with the errors of any other change.
 //          subject_of(error) in net/explain.hpp returns the message as readable text.
 #pragma once
+#pragma push_macro("slots") // Qt defines these two
+#pragma push_macro("emit")
+#undef slots
+#undef emit
 #include "../crdt/type/operation.hpp"
 #include "key_query.hpp"
 #include "node.hpp"
@@ -164,3 +168,6 @@ public:
 };
 
 } // namespace dunlin
+
+#pragma pop_macro("emit")
+#pragma pop_macro("slots")

@@ -10,6 +10,10 @@
 // implemented in subfolders: node.hpp in node/node_body.hpp, space.hpp in space/space_body.hpp, query.hpp in
 // index/indexes.hpp.
 #pragma once
+#pragma push_macro("slots") // Qt defines these two
+#pragma push_macro("emit")
+#undef slots
+#undef emit
 #include "../crdt/bounded_counter.hpp"
 #include "../crdt/changed_from.hpp"
 #include "../crdt/counter.hpp"
@@ -30,12 +34,14 @@
 #include "../crdt/reference.hpp"
 #include "../crdt/set.hpp"
 #include "../crdt/siblings.hpp"
+#include "../crdt/stored_as.hpp"
 #include "../crdt/text.hpp"
 #include "../crdt/with_default.hpp"
 #include "../crdt/with_rules.hpp"
 #include "node.hpp"
 #include "query.hpp"
 #include "rules.hpp"
+#include "threaded_node.hpp"
 #include "type_check.hpp"
 
 // These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.
@@ -46,3 +52,6 @@
 #include <boost/smart_ptr/intrusive_ref_counter.hpp>
 #include <boost/unordered/unordered_map.hpp>
 #include <set>
+
+#pragma pop_macro("emit")
+#pragma pop_macro("slots")

@@ -172,14 +172,6 @@ static awaitable<std::vector<dynamic_ref>> with_form(dynamic_type type, awaitabl
     co_return with_form(type, std::move(objects));
 }
 
-static awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading) {
-    auto objects = co_await std::move(loading);
-    std::erase_if(objects, [&](pinned const& one) {
-        return !one.is_frozen() || (!plan.shape.fields.empty() && !is_selected(object_in(one), plan.shape, plan.range));
-    });
-    co_return objects;
-}
-
 awaitable<std::vector<dynamic_ref>> dynamic_query::load(std::vector<std::string> keys) const {
     return with_form(type_, only_selected(plan_, rules::load(in_, type_, std::move(keys))));
 }

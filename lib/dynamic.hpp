@@ -7,6 +7,10 @@
 // Each call behaves like that of the same name in space.hpp or query.hpp.
 // Threads  Use it on the executor of the space.
 #pragma once
+#pragma push_macro("slots") // Qt defines these two
+#pragma push_macro("emit")
+#undef slots
+#undef emit
 #include "dynamic_field.hpp"
 #include "query.hpp"
 
@@ -174,3 +178,6 @@ private:
 };
 
 } // namespace dunlin
+
+#pragma pop_macro("emit")
+#pragma pop_macro("slots")

@@ -108,7 +108,8 @@ void throw_not_found(std::string const& type, std::string const& key) {
 }
 
 void throw_empty(char const* handle) {
-    throw_bad_call(std::string("this ") + handle + " is empty: it was never set, or it was moved from");
+    throw_bad_call(std::string("this ") + handle +
+                   " is empty: nothing was found, it was never set, or it was moved from");
 }
 
 } // namespace dunlin

@@ -7,6 +7,10 @@
 //
 // Names of spaces and peers come from users. In labels they are escaped, or shown in base64 if they are not UTF-8.
 #pragma once
+#pragma push_macro("slots") // Qt defines these two
+#pragma push_macro("emit")
+#undef slots
+#undef emit
 #include "../crdt/bytes/boost_version.hpp"
 #include "stats.hpp"
 
@@ -25,3 +29,6 @@ probe_answer live_answer(readiness r);
 probe_answer ready_answer(readiness r);
 
 } // namespace dunlin
+
+#pragma pop_macro("emit")
+#pragma pop_macro("slots")

@@ -6,7 +6,7 @@
 // A node runs on the executor that it is given. Only one thread at a time may run there: use a strand, or an io_context
 // that one thread runs. dunlin itself starts one thread for SQLite, and short-lived ones to look up host names.
 // `stop()` saves everything and closes the links and the file. Destroying a node without stop() is like a crash:
-// changes that were not saved yet are lost.
+// changes that were not saved yet are lost, and a line on standard error says so.
 // Errors  Each call reports its own errors. Problems that do not belong to any call are reported to on_alarm.
 #pragma once
 #include "../crdt/causal/writer.hpp"
@@ -185,19 +185,31 @@ public:
         return main_.open_many<T>(std::move(keys));
     }
     template <class T> ref<T> local(std::string_view key) const { return main_.local<T>(key); }
-    template <class T> ref<T> open_now(std::string const& key) const { return main_.open_now<T>(key); }
+    template <class T> ref<T> open_now(object_key const& key) const { return main_.open_now<T>(key); }
     template <class T, class... A> auto create(A&&... a) const { return main_.create<T>(std::forward<A>(a)...); }
-    template <class T, class F> ref<T> create_now(std::string const& key, F fill) const {
+    template <class T, class F> ref<T> create_now(object_key const& key, F fill) const {
         return main_.create_now<T>(key, std::move(fill));
     }
-    template <class T, class F> auto update(ref<T> const& object, F f) const {
-        return main_.update(object, std::move(f));
+    template <class T, class F, class... A> auto update(ref<T> const& object, F f, A&&... token) const {
+        return main_.update(object, std::move(f), std::forward<A>(token)...);
     }
-    template <class T> auto get(std::string key) const { return main_.get<T>(std::move(key)); }
-    template <class T, class M> auto get(M T::*member, typename M::value_type value) const {
-        return main_.get(member, std::move(value));
+    template <class T, class... A> auto get(object_key key, A&&... token) const {
+        return main_.get<T>(std::move(key), std::forward<A>(token)...);
     }
-    template <class T> auto load(std::vector<std::string> keys) const { return main_.load<T>(std::move(keys)); }
+    template <class T = void, class M, class B, class... A>
+    auto get(M B::*member, typename M::value_type value, A&&... token) const {
+        return main_.get<T>(member, std::move(value), std::forward<A>(token)...);
+    }
+    template <class T, class... A> auto find(object_key key, A&&... token) const {
+        return main_.find<T>(std::move(key), std::forward<A>(token)...);
+    }
+    template <class T = void, class M, class B, class... A>
+    auto find(M B::*member, typename M::value_type value, A&&... token) const {
+        return main_.find<T>(member, std::move(value), std::forward<A>(token)...);
+    }
+    template <class T, class... A> auto load(std::vector<std::string> keys, A&&... token) const {
+        return main_.load<T>(std::move(keys), std::forward<A>(token)...);
+    }
     template <class T, class... A> auto list(A&&... a) const { return main_.list<T>(std::forward<A>(a)...); }
     template <class T> objects_of<T> all() const;
     template <class T, class... A> auto count(A&&... a) const { return main_.count<T>(std::forward<A>(a)...); }

@@ -1,6 +1,7 @@
 #include "pinned.hpp"
 #include "../crdt/erase_wins.hpp"
 #include "../crdt/json/json_text.hpp"
+#include "../crdt/type/copies.hpp"
 #include "../crdt/type/description.hpp"
 #include "call/any_waiter.hpp"
 #include "space/core/object/snapshots.hpp"
@@ -37,10 +38,22 @@ void copy_fields(struct_ops const& type, void const* from, void* to) {
 }
 
 pinned::pinned(pinned const& other) : space_(other.space_), object_(other.object_), tie_(other.tie_) {
-    if (object_) space_ ? space_->objects().pin(*object_) : void(++object_->pins);
+    if (object_) space_ ? space_->objects().pin(*object_) : pin_snapshot(*object_);
 }
 pinned::~pinned() {
     if (object_) space_ ? space_->unpin(*object_) : unpin_snapshot(*object_);
+}
+
+void pinned::linger() const {
+    static thread_local bool has_ended = false; // destructors of static variables run later
+    struct ring {
+        std::array<pinned, 4> last;
+        std::size_t next = 0;
+        ~ring() { has_ended = true; }
+    };
+    if (has_ended) return;
+    static thread_local ring kept;
+    kept.last[kept.next++ % kept.last.size()] = *this;
 }
 
 std::string const& pinned::key() const { return held().key; }
@@ -113,7 +126,7 @@ pinned pinned::frozen() const {
     o.prepare();
     if (o.in_turn) space_->seal();
     if (!exists()) throw_not_found(o.type->name, o.key);
-    return {nullptr, read_snapshot(*o.made_by, o.key, snapshot_bytes(o), o.now_ms())};
+    return {nullptr, take_snapshot(o)};
 }
 
 bool pinned::synced() const { return is_frozen() || not_empty(space_, "ref")->synced(); }

@@ -55,6 +55,7 @@ public:
     std::string json() const;
     /// A snapshot: a copy that does not follow the object, and refuses changes. It lacks ephemeral values. Throws
     /// not_found if the object does not exist. Inside an atomic, it throws bad_call if that has changed the object.
+    /// Any thread may copy, read and destroy it.
     pinned frozen() const;
     bool is_empty() const { return !object_; }
     bool is_frozen() const { return object_ && !space_; }
@@ -68,6 +69,9 @@ public:
 protected:
     /// Throws bad_call if this ref is empty.
     object& held() const { return *not_empty(object_, "ref"); }
+    /// In `for (x : snapshot()->field)`, C++20 destroys the snapshot before the loop begins. So each thread keeps the
+    /// last few that it has used in that way. Once the loop has begun, its iterator keeps the elements.
+    void linger() const;
     /// Throws bad_call also for a snapshot.
     std::shared_ptr<space_body> const& own_space() const;
     /// The user's struct. If the object has expired, it is emptied first. `has_expiry`: the struct holds an expiry.

@@ -114,6 +114,20 @@ bool query_body::selects(object const& o) const {
     return is_selected(o, index_ ? indexes::shape_of(*index_) : plan_.shape, range());
 }
 
+awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading) {
+    auto objects = co_await std::move(loading);
+    std::erase_if(objects, [&](pinned const& one) {
+        return !one.is_frozen() || (!plan.shape.fields.empty() && !is_selected(object_in(one), plan.shape, plan.range));
+    });
+    co_return objects;
+}
+
+awaitable<std::vector<pinned>> query_body::load(std::vector<std::string> keys) const {
+    auto wanted = plan_;
+    if (index_) wanted.shape = indexes::shape_of(*index_);
+    return only_selected(std::move(wanted), rules::load(scope_, *type_, std::move(keys)));
+}
+
 std::optional<index_page> query_body::local() const {
     return index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
 }

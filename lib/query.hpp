@@ -145,6 +145,7 @@ public:
     query_body(query_scope in, struct_ops const& type, query_plan plan);
     query_body(query_scope in, struct_ops const& type, indexed_fields const& fields)
         : query_body(std::move(in), type, query_plan{{fields}}) {}
+    query_scope const& scope() const { return scope_; }
     query_plan& plan() { return plan_; }
     query_plan const& plan() const { return plan_; }
     index_range& range() { return plan_.range; }
@@ -163,6 +164,8 @@ public:
     /// True if the object meets the conditions now.
     bool selects(object const& o) const;
     sharding::index_name name() const;
+    /// Snapshots of those objects with these keys that still meet the conditions.
+    awaitable<std::vector<pinned>> load(std::vector<std::string> keys) const;
     /// Without fields, it iterates over all objects.
     std::shared_ptr<iteration_place> begin_iteration() const;
     call_start<opened_objects> next_objects(std::shared_ptr<iteration_place> const& place) const;
@@ -172,6 +175,15 @@ private:
     /// With `last`, it waits for other rows.
     void read(std::shared_ptr<index_page> last, page_handler handler) const;
     void read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const;
+};
+
+/// Leaves out the snapshots that are empty, or do not meet the conditions.
+awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading);
+
+/// Snapshots of the objects of one page. It lacks those that were erased or have left the selection meanwhile.
+template <class T, class V> struct snapshot_page : std::vector<ref<T>> {
+    /// They have the total, and the last row for after().
+    ranking<V> rows;
 };
 
 /// Some objects of an iteration, in its order.
@@ -216,6 +228,17 @@ public:
 
 template <class T, class F> class query {
     query_body what_;
+    using page_of_objects = snapshot_page<T, typename query_value<F>::type>;
+    static awaitable<page_of_objects> read_page(query of) {
+        page_of_objects page;
+        page.rows = co_await of.read();
+        std::vector<std::string> keys;
+        for (auto const& row : page.rows) keys.push_back(row.key);
+        auto objects = co_await of.what_.load(std::move(keys));
+        for (auto& one : objects) page.emplace_back(std::move(one));
+        co_return page;
+    }
+
     template <class Set> query with(Set set) const {
         auto other = *this;
         set(other.what_);
@@ -274,7 +297,7 @@ public:
     /// the object is not among them, or if the answer would not be exact: see local() and ranking::is_exact().
     std::optional<std::size_t> rank(std::string_view key) const { return what_.rank(key); }
     /// Like rank(), but for an index of any size.
-    template <class Token = default_token> auto read_rank(std::string key, Token&& token = Token()) const {
+    template <class Token = default_token> auto read_rank(object_key key, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::optional<std::size_t>)>(std::forward<Token>(token),
                                                                                      what_.ranking_of(std::move(key)));
     }
@@ -282,13 +305,20 @@ public:
     template <class Token = default_token> auto count(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), what_.counting());
     }
-    /// The objects of all rows, or of as many as limit() says. Throws bad_call in a sharded space: use with_json().
+    /// The objects of all rows, or of as many as limit() says. Throws bad_call in a sharded space: use page().
     object_cursor<T> objects() const { return object_cursor<T>(what_); }
     /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
     /// started, and waits for the first synchronisation, as open() does.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what_.reading());
     }
+    ///@{
+    /// Like read(), but returns an snapshot_page. It also works in a sharded space.
+    awaitable<page_of_objects> page() const { return read_page(*this); }
+    template <class Token> auto page(Token&& token) const {
+        return with_token(what_.scope().executor(), page(), std::forward<Token>(token));
+    }
+    ///@}
     /// Reports the rows now, and again whenever they have changed.
     query_watch<value_type> watch() const { return query_watch<value_type>(what_); }
 };
@@ -363,10 +393,11 @@ template <class T, bool Scans = false> class object_group {
         add(other.conditions_);
         return {query_body(scope_, struct_of<T>(), other.conditions_.plan()), other};
     }
-    template <class M> auto bounded(M T::*member, comparison_with how, value_in<M> const& v) const {
+    template <class M, class B> auto bounded(M B::*member, comparison_with how, value_in<M> const& v) const {
         static_assert(!is_set_field<field_in<M>>, "a set has no order: select it with where() or where_any()");
-        return narrowed<field_in<M>>(
-            [&](conditions& all) { all.add_bound(indexed_field_of(member), how, index_bytes_of<field_in<M>>(v)); });
+        return narrowed<field_in<M>>([&](conditions& all) {
+            all.add_bound(indexed_field_of<T, M>(member), how, index_bytes_of<field_in<M>>(v));
+        });
     }
 
 protected:
@@ -380,54 +411,65 @@ public:
 
     ///@{
     /// These objects in the order of an indexed field.
-    template <queried_field<Scans> M> query<T, field_in<M>> order_by(M T::*member, order by = ascending) const {
+    template <queried_field<Scans> M, base_of<T> B>
+    query<T, field_in<M>> order_by(M B::*member, order by = ascending) const {
         static_assert(!is_set_field<field_in<M>>, "a set gives no order: use it in where() or count_by()");
-        auto plan = conditions_.plan_order(indexed_field_of(member), by == descending);
+        auto plan = conditions_.plan_order(indexed_field_of<T, M>(member), by == descending);
         return query<T, field_in<M>>(query_body(scope_, struct_of<T>(), std::move(plan)));
     }
-    template <class M> void order_by(M T::*, order = ascending) const {
+    template <class M, class B> void order_by(M B::*, order = ascending) const requires(!queried_field<M, Scans>) {
         static_assert(!std::is_same_v<M, M>, "order_by needs an indexed field: declare it as dunlin::indexed<...>; its "
                                              "bytes stay as they are. Or read all objects with scan()");
     }
     ///@}
     ///@{
-    /// Those of them whose indexed field has this value. A set must have it as an element.
-    template <queried_field<Scans> M>
-    selection<T, field_in<M>, Scans> where(M T::*member, value_in<M> const& value) const {
-        return narrowed<field_in<M>>(
-            [&](conditions& all) { all.add_equal(indexed_field_of(member), index_bytes_of<field_in<M>>(value)); });
+    /// Those of them whose indexed field has this value. A set must have it as an element. A reference takes a ref too.
+    template <queried_field<Scans> M, base_of<T> B>
+    selection<T, field_in<M>, Scans> where(M B::*member, value_in<M> const& value) const {
+        return narrowed<field_in<M>>([&](conditions& all) {
+            all.add_equal(indexed_field_of<T, M>(member), index_bytes_of<field_in<M>>(value));
+        });
     }
-    template <class M, class V> void where(M T::*, V const&) const requires(!queried_field<M, Scans>) {
+    template <queried_field<Scans> M, base_of<T> B>
+    auto where(M B::*member, ref<typename M::target> const& object) const {
+        return where(member, value_in<M>(object.key()));
+    }
+    template <queried_field<Scans> M, base_of<T> B, std::same_as<std::string_view> V>
+    auto where(M B::*member, V text) const {
+        return where(member, value_in<M>(text));
+    }
+    template <class M, class V, class B> void where(M B::*, V const&) const requires(!queried_field<M, Scans>) {
         static_assert(!std::is_same_v<M, M>, "where needs an indexed field: declare it as dunlin::indexed<...>; its "
                                              "bytes stay as they are. Or read all objects with scan()");
     }
     ///@}
     /// Those that have one of up to 10,000 values.
-    template <queried_field<Scans> M, class Values = std::initializer_list<value_in<M>>>
-    selection<T, no_field, Scans> where_any(M T::*member, Values const& values) const {
+    template <queried_field<Scans> M, class Values = std::initializer_list<value_in<M>>, base_of<T> B>
+    selection<T, no_field, Scans> where_any(M B::*member, Values const& values) const {
         std::vector<std::string> bytes;
         for (auto const& one : values) bytes.push_back(index_bytes_of<field_in<M>>(value_in<M>(one)));
-        return narrowed<no_field>([&](conditions& all) { all.add_one_of(indexed_field_of(member), std::move(bytes)); });
+        return narrowed<no_field>(
+            [&](conditions& all) { all.add_one_of(indexed_field_of<T, M>(member), std::move(bytes)); });
     }
     ///@{
     /// Those whose value is within this bound. An optional without a value is within none.
-    template <queried_field<Scans> M> auto where_at_least(M T::*member, value_in<M> const& v) const {
+    template <queried_field<Scans> M, base_of<T> B> auto where_at_least(M B::*member, value_in<M> const& v) const {
         return bounded(member, comparison_with::at_least, v);
     }
-    template <queried_field<Scans> M> auto where_above(M T::*member, value_in<M> const& v) const {
+    template <queried_field<Scans> M, base_of<T> B> auto where_above(M B::*member, value_in<M> const& v) const {
         return bounded(member, comparison_with::above, v);
     }
-    template <queried_field<Scans> M> auto where_at_most(M T::*member, value_in<M> const& v) const {
+    template <queried_field<Scans> M, base_of<T> B> auto where_at_most(M B::*member, value_in<M> const& v) const {
         return bounded(member, comparison_with::at_most, v);
     }
-    template <queried_field<Scans> M> auto where_below(M T::*member, value_in<M> const& v) const {
+    template <queried_field<Scans> M, base_of<T> B> auto where_below(M B::*member, value_in<M> const& v) const {
         return bounded(member, comparison_with::below, v);
     }
     ///@}
     /// How many of these objects have each value, or each element.
-    template <queried_field<Scans> M> count_query<value_in<M>> count_by(M T::*member) const {
+    template <queried_field<Scans> M, base_of<T> B> count_query<value_in<M>> count_by(M B::*member) const {
         return count_query<value_in<M>>(
-            query_body(scope_, struct_of<T>(), conditions_.plan_counts(indexed_field_of(member))));
+            query_body(scope_, struct_of<T>(), conditions_.plan_counts(indexed_field_of<T, M>(member))));
     }
 };
 

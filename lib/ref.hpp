@@ -3,9 +3,9 @@
 // A ref pins its object: the object stays in memory while the ref exists. key<T> names an object without pinning it.
 // After erase() a ref shows an empty object. The next write through it creates the object again, unless an erase wins.
 // For a ref from get() or create(), see pinned::tied().
-// A ref may outlive its node, but you must not write through it then.
+// A ref may outlive its node and its event loop, but you must not write through it then.
 // Errors   Every use of an empty ref throws bad_call. Test a ref that comes from local() with `if`.
-// Threads  Use a ref on the executor of its space.
+// Threads  Use a ref on the executor of its space. A snapshot may be used anywhere.
 #pragma once
 #include "pinned.hpp"
 #include "watch.hpp"
@@ -30,9 +30,16 @@ public:
     explicit operator bool() const { return object_; }
     /// The user's struct. If the object has expired (crdt/expiry.hpp), the struct is empty, and the first change
     /// creates the object again.
-    T* operator->() const { return static_cast<T*>(user_struct(holds<expiry, T>())); }
-    /// The same as operator->.
-    T& operator*() const { return *operator->(); }
+    T* operator->() const& { return static_cast<T*>(user_struct(holds<expiry, T>())); }
+    ///@{
+    /// The same. A temporary snapshot lasts until a loop over one of its fields has begun.
+    T* operator->() && {
+        if (is_frozen()) linger();
+        return operator->();
+    }
+    T& operator*() const& { return *operator->(); }
+    T& operator*() && { return *std::move(*this).operator->(); }
+    ///@}
     /// These functions do not depend on T. They are described in pinned.hpp.
     using pinned::erase, pinned::exists, pinned::json, pinned::key, pinned::stranded, pinned::synced;
     using pinned::life;

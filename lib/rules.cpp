@@ -48,4 +48,13 @@ awaitable<bool> erase(query_scope in, struct_ops const& type, std::string key, w
     co_return done.existed;
 }
 
+awaitable<pinned> unless_missing(awaitable<pinned> getting) {
+    try {
+        co_return co_await std::move(getting);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != node_errc::not_found) throw;
+    }
+    co_return pinned();
+}
+
 } // namespace dunlin::rules

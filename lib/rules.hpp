@@ -90,11 +90,14 @@ template <class T> awaitable<ref<T>> as_ref(awaitable<pinned> finding) {
     co_return ref<T>(std::move(object));
 }
 
-template <class T, class M> awaitable<ref<T>> get_by(query_scope in, M T::*member, typename M::value_type const& v) {
+/// Turns not_found into an empty object.
+awaitable<pinned> unless_missing(awaitable<pinned> getting);
+
+template <class T, class M> awaitable<pinned> get_by(query_scope in, M T::*member, typename M::value_type const& v) {
     encoder bytes;
     value_codec<typename M::value_type>::put(bytes, v);
     auto const& field = struct_of<T>().at_offset(indexed_field_of(member).offset);
-    return as_ref<T>(get(std::move(in), struct_of<T>(), field.name, bytes.take()));
+    return get(std::move(in), struct_of<T>(), field.name, bytes.take());
 }
 
 } // namespace rules
@@ -102,11 +105,11 @@ template <class T, class M> awaitable<ref<T>> get_by(query_scope in, M T::*membe
 template <class T, class F> awaitable<ref<T>> space::create(F fill) const {
     return rules::as_ref<T>(rules::create(*this, struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
 }
-template <class T, class F> awaitable<ref<T>> space::create(std::string key, F fill) const {
+template <class T, class F> awaitable<ref<T>> space::create(object_key key, F fill) const {
     if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
     return rules::as_ref<T>(rules::create(*this, struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
 }
-template <class T, class F> ref<T> space::create_now(std::string const& key, F fill) const {
+template <class T, class F> ref<T> space::create_now(object_key const& key, F fill) const {
     return ref<T>(rules::create_now(*this, struct_of<T>(), key, rules::filler_of<T>(std::move(fill))));
 }
 template <class T, class F> awaitable<receipt> space::update(ref<T> const& object, F change) const {
@@ -114,11 +117,19 @@ template <class T, class F> awaitable<receipt> space::update(ref<T> const& objec
     return rules::update_for_receipt(*this, struct_of<T>(), object.key(), rules::filler_of<T>(std::move(change)),
                                      {.life = object.life()});
 }
-template <class T> awaitable<ref<T>> space::get(std::string key) const {
+template <class T> awaitable<ref<T>> space::get(object_key key) const {
     return rules::as_ref<T>(rules::get(*this, struct_of<T>(), std::move(key)));
 }
-template <class T, class M> awaitable<ref<T>> space::get(M T::*member, typename M::value_type value) const {
-    return rules::get_by(*this, member, value);
+template <class T, class M, class B>
+awaitable<ref<named_or<T, B>>> space::get(M B::*member, typename M::value_type value) const {
+    return rules::as_ref<named_or<T, B>>(rules::get_by<named_or<T, B>, M>(*this, member, value));
+}
+template <class T, class M, class B>
+awaitable<ref<named_or<T, B>>> space::find(M B::*member, typename M::value_type value) const {
+    return rules::as_ref<named_or<T, B>>(rules::unless_missing(rules::get_by<named_or<T, B>, M>(*this, member, value)));
+}
+template <class T> awaitable<ref<T>> space::find(object_key key) const {
+    return rules::as_ref<T>(rules::unless_missing(rules::get(*this, struct_of<T>(), std::move(key))));
 }
 template <class T> awaitable<std::vector<ref<T>>> space::load(std::vector<std::string> keys) const {
     return as_refs<T>(rules::load(*this, struct_of<T>(), std::move(keys)));
@@ -127,7 +138,7 @@ template <class T> awaitable<std::vector<ref<T>>> space::load(std::vector<std::s
 template <class T, class F> awaitable<ref<T>> sharded::create(F fill) const {
     return rules::as_ref<T>(rules::create(scope(), struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
 }
-template <class T, class F> awaitable<ref<T>> sharded::create(std::string key, F fill) const {
+template <class T, class F> awaitable<ref<T>> sharded::create(object_key key, F fill) const {
     if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
     return rules::as_ref<T>(
         rules::create(scope(), struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
@@ -139,11 +150,20 @@ template <class T, class F> awaitable<ref<T>> sharded::update(ref<T> const& obje
 template <class T> awaitable<bool> sharded::erase(ref<T> const& object) const {
     return rules::erase(scope(), struct_of<T>(), object.key(), {.life = object.life()});
 }
-template <class T> awaitable<ref<T>> sharded::get(std::string key) const {
+template <class T> awaitable<ref<T>> sharded::get(object_key key) const {
     return rules::as_ref<T>(rules::get(scope(), struct_of<T>(), std::move(key)));
 }
-template <class T, class M> awaitable<ref<T>> sharded::get(M T::*member, typename M::value_type value) const {
-    return rules::get_by(scope(), member, value);
+template <class T, class M, class B>
+awaitable<ref<named_or<T, B>>> sharded::get(M B::*member, typename M::value_type value) const {
+    return rules::as_ref<named_or<T, B>>(rules::get_by<named_or<T, B>, M>(scope(), member, value));
+}
+template <class T, class M, class B>
+awaitable<ref<named_or<T, B>>> sharded::find(M B::*member, typename M::value_type value) const {
+    return rules::as_ref<named_or<T, B>>(
+        rules::unless_missing(rules::get_by<named_or<T, B>, M>(scope(), member, value)));
+}
+template <class T> awaitable<ref<T>> sharded::find(object_key key) const {
+    return rules::as_ref<T>(rules::unless_missing(rules::get(scope(), struct_of<T>(), std::move(key))));
 }
 template <class T> awaitable<std::vector<ref<T>>> sharded::load(std::vector<std::string> keys) const {
     return as_refs<T>(rules::load(scope(), struct_of<T>(), std::move(keys)));

@@ -42,6 +42,7 @@ awaitable<std::string> call(address in, std::uint32_t shard, std::string functio
 template <class... T> std::string encoded(T const&... values) {
     encoder all;
     [[maybe_unused]] auto const add = [&]<class V>(V const& v) {
+        check_times(v);
         encoder one;
         value_codec<checked<V>>::put(one, v);
         all.u8(std::uint8_t(value_codec<V>::kind));
@@ -73,9 +74,10 @@ public:
     /// sharded::function() calls this.
     shard_function(sharding::address in, std::string name) : in_(std::move(in)), name_(std::move(name)) {}
 
-    awaitable<Result> operator()(std::string key, Arguments... arguments) const {
+    awaitable<Result> operator()(object_key key, Arguments... arguments) const {
         auto const shard = sharding::shard_of(in_, key);
-        return result_of(sharding::call(in_, shard, name_, sharding::encoded(key, arguments...), deadline_));
+        return result_of(sharding::call(in_, shard, name_,
+                                        sharding::encoded<std::string, Arguments...>(key, arguments...), deadline_));
     }
     /// The same function with another deadline than 10 s, up to a day. At the deadline, the function is cancelled.
     shard_function within(time_span<std::chrono::nanoseconds> deadline) const {
@@ -136,25 +138,65 @@ public:
     /// no ref there for ten minutes. Fails with no_holder.
     awaitable<space> shard_of(std::string_view key) const { return visit(in_, sharding::shard_of(in_, key)); }
     /// Opens an object of shard_of(key).
-    template <class T> awaitable<ref<T>> open(std::string key) const {
+    template <class T> awaitable<ref<T>> open(object_key key) const {
         auto shard = shard_of(key);
         return open_in<T>(std::move(shard), std::move(key));
     }
     ///@{
     /// Like those of a space (rules.hpp). They return snapshots from a holder. Await them on the node's executor.
-    template <class T> awaitable<ref<T>> get(std::string key) const;
-    template <class T, class M> awaitable<ref<T>> get(M T::*member, typename M::value_type value) const;
+    template <class T> awaitable<ref<T>> get(object_key key) const;
+    template <class T = void, class M, class B>
+    awaitable<ref<named_or<T, B>>> get(M B::*member, typename M::value_type value) const;
     template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
     ///@}
     ///@{
     /// Like those of a space. The function runs here, on a copy, and its changes travel to a holder. If the object has
     /// changed meanwhile, the function runs again. They return a snapshot when the holder has saved the change.
     template <class T, class F> awaitable<ref<T>> create(F fill) const;
-    template <class T, class F> awaitable<ref<T>> create(std::string key, F fill) const;
+    template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const;
     template <class T, class F> awaitable<ref<T>> update(ref<T> const& object, F change) const;
     ///@}
     /// Erases the object of a snapshot. Returns false if it was gone already.
     template <class T> awaitable<bool> erase(ref<T> const& object) const;
+    ///@{
+    /// Like get(), but a missing object gives an empty ref.
+    template <class T> awaitable<ref<T>> find(object_key key) const;
+    template <class T = void, class M, class B>
+    awaitable<ref<named_or<T, B>>> find(M B::*member, typename M::value_type value) const;
+    ///@}
+    ///@{
+    /// The calls of the rules with a completion token.
+    template <class T, class F, class Token>
+    requires(!std::convertible_to<F, object_key>) auto create(F fill, Token&& token) const {
+        return with_token(in_.executor, create<T>(std::move(fill)), std::forward<Token>(token));
+    }
+    template <class T, class F, class Token> auto create(object_key key, F fill, Token&& token) const {
+        return with_token(in_.executor, create<T>(std::move(key), std::move(fill)), std::forward<Token>(token));
+    }
+    template <class T, class F, class Token> auto update(ref<T> const& object, F change, Token&& token) const {
+        return with_token(in_.executor, update(object, std::move(change)), std::forward<Token>(token));
+    }
+    template <class T, class Token> auto get(object_key key, Token&& token) const {
+        return with_token(in_.executor, get<T>(std::move(key)), std::forward<Token>(token));
+    }
+    template <class T = void, class M, class B, class Token>
+    auto get(M B::*member, typename M::value_type value, Token&& token) const {
+        return with_token(in_.executor, get<T>(member, std::move(value)), std::forward<Token>(token));
+    }
+    template <class T, class Token> auto find(object_key key, Token&& token) const {
+        return with_token(in_.executor, find<T>(std::move(key)), std::forward<Token>(token));
+    }
+    template <class T = void, class M, class B, class Token>
+    auto find(M B::*member, typename M::value_type value, Token&& token) const {
+        return with_token(in_.executor, find<T>(member, std::move(value)), std::forward<Token>(token));
+    }
+    template <class T, class Token> auto load(std::vector<std::string> keys, Token&& token) const {
+        return with_token(in_.executor, load<T>(std::move(keys)), std::forward<Token>(token));
+    }
+    template <class T, class Token> auto erase(ref<T> const& object, Token&& token) const {
+        return with_token(in_.executor, erase(object), std::forward<Token>(token));
+    }
+    ///@}
     /// The nodes that take calls for the key, the best first. It is empty until this node has heard from the cluster.
     std::vector<node_id> holders(std::string_view key) const;
 

@@ -5,7 +5,9 @@
 #pragma once
 #include "../net/system/seams.hpp"
 #include "call/prompt_call.hpp"
+#include "call/with_token.hpp"
 #include "drop_options.hpp"
+#include "object_key.hpp"
 #include "ref.hpp"
 #include "rights_wait.hpp"
 
@@ -49,13 +51,13 @@ public:
     /// with the cluster, but at most for options.sync_deadline. Then loads the object if it is not in memory. Writes
     /// nothing. If there is nothing to wait for, a coroutine usually goes on at once, in the same turn.
     template <class T, class Token = default_token>
-    requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>) auto open(std::string key,
+    requires(!std::is_convertible_v<Token, std::chrono::nanoseconds>) auto open(object_key key,
                                                                                 Token&& token = Token()) const {
         return open<T>(std::move(key), std::chrono::nanoseconds::min(), std::forward<Token>(token));
     }
     /// Like open() above, but waits for the cluster at most for `deadline`.
     template <class T, class Token = default_token>
-    auto open(std::string key, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
+    auto open(object_key key, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
         return wait_unless_ready<ref<T>>(std::forward<Token>(token),
                                          opening(*this, struct_of<T>(), std::move(key), deadline));
     }
@@ -72,7 +74,7 @@ public:
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
     /// The object, also inside an atomic. If it is not in memory, this blocks the executor while the file is read. It
     /// does not start the node, and does not wait for the cluster.
-    template <class T> ref<T> open_now(std::string const& key) const { return ref<T>(load_now(struct_of<T>(), key)); }
+    template <class T> ref<T> open_now(object_key const& key) const { return ref<T>(load_now(struct_of<T>(), key)); }
 
     // ---- objects that exist, or do not (rules.hpp). Await these on the executor of the space. With g++ 12, a lambda
     // that is written into the call must capture by reference
@@ -82,19 +84,58 @@ public:
     /// a unique value is in use, and not_found if the target of a cascade is missing. `fill` runs again only if
     /// an object that it has changed gets another change while the call waits (docs/rules.md).
     template <class T, class F> awaitable<ref<T>> create(F fill) const;
-    template <class T, class F> awaitable<ref<T>> create(std::string key, F fill) const;
+    template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const;
     ///@}
     /// The same inside an atomic, for a type without unique fields and cascades. An empty key becomes a UUID.
-    template <class T, class F> ref<T> create_now(std::string const& key, F fill) const;
-    /// Changes an object that exists, in the same way.
+    template <class T, class F> ref<T> create_now(object_key const& key, F fill) const;
+    /// Changes an object that exists, in the same way. If a function of these calls returns false, nothing is changed,
+    /// and the result converts to false.
     template <class T, class F> awaitable<receipt> update(ref<T> const& object, F change) const;
     ///@{
-    /// The object with this key, or with this value of a unique field. Throws not_found.
-    template <class T> awaitable<ref<T>> get(std::string key) const;
-    template <class T, class M> awaitable<ref<T>> get(M T::*member, typename M::value_type value) const;
+    /// The object with this key, or with this value of a unique field. Throws not_found. For an inherited field,
+    /// name the type: get<admin>(&admin::email, ...).
+    template <class T> awaitable<ref<T>> get(object_key key) const;
+    template <class T = void, class M, class B>
+    awaitable<ref<named_or<T, B>>> get(M B::*member, typename M::value_type value) const;
     ///@}
     /// Snapshots of the objects with these keys, which are loaded together. A missing object gives an empty ref.
     template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
+    ///@{
+    /// Like get(), but a missing object gives an empty ref.
+    template <class T> awaitable<ref<T>> find(object_key key) const;
+    template <class T = void, class M, class B>
+    awaitable<ref<named_or<T, B>>> find(M B::*member, typename M::value_type value) const;
+    ///@}
+    ///@{
+    /// The calls of the rules with a completion token.
+    template <class T, class F, class Token>
+    requires(!std::convertible_to<F, object_key>) auto create(F fill, Token&& token) const {
+        return with_token(executor(), create<T>(std::move(fill)), std::forward<Token>(token));
+    }
+    template <class T, class F, class Token> auto create(object_key key, F fill, Token&& token) const {
+        return with_token(executor(), create<T>(std::move(key), std::move(fill)), std::forward<Token>(token));
+    }
+    template <class T, class F, class Token> auto update(ref<T> const& object, F change, Token&& token) const {
+        return with_token(executor(), update(object, std::move(change)), std::forward<Token>(token));
+    }
+    template <class T, class Token> auto get(object_key key, Token&& token) const {
+        return with_token(executor(), get<T>(std::move(key)), std::forward<Token>(token));
+    }
+    template <class T = void, class M, class B, class Token>
+    auto get(M B::*member, typename M::value_type value, Token&& token) const {
+        return with_token(executor(), get<T>(member, std::move(value)), std::forward<Token>(token));
+    }
+    template <class T, class Token> auto find(object_key key, Token&& token) const {
+        return with_token(executor(), find<T>(std::move(key)), std::forward<Token>(token));
+    }
+    template <class T = void, class M, class B, class Token>
+    auto find(M B::*member, typename M::value_type value, Token&& token) const {
+        return with_token(executor(), find<T>(member, std::move(value)), std::forward<Token>(token));
+    }
+    template <class T, class Token> auto load(std::vector<std::string> keys, Token&& token) const {
+        return with_token(executor(), load<T>(std::move(keys)), std::forward<Token>(token));
+    }
+    ///@}
 
     /// One page of the keys of the live objects of a type, in an order that is the same on every node. The cost depends
     /// only on the size of the page. Starts the node, and waits for the cluster, as open() does.

@@ -41,7 +41,7 @@ public:
     std::string const& key() const { return record_.key; }
     /// True if the member may have changed: touched(&player::score). The members from the 63rd on share one flag, so a
     /// change of one of them counts for all of them.
-    template <class M> bool touched(M T::*member) const {
+    template <class M, base_of<T> B> bool touched(M B::*member) const {
         alignas(T) static char place[sizeof(T)];
         auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
         return record_.members & struct_ops::bit(struct_of<T>().number_at(at));

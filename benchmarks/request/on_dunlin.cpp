@@ -1,5 +1,6 @@
 // The request of request.hpp on dunlin. A node with DUNLIN_JOIN only receives the changes. The first line of the output
 // is the node's address.
+#include "item.hpp"
 #include "request.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
@@ -11,13 +12,6 @@
 
 namespace request_bench {
 namespace asio = boost::asio;
-
-struct item {
-    dunlin::latest<std::string> name;
-    dunlin::latest<std::int64_t> link;
-    dunlin::counter count;
-};
-DUNLIN_OBJECT(item, name, link, count)
 
 asio::awaitable<std::int64_t> request(dunlin::node& node, std::int64_t from, bool saves) {
     std::int64_t sum = 0;
@@ -37,15 +31,6 @@ asio::awaitable<std::int64_t> request(dunlin::node& node, std::int64_t from, boo
     });
     if (saves) co_await made.saved();
     co_return sum;
-}
-
-asio::awaitable<void> fill(dunlin::node& node) {
-    for (std::int64_t k = 0; k < items; ++k) {
-        auto const one = co_await node.open<item>(std::to_string(k));
-        one->name = name_of(k);
-        one->link = link_of(k);
-    }
-    co_await node.seal().saved();
 }
 
 asio::awaitable<std::int64_t> total(dunlin::node& node) {

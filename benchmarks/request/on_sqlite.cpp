@@ -1,7 +1,8 @@
-// The request of request.hpp on SQLite: request_sqlite FILE [batched].
+// The request of request.hpp on SQLite: request_sqlite FILE [batched | pool].
 //
 // It has integer keys, prepared statements, the WAL, an exclusive lock, and all pages in its cache. Each request is a
 // transaction. With `batched`, the requests of 100 ms share one, so a crash can lose as much as in dunlin.
+// With `pool`, each thread has a connection, and they share the pages through a memory map.
 #include "request.hpp"
 #include <chrono>
 #include <dunlin/lib/store/sqlite.hpp>
@@ -15,17 +16,21 @@ class sqlite_side {
     using clock = std::chrono::steady_clock;
 
     std::unique_ptr<sqlite3, int (*)(sqlite3*)> db_;
-    statement begin_ = prepare("BEGIN"), commit_ = prepare("COMMIT"), savepoint_ = prepare("SAVEPOINT one"),
+    statement begin_ = prepare("BEGIN IMMEDIATE"), commit_ = prepare("COMMIT"), savepoint_ = prepare("SAVEPOINT one"),
               release_ = prepare("RELEASE one"), read_ = prepare("SELECT name, link, count FROM item WHERE id = ?"),
               add_ = prepare("UPDATE item SET count = count + 1 WHERE id = ?");
     bool const is_batched_;
     clock::time_point commit_at_;
 
-    static sqlite3* create(char const* path) {
+    static sqlite3* create(char const* path, bool is_shared) {
         sqlite3* db = nullptr;
         sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nullptr);
+        sqlite3_busy_handler(
+            db, [](void*, int) { return sqlite3_sleep(1); }, nullptr);
+        sqlite3_exec(db, is_shared ? "PRAGMA mmap_size = 67108864" : "PRAGMA locking_mode = EXCLUSIVE", nullptr,
+                     nullptr, nullptr);
         sqlite3_exec(db,
-                     "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL; PRAGMA cache_size = -65536;"
+                     "PRAGMA journal_mode = WAL; PRAGMA cache_size = -65536;"
                      "PRAGMA temp_store = MEMORY;"
                      "CREATE TABLE item(id INTEGER PRIMARY KEY, name TEXT, link INT, count INT)",
                      nullptr, nullptr, nullptr);
@@ -47,8 +52,9 @@ class sqlite_side {
     bool is_in_transaction() const { return !sqlite3_get_autocommit(db_.get()); }
 
 public:
-    sqlite_side(char const* path, bool is_batched) : db_(create(path), sqlite3_close), is_batched_(is_batched) {
-        auto const insert = prepare("INSERT INTO item VALUES(?, ?, ?, 0)");
+    sqlite_side(char const* path, bool is_batched, bool is_shared = false)
+        : db_(create(path, is_shared), sqlite3_close), is_batched_(is_batched) {
+        auto const insert = prepare("INSERT OR IGNORE INTO item VALUES(?, ?, ?, 0)");
         run(begin_);
         for (std::int64_t k = 0; k < items; ++k) {
             auto const name = name_of(k);
@@ -63,6 +69,15 @@ public:
     void wait_for_disk(bool waits) const {
         run(prepare(waits || is_batched_ ? "PRAGMA synchronous = FULL" : "PRAGMA synchronous = NORMAL"));
     }
+    std::int64_t read(std::int64_t item, std::int64_t& links) const {
+        sqlite3_bind_int64(read_.get(), 1, item);
+        check(sqlite3_step(read_.get()));
+        auto const sum = sqlite3_column_bytes(read_.get(), 0) + sqlite3_column_int64(read_.get(), 2);
+        links += sqlite3_column_int64(read_.get(), 1);
+        sqlite3_reset(read_.get());
+        return sum;
+    }
+
     std::int64_t request(std::int64_t from) {
         if (!is_in_transaction()) {
             run(begin_);
@@ -73,13 +88,7 @@ public:
         for (std::size_t step = 0; step < steps.size(); ++step) {
             std::int64_t links = 0;
             changed[step] = item_at(from, 0);
-            for (std::int64_t k = 0; k < steps[step]; ++k) {
-                sqlite3_bind_int64(read_.get(), 1, item_at(from, k));
-                check(sqlite3_step(read_.get()));
-                sum += sqlite3_column_bytes(read_.get(), 0) + sqlite3_column_int64(read_.get(), 2);
-                links += sqlite3_column_int64(read_.get(), 1);
-                sqlite3_reset(read_.get());
-            }
+            for (std::int64_t k = 0; k < steps[step]; ++k) sum += read(item_at(from, k), links);
             sum += from = links;
         }
         if (is_batched_) run(savepoint_);
@@ -105,7 +114,14 @@ public:
 
 int main(int count, char** arguments) {
     return request_bench::status_of([&] {
-        if (count < 2) throw std::runtime_error("request_sqlite FILE [batched]");
+        if (count < 2) throw std::runtime_error("request_sqlite FILE [batched | pool]");
+        if (count > 2 && std::string_view(arguments[2]) == "pool") {
+            std::vector<request_bench::sqlite_side> sides;
+            while (sides.size() < request_bench::threads_max)
+                sides.emplace_back(arguments[1], false, true).wait_for_disk(false);
+            std::cout << "ready" << std::endl;
+            return request_bench::serve_pool(sides);
+        }
         request_bench::sqlite_side side(arguments[1], count > 2);
         request_bench::serve(side);
     });

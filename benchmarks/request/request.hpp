@@ -7,13 +7,16 @@
 // A side is a process that prints a line when it is ready, and then answers each line of its input:
 //   run N, save N   makes N requests, for `save` with a wait for the disk; prints the sum of all that they have read
 //   total           prints the sum of all counts
+// A side with a pool of threads takes `run N THREADS`, and `read N THREADS` for single items.
 #pragma once
 #include <array>
 #include <cstdint>
 #include <exception>
+#include <future>
 #include <iostream>
 #include <sstream>
 #include <string>
+#include <vector>
 
 namespace request_bench {
 
@@ -27,9 +30,9 @@ inline std::int64_t item_at(std::int64_t from, std::int64_t k) { return (from * 
 
 struct command {
     std::string word;
-    std::int64_t count = 0;
+    std::int64_t count = 0, threads = 1;
 
-    explicit command(std::string const& line) { std::istringstream(line) >> word >> count; }
+    explicit command(std::string const& line) { std::istringstream(line) >> word >> count >> threads; }
     bool is_total() const { return word == "total"; }
     bool saves() const { return word == "save"; }
 };
@@ -48,6 +51,28 @@ template <class Side> void serve(Side& side) {
         for (std::int64_t k = 0; k < next.count; ++k) sum += side.request(number++);
         side.finish();
         std::cout << sum << std::endl;
+    }
+}
+
+constexpr std::size_t threads_max = 8;
+
+/// Each thread has one of the sides, which also have read(item, links).
+template <class Side> void serve_pool(std::vector<Side>& sides) {
+    for (std::string line; std::getline(std::cin, line);) {
+        command const next(line);
+        auto const work = [&, reads = next.word == "read"](std::int64_t thread) {
+            auto& side = sides.at(std::size_t(thread));
+            std::int64_t sum = 0, links = 0;
+            for (auto k = thread; k < next.count; k += next.threads)
+                sum += reads ? side.read(link_of(k), links) : side.request(k);
+            return sum + links;
+        };
+        std::vector<std::future<std::int64_t>> pool;
+        while (std::ssize(pool) < next.threads) pool.push_back(std::async(std::launch::async, work, std::ssize(pool)));
+        std::int64_t sum = 0;
+        for (auto& one : pool) sum += one.get();
+        sides[0].finish();
+        std::cout << (next.is_total() ? sides[0].total() : sum) << std::endl;
     }
 }
 

@@ -10,6 +10,7 @@ import os
 import shutil
 import statistics
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
@@ -111,6 +112,34 @@ def columns_of(language: Language, wanted: argparse.Namespace, folder: str) -> I
             yield dict(zip(rivals, map(statistics.median, zip(*rounds, strict=True)), strict=True))
 
 
+def print_pool(wanted: argparse.Namespace, folder: str) -> None:
+    """Threads also wait for each other, so this table has the time that passes."""
+    programs, done = wanted.programs.resolve(), 0
+    print("| Elapsed time, µs for each | Threads | `threaded_node` | SQLite |\n|---|---|---|---|")
+    with ExitStack() as stack:
+        rivals = {
+            "dunlin": on_dunlin(new_side(stack, "threads", folder), [str(programs / "request_threads")], 1),
+            "SQLite": on_sqlite(new_side(stack, "pool", folder), [str(programs / "request_sqlite")], "pool"),
+        }
+        for word, threads in (("read", 1), ("read", 8), ("run", 1), ("run", 8)):
+            count = max(1, round((400_000 if word == "read" else 20_000) * wanted.scale))
+            times: dict[str, list[float]] = {name: [] for name in rivals}
+            for _ in range(wanted.rounds):
+                sums = set()
+                done += count if word == "run" else 0
+                for name, one in rivals.items():
+                    began = time.perf_counter()
+                    sums.add(one.ask(f"{word} {count} {threads}"))
+                    times[name].append((time.perf_counter() - began) / count * 1e6)
+                    one.check(done)
+                    settle(one.side)
+                if len(sums) != 1 and (word == "read" or threads == 1):  # otherwise the order of the requests differs
+                    raise servers.Failed(f"The pools have read different values: {sums}")
+            column = {name: statistics.median(each) for name, each in times.items()}
+            title = "read of one object" if word == "read" else "request"
+            print(f"| {title} | {threads} | {cell(column, 'dunlin')} | {cell(column, 'SQLite')} |")
+
+
 def cell(column: dict[str, float], name: str) -> str:
     if name not in column:
         return "–"
@@ -131,7 +160,7 @@ def languages_of(programs: Path) -> dict[str, Language]:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="./run bench request", description=__doc__, allow_abbrev=False)
     add = parser.add_argument
-    add("--only", choices=["cpp", "python"], help="measure one language")
+    add("--only", choices=["cpp", "python", "threads"], help="measure one language, or only the pool of threads")
     add("--rounds", type=positive, default=3, help="default: %(default)s")
     add("--scale", type=float, default=1, help="make so many times the usual number of requests")
     add("--programs", type=Path, default=TOP / "build/release", metavar="FOLDER", help="use the programs of this build")
@@ -142,12 +171,19 @@ def main() -> int:
         return 2
     languages = [one for key, one in languages_of(wanted.programs.resolve()).items() if wanted.only in (None, key)]
 
-    def measure(folder: str) -> None:
+    def print_languages(folder: str) -> None:
         columns = [column for one in languages for column in columns_of(one, wanted, folder)]
         titles = [f"{one.name}{more}" for one in languages for more in ("", ", saved")]
         print(f"| CPU time of a request, µs | {' | '.join(titles)} |\n|---{'|---' * len(titles)}|")
         for name in columns[0]:
             print(f"| {name} | {' | '.join(cell(column, name) for column in columns)} |")
+
+    def measure(folder: str) -> None:
+        if languages:
+            print_languages(folder)
+            print()
+        if wanted.only != "python":
+            print_pool(wanted, folder)
 
     return int(servers.run_in_folder("request-", wanted.folder, measure))
 

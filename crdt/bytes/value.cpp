@@ -6,6 +6,7 @@
 #include "digits.hpp"
 #include <bit>
 #include <boost/json/value.hpp>
+#include <boost/system/system_error.hpp>
 #include <charconv>
 #include <cmath>
 #include <limits>
@@ -311,6 +312,15 @@ std::string json_name(bytes_view name) {
     constexpr bytes_view as_bytes = "$bytes:";
     bool plain = is_utf8(name) && !name.starts_with(as_bytes);
     return plain ? std::string(name) : std::string(as_bytes) + to_base64(name);
+}
+
+void refuse_time(double seconds, bool is_duration) {
+    auto const years = std::int64_t(std::clamp(seconds / std::chrono::years::period::num, -1e18, 1e18));
+    throw boost::system::system_error(
+        crdt_errc::out_of_bound,
+        (is_duration ? "a duration has at most 292 years, and not " + std::to_string(years)
+                     : "a time lies between the years 1678 and 2261, and not in " + std::to_string(1970 + years)) +
+            "; for 'never', use an optional value");
 }
 
 } // namespace dunlin

@@ -31,6 +31,7 @@
 #include "codec.hpp"
 #include <algorithm>
 #include <boost/json/fwd.hpp>
+#include <boost/mp11/algorithm.hpp>
 #include <boost/mp11/function.hpp>
 #include <chrono>
 #include <concepts>
@@ -38,6 +39,7 @@
 #include <limits>
 #include <ratio>
 #include <string>
+#include <variant>
 #include <vector>
 
 namespace dunlin {
@@ -313,6 +315,30 @@ struct value_type_test {
         return {sample, holds};
     }
 };
+
+[[noreturn]] void refuse_time(double seconds, bool is_duration);
+
+/// Throws out_of_bound for a time or a duration that nanoseconds cannot hold, at any depth of the value. Bounds of
+/// queries need no check, because the nearest time is right for them.
+template <class T> void check_times([[maybe_unused]] T const& x) {
+    using codec = value_codec<T>;
+    if constexpr (requires { codec::in_unit; }) {
+        if (codec::nanoseconds(x) / codec::in_unit != x.time_since_epoch().count())
+            refuse_time(std::chrono::duration<double>(x.time_since_epoch()).count(), false);
+    } else if constexpr (requires { codec::is_duration; }) {
+        using of_time = value_codec<typename codec::time>;
+        if (of_time::nanoseconds(typename codec::time(x)) / of_time::in_unit != x.count())
+            refuse_time(std::chrono::duration<double>(x).count(), true);
+    } else if constexpr (requires { typename codec::members; }) {
+        boost::mp11::mp_for_each<typename codec::members>([&](auto m) { check_times(x.*m.pointer); });
+    } else if constexpr (codec::kind == 'a' && requires { x.has_value(); }) {
+        if (x) check_times(*x);
+    } else if constexpr (codec::kind == 'a' && requires { x.index(); }) {
+        std::visit([](auto const& one) { check_times(one); }, x);
+    } else if constexpr (requires { typename codec::inside; }) {
+        for (auto const& one : x) check_times(one);
+    }
+}
 
 /// True if a value with these bytes has at most 1 MiB and is nested at most 32 levels deep.
 bool value_fits(char kind, bytes_view bytes);

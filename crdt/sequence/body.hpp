@@ -72,6 +72,9 @@ public:
 
     std::uint32_t size() const { return tree_.total().units; }
     tree const& units() const { return tree_; }
+    std::shared_ptr<void const> relocate(std::uint32_t position, std::uint32_t units) {
+        return tree_.relocate(position, units);
+    }
 
     /// Inserts content before the unit at `position`. The content must be valid.
     void insert(std::uint32_t position, piece const* from, std::size_t pieces);

@@ -160,6 +160,22 @@ public:
         }
     }
 
+    /// Moves the content of the leaves with these units to new memory. The result owns the old memory.
+    std::shared_ptr<void const> relocate(std::uint32_t position, std::uint32_t units) {
+        struct old_buffers : std::vector<buffer<piece>> {
+            ~old_buffers() {
+                for (auto& one : *this) Content::free(one.data(), one.size());
+            }
+        };
+        auto const old = std::make_shared<old_buffers>();
+        auto* l = units ? behind(position + 1).at : nullptr;
+        for (auto first = start_; l && first < position + units; first += l->held.units, l = l->next) {
+            auto const& content = old->emplace_back(std::move(l->content));
+            put_content(*l, 0, content.data(), content.size());
+        }
+        return old;
+    }
+
     /// Inserts units, and their content if they are shown (at most `chunk` pieces). Moves the cursor to them.
     void insert(place const& to, span const& fresh, piece const* from, std::uint32_t pieces, extent const& size);
     static constexpr std::uint32_t anywhere = ~std::uint32_t(0);

@@ -106,6 +106,10 @@ public:
     /// The length in bytes of the path down to this struct: the map keys and list element names above it. It counts
     /// towards the size limit for the path of an ephemeral.
     virtual std::size_t path_bytes(header&) { return 0; }
+    /// In a snapshot, returns an owner that refuses changes, and lasts for ever. Otherwise null.
+    virtual owner* read_only() { return nullptr; }
+    /// For a handle that points into an element: it becomes false when that is freed. Null for an object.
+    virtual std::shared_ptr<bool const> lifetime(header&) { return nullptr; }
 
 protected:
     ~owner() = default;
@@ -114,6 +118,7 @@ protected:
 struct header {
     static constexpr std::uint32_t erased = std::uint32_t(1) << 31, undeclared_left = std::uint32_t(1) << 30;
     static constexpr unsigned shared_bit = 29;
+    static constexpr std::uint32_t frozen = ~std::uint32_t(0); // the place of a struct that nobody may change
 
     owner* up = nullptr;
     /// One bit for each changed member; bit 29 stands for all members from 29 on. Bit 30: undeclared fields were
@@ -124,13 +129,29 @@ struct header {
     static std::uint32_t bit(unsigned member) { return std::uint32_t(1) << std::min(member, shared_bit); }
 };
 
+/// Part of a handle that points to a field. It knows whether the element that contains the field is still there.
+class field_anchor {
+    std::shared_ptr<bool const> is_there_;
+
+public:
+    explicit field_anchor(field const& of);
+    bool holds() const { return !is_there_ || *is_there_; }
+    void require() const {
+        if (!holds()) throw_erased();
+    }
+    [[noreturn]] static void throw_erased();
+};
+
 class field {
     static constexpr std::uint32_t quiet = 1, attached = 2, type_flag = 4;
     std::uint32_t link_ = quiet;
 
 protected:
     field() = default;
-    field(field&&) noexcept {} // the new field belongs to no struct, so link_ is not copied
+    /// The new field belongs to no struct, so link_ is not copied.
+    field(field&& other) {
+        if (other.is_attached()) refuse_move();
+    }
     field(field const&) = delete;
     field& operator=(field const&) = delete;
     ~field() = default;
@@ -176,8 +197,11 @@ public:
     void report() { touch(); }
 
 private:
+    [[noreturn]] static void refuse_move();
+
     [[gnu::noinline]] void touch_first() {
         auto& h = head();
+        if (h.place == header::frozen) h.up->touched(h); // it throws, before other threads could see a mark
         auto before = h.dirty;
         h.dirty |= header::bit(member());
         if (!before) {
@@ -191,5 +215,8 @@ private:
         link_ |= quiet;
     }
 };
+
+inline field_anchor::field_anchor(field const& of)
+    : is_there_(of.is_attached() ? of.head().up->lifetime(of.head()) : nullptr) {}
 
 } // namespace dunlin

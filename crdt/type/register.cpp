@@ -2,7 +2,7 @@
 
 namespace dunlin {
 
-register_body::register_body(register_body&& other) noexcept
+register_body::register_body(register_body&& other)
     : field(static_cast<field&&>(other)), change_(other.change_), at_(other.at_) {
     set_type_flag(other.has_beside());
     other.set_type_flag(false);

@@ -59,9 +59,11 @@ struct value_access {
     /// next write include their value, and may replace the write that they came from. If `holds` is null, a write
     /// replaces all writes that it has seen.
     bool (*holds)(bytes_view bytes) = nullptr;
-    void (*join)(void* v, bytes_view bytes) = nullptr; // for `joined`: joins a value to the present one
-    bool is_declared = true;                           // false: a raw_value, of a type that this program does not know
-    bool is_time = false;                              // the program's type is a time point
+    void (*join)(void* v, bytes_view bytes) = nullptr;  // for `joined`: joins a value to the present one
+    bool is_declared = true;                            // false: a raw_value, of a type that this program does not know
+    bool is_time = false;                               // the program's type is a time point
+    void (*copy)(void const* from, void* to) = nullptr; // only the value
+    void (*read)(void const* v) = nullptr;              // for `joined`: fills its cache
 };
 std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view);
 /// The same for a register that reads as these bytes while it is empty.
@@ -116,7 +118,7 @@ class register_body : public field {
 
 protected:
     register_body() = default;
-    register_body(register_body&& other) noexcept;
+    register_body(register_body&& other);
     ~register_body() { drop_beside(); }
 
     bool pending() const { return change_ != change::none; }
@@ -137,6 +139,7 @@ protected:
 
     /// Assigns `with` to `value`, the derived class's member for the shown value. Saves the old value for an undo.
     template <class T> void write_to(T& value, T&& with) {
+        check_times(with);
         if (!value_fits(with)) throw_out_of_bound("a register's value is at most 1 MiB");
         note(value);
         value = std::move(with);
@@ -186,6 +189,9 @@ protected:
             [](void const* v, encoder& out) { value_codec<T>::put(out, static_cast<Face const*>(v)->value_); },
             [](void* v, bytes_view b) { return value_codec<T>::get(b, static_cast<Face*>(v)->value_); },
             [](void* v) { static_cast<Face*>(v)->reset(); }};
+        all.copy = [](void const* from, void* to) {
+            static_cast<Face*>(to)->value_ = static_cast<Face const*>(from)->value_;
+        };
         all.is_time = requires(T const& t) { t.time_since_epoch(); };
         all.is_time |= requires(T const& t) { t->time_since_epoch(); }; // in an optional
         return all;

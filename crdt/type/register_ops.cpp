@@ -169,6 +169,14 @@ void register_ops::decode(void* v, state_reader& l) const {
         all.push_back({d, stamp, std::string(value)});
     }
     if (l.in.ok() && !all.empty()) take(v, std::move(all));
+    if (l.is_copy && access_.read) access_.read(v); // later, several threads may read it
+}
+
+void register_ops::freeze(void const* from, void* to, owner& refusing) const {
+    if (at(from).beside() || !access_.copy) return type_ops::freeze(from, to, refusing);
+    at(to).at_ = at(from).at_;
+    at(to).shown_stamp() = at(from).shown_stamp();
+    access_.copy(from, to);
 }
 
 std::size_t register_ops::heap_bytes(void const* v) const {

@@ -107,6 +107,7 @@ public:
     void drop(void* v, removal const& r) const override;
     void join(void* v, void const* other, join_context const& j) const override;
 
+    void freeze(void const* from, void* to, owner& refusing) const override;
     void each_slot(void const* v, slot_set& s) const override;
     void encode(void const* v, state_writer& s) const override;
     void decode(void* v, state_reader& l) const override;

@@ -31,6 +31,11 @@ public:
         if (size_ == capacity_) fit_capacity();
         new (rows_ + size_++) Row(std::move(r));
     }
+    void swap(row_array& other) noexcept {
+        std::swap(rows_, other.rows_);
+        std::swap(size_, other.size_);
+        std::swap(capacity_, other.capacity_);
+    }
     void pop_back() { std::destroy_at(rows_ + --size_); }
     /// Grows or shrinks, so that there is room for an eighth more rows. Small arrays get room for up to 16 more.
     void fit_capacity() {

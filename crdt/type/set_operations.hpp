@@ -1,6 +1,7 @@
-// Set operations: applies the changes by name (operation.hpp) to any type of set. Only the sources of sets include it.
+// Set operations: what all types of sets do alike. Only the sources of sets include it.
 #pragma once
 #include "applying.hpp"
+#include "table.hpp"
 #include <boost/json/array.hpp>
 #include <set>
 
@@ -32,6 +33,42 @@ struct set_operations {
             x.erase_bytes(element);
         else if (!grows_only || !x.contains_bytes(element))
             x.insert_bytes(element);
+    }
+
+    template <class Body> static row_loop begin_loop(Body const& x) {
+        auto loop = x.frozen() ? row_loop(*x.frozen(), 0, x.size_) : x.size_ ? x.rows_->elements.loop(&x) : row_loop();
+        loop.template next<Body>();
+        return loop;
+    }
+
+    template <class Body> static void tell_loops_of_move(Body& to) {
+        for (auto* r = to.rows_.get(); r; r = r->before.get()) r->elements.loops.moved_to(&to);
+    }
+
+    /// The set is being destroyed, and its loops go on with its last content.
+    template <class Body> static void leave_to_loops(Body& x) {
+        struct heir : Body {};
+        if (!x.rows_ || !x.rows_->elements.loops.has_loops()) return;
+        std::shared_ptr<Body> const kept = std::make_shared<heir>();
+        kept->rows_ = std::move(x.rows_);
+        kept->rows_->before.reset();
+        kept->rows_->elements.loops.end(kept);
+    }
+
+    /// inserts(payload) gives the dots of an element.
+    template <class Body, class F> static void freeze(type_ops const& type, Body const& x, Body& to, F inserts) {
+        if (!x.size_) return;
+        auto& all = x.rows_->elements;
+        if (all.has_alikes()) return copy_field(type, &x, &to);
+        to.rows_ = std::make_unique<typename Body::rows>();
+        to.rows_->elements.snapshot.set(all.frozen([&](std::uint32_t at) -> std::optional<frozen_rows::row> {
+            if (!x.shown(at)) return std::nullopt;
+            frozen_rows::row made{short_bytes(x.bytes(at))};
+            std::invoke(inserts, all[at].payload).each([&](dot d) { made.said = std::max(made.said, d); });
+            return made;
+        }));
+        to.size_ = x.size_;
+        to.set_type_flag(true);
     }
 
 private:

@@ -49,6 +49,7 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     is_plain_ = !may_end_ && !converts_ && !has_lives();
     has_defaults_ = std::ranges::any_of(members_, [](member const& m) { return m.type->has_default(); });
     check_rules();
+    if (make_ && !members_.empty()) check_constructor();
     std::uint32_t marks = 0; // the bits in header::dirty of the members that are not purely ephemeral
     for (auto& m : members_) {
         (m.type->ephemerals() == ephemerals_in::all ? ephemeral_marks_ : marks) |= header::bit(m.number);
@@ -74,6 +75,18 @@ bool struct_ops::has_value(void const* v, std::uint32_t id) const {
         for (auto const& one : *others)
             if ((m ? successor_of(one.id) == m : one.id == id) && one.type->live(one.value)) return true;
     return false;
+}
+
+/// No peer would hear of such a value, and an object would exist under every key.
+void struct_ops::check_constructor() const {
+    std::vector<std::max_align_t> memory(size() / sizeof(std::max_align_t) + 1);
+    make_(memory.data());
+    auto const set = std::ranges::find_if(
+        members_, [&](member const& m) { return is_life(*m.type) && m.type->live(at(memory.data(), m.offset)); });
+    destroy_(memory.data());
+    if (set != members_.end())
+        throw_bad_struct("the constructor of " + name_ + " sets the field " + set->name +
+                         "; give the field a default, or set it in create()");
 }
 
 void struct_ops::check_rules() const {

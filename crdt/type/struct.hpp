@@ -98,6 +98,8 @@ public:
     void sweep(void* v, tombstone_walk& w) const override;
     bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return may_forget_; }
+    /// It leaves out undeclared fields.
+    void freeze(void const* from, void* to, owner& refusing) const override;
     void each_slot(void const* v, slot_set& s) const override;
     void encode(void const* v, state_writer& s) const override;
     void decode(void* v, state_reader& l) const override;
@@ -190,6 +192,7 @@ private:
     bool only_moves_rights(undeclared_fields const& others, bytes_view members) const;
     void say_deadline(void* v, delta_writer& f, std::size_t from, std::uint64_t& written) const;
     void check_rules() const;
+    void check_constructor() const;
     void join_members(void* v, delta_reader& a) const;
     void join_members(void* v, void const* other, join_context const& j) const;
 

@@ -22,6 +22,12 @@ void struct_ops::join_members(void* v, void const* other, join_context const& j)
     if (converts_) lend_all(v);
 }
 
+void struct_ops::freeze(void const* from, void* to, owner& refusing) const {
+    for (auto const& m : members_)
+        if (is_life(*m.type) && !m.type->vacant(at(from, m.offset)))
+            m.type->freeze(at(from, m.offset), at(to, m.offset), refusing);
+}
+
 void struct_ops::encode(void const* v, state_writer& s) const {
     auto start = s.out.size();
     s.out.u8(0);

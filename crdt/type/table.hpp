@@ -11,6 +11,7 @@
 #pragma once
 #include "../bytes/codec.hpp"
 #include "row_array.hpp"
+#include "row_loop.hpp"
 #include <algorithm>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstdint>
@@ -25,57 +26,6 @@
 namespace dunlin {
 
 std::uint64_t hash_bytes(bytes_view b);
-
-class short_bytes { // a string of bytes with a mark of two bits
-    static constexpr std::uint8_t on_heap = 15, length_bits = 15;
-    char raw_[16] = {}; // short: [tag][up to 14 bytes]; long: tag 15, u32 length at byte 4, pointer at byte 8
-
-    std::uint8_t tag() const { return std::uint8_t(raw_[0]); }
-    bool is_long() const { return (tag() & length_bits) == on_heap; }
-    char* pointer() const {
-        char* p;
-        std::memcpy(&p, raw_ + 8, 8);
-        return p;
-    }
-
-public:
-    explicit short_bytes(bytes_view b) {
-        if (b.size() < on_heap) {
-            raw_[0] = char(b.size());
-            std::memcpy(raw_ + 1, b.data(), b.size());
-            return;
-        }
-        raw_[0] = char(on_heap);
-        auto n = std::uint32_t(b.size());
-        auto p = new char[n];
-        std::memcpy(p, b.data(), n);
-        std::memcpy(raw_ + 4, &n, 4);
-        std::memcpy(raw_ + 8, &p, 8);
-    }
-    short_bytes(short_bytes&& other) noexcept {
-        std::memcpy(raw_, other.raw_, 16);
-        other.raw_[0] = 0;
-    }
-    short_bytes& operator=(short_bytes&& other) noexcept {
-        char mine[16];
-        std::memcpy(mine, raw_, 16);
-        std::memcpy(raw_, other.raw_, 16);
-        std::memcpy(other.raw_, mine, 16);
-        return *this;
-    }
-    ~short_bytes() {
-        if (is_long()) delete[] pointer();
-    }
-    bytes_view view() const {
-        if (!is_long()) return {raw_ + 1, std::size_t(tag() & length_bits)};
-        std::uint32_t n;
-        std::memcpy(&n, raw_ + 4, 4);
-        return {pointer(), n};
-    }
-    unsigned mark() const { return tag() >> 4; }
-    void mark(unsigned m) { raw_[0] = char((tag() & length_bits) | m << 4); }
-    std::size_t heap_bytes() const { return is_long() ? view().size() + 16 : 0; }
-};
 
 /// The bytes of a value, with 0.0 in place of each -0.0 at any depth. 0.0 and -0.0 are the same number, so map keys and
 /// set elements are stored in this form.
@@ -116,7 +66,11 @@ public:
     };
     static constexpr std::uint32_t none = ~std::uint32_t(0);
 
+    lender loops;
+    last_snapshot snapshot;
+
     table() : index_(0, by_key{&rows_}, by_key{&rows_}) {}
+    ~table() { part_from_loops(); }
     table(table const&) = delete;
     table& operator=(table const&) = delete;
 
@@ -127,6 +81,7 @@ public:
     /// The key's position, and whether it is new.
     std::pair<std::uint32_t, bool> insert(bytes_view key) {
         if (auto at = find(key); at != none) return {at, false};
+        if (size() == rows_.capacity()) part_from_loops();
         rows_.push_back({short_bytes(key), Payload()});
         auto at = size() - 1;
         index_.insert(at);
@@ -160,6 +115,7 @@ public:
     }
     /// Erases a row, and moves the last row to its position. So to erase several positions, begin with the greatest.
     void erase(std::uint32_t at) {
+        part_from_loops();
         auto last = size() - 1;
         if (zeros_) zeros_->erase(rows_[at].key.view());
         index_.erase(index_.find(rows_[at].key.view()));
@@ -175,6 +131,29 @@ public:
             index_.rehash(rows_.capacity());
         }
     }
+    row_loop loop(void const* collection) const {
+        return {loops.lend(collection), size() ? &rows_[0] : nullptr, sizeof(row), size()};
+    }
+    /// Call it before rows move, or stop being those of the collection.
+    void part_from_loops() {
+        if (loops.is_lent()) hand_over();
+    }
+    /// The rows for a snapshot. make(position) gives one, or nothing if it is not shown.
+    template <class Make> frozen_rows const& frozen(Make make) {
+        if (!snapshot) {
+            std::vector<frozen_rows::row> all;
+            all.reserve(size());
+            for (auto const at : sorted())
+                if (auto one = make(at)) all.push_back(std::move(*one));
+            snapshot.set(frozen_rows(std::move(all)));
+        }
+        snapshot.update([&](bytes_view key) {
+            auto const at = find(key);
+            return at == none ? std::nullopt : make(at);
+        });
+        return snapshot.rows();
+    }
+
     bool has_alikes() const { return bool(zeros_); }
     /// Like insert, but returns the row that find_alike finds, if there is one.
     template <class F> std::pair<std::uint32_t, bool> insert_alike(bytes_view key, F is_wanted) {
@@ -194,12 +173,27 @@ public:
         return order;
     }
     std::size_t heap_bytes() const {
-        std::size_t n = rows_.capacity() * sizeof(row) + index_.bucket_count() * 5;
+        std::size_t n = rows_.capacity() * sizeof(row) + index_.bucket_count() * 5 + snapshot.heap_bytes();
         for (std::uint32_t at = 0; at < size(); ++at) n += rows_[at].key.heap_bytes();
         return n;
     }
 
 private:
+    [[gnu::noinline]] void hand_over() {
+        auto const old = std::make_shared<row_array<row>>();
+        old->swap(rows_);
+        auto& to = loops.hand_over();
+        to.to = old->size();
+        to.kept->memory.push_back(old);
+        for (std::uint32_t at = 0; at < old->size(); ++at) {
+            auto& one = (*old)[at];
+            if constexpr (std::is_pointer_v<Payload>) to.kept->elements.push_back(one.payload);
+            rows_.push_back({short_bytes(one.key.view()), std::move(one.payload)});
+            rows_[at].key.mark(one.key.mark());
+        }
+        std::ranges::sort(to.kept->elements);
+    }
+
     struct by_key {
         using is_transparent = void;
         using is_avalanching = void;

@@ -21,6 +21,7 @@
 //   value := i | u | b | d | s | y | v | a    (crdt/bytes/value.hpp)
 //
 // Rules for a new type:
+//   - Its operations are never destroyed, because a static node or snapshot may need them while the program ends.
 //   - A delta names removals before additions.
 //   - If flush returns false, it has written nothing.
 //   - join_delta is called only after check has passed, and never while marks of a turn are set (field.hpp).
@@ -183,6 +184,9 @@ public:
     /// True if this type, or a type below it, is a text or a list. Undeclared fields do not count.
     virtual bool may_forget() const { return false; }
 
+    /// Copies a value without unsealed changes into a new one of a snapshot. Parts that snapshots share get `refusing`
+    /// as their owner. The default encodes and decodes the value.
+    virtual void freeze(void const* from, void* to, owner& refusing) const;
     virtual void each_slot(void const* v, slot_set& s) const = 0;
     virtual void encode(void const* v, state_writer& s) const = 0;
     /// Decodes into a value that was just made. l.in fails if encode would not have written these bytes.

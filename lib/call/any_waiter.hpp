@@ -7,25 +7,32 @@
 
 namespace dunlin {
 
+/// Lets the current exception leave run(), without passing through the node, which is in the middle of its work.
+void rethrow_on(boost::asio::any_io_executor const& executor);
+
 /// Calls the handler once: with the answer, or with operation_aborted if the call is cancelled first.
 template <class Value> class single_answer {
     std::unique_ptr<waiter_for<Value>> who_;
+    boost::asio::any_io_executor home_;
 
 public:
-    explicit single_answer(std::unique_ptr<waiter_for<Value>> who) : who_(std::move(who)) {}
+    single_answer(std::unique_ptr<waiter_for<Value>> who, boost::asio::any_io_executor const& home)
+        : who_(std::move(who)), home_(home) {}
     void answer(boost::system::error_code ec, Value&& value) {
         if (!who_) return;
         auto& who = *who_;
         who.error = ec;
         who.value = std::move(value);
-        who.dispatch({std::move(who_)});
+        try {
+            who.dispatch({std::move(who_)});
+        } catch (...) { rethrow_on(home_); }
     }
     /// The call was cancelled. The caller may be in the middle of anything, so the handler is posted, not called here.
-    void give_up(boost::asio::any_io_executor const& home) {
+    void give_up() {
         if (!who_) return;
         auto& who = *who_;
         who.error = boost::system::error_code(boost::asio::error::operation_aborted);
-        who.post({std::move(who_)}, home);
+        who.post({std::move(who_)}, home_);
     }
 };
 
@@ -46,16 +53,16 @@ template <> struct any_handler_of<nothing> {
 template <class Value> typename any_handler_of<Value>::type handler_of(std::unique_ptr<waiter_for<Value>> who,
                                                                        boost::asio::any_io_executor const& home) {
     auto slot = who->slot;
-    auto one = std::make_shared<single_answer<Value>>(std::move(who));
+    auto one = std::make_shared<single_answer<Value>>(std::move(who), home);
     typename any_handler_of<Value>::type handler(
         boost::asio::bind_cancellation_slot(slot, any_handler_of<Value>::answer(one)));
     // When the call is cancelled, answer with operation_aborted. The callback for this goes into the cancellation slot
     // of `handler`. So a class that keeps a list of waiting handlers can replace the callback with its own, which
     // removes the cancelled handler from the list.
     if (auto own = boost::asio::get_associated_cancellation_slot(handler); own.is_connected())
-        own.assign([weak = std::weak_ptr(one), home](boost::asio::cancellation_type type) {
+        own.assign([weak = std::weak_ptr(one)](boost::asio::cancellation_type type) {
             auto o = weak.lock();
-            if (o && type != boost::asio::cancellation_type::none) o->give_up(home);
+            if (o && type != boost::asio::cancellation_type::none) o->give_up();
         });
     return handler;
 }

@@ -16,8 +16,8 @@ namespace dunlin {
 template <class T> struct ended_with { using signature = void(std::exception_ptr, T); };
 template <> struct ended_with<void> { using signature = void(std::exception_ptr); };
 
-template <class T>
-boost::asio::awaitable<T> run_on(boost::asio::any_io_executor const& executor, boost::asio::awaitable<T> work) {
+template <class T, class Token = boost::asio::use_awaitable_t<>>
+auto run_on(boost::asio::any_io_executor const& executor, boost::asio::awaitable<T> work, Token token = {}) {
     namespace asio = boost::asio;
     auto begin = [executor, work = std::move(work)](auto handler) mutable {
         auto stop = std::make_shared<stop_signal>(executor);
@@ -37,7 +37,7 @@ boost::asio::awaitable<T> run_on(boost::asio::any_io_executor const& executor, b
                        asio::bind_cancellation_slot(slot, asio::bind_executor(own, std::move(ended))));
     };
     using signature = typename ended_with<T>::signature;
-    return asio::async_initiate<asio::use_awaitable_t<> const, signature>(std::move(begin), asio::use_awaitable);
+    return asio::async_initiate<Token, signature>(std::move(begin), token);
 }
 
 } // namespace dunlin

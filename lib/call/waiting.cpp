@@ -1,4 +1,5 @@
 #include "waiting.hpp"
+#include "any_waiter.hpp"
 
 namespace dunlin {
 
@@ -9,6 +10,10 @@ void run_on(boost::asio::any_io_executor const& executor, answered_waiter who, b
         boost::asio::dispatch(executor, std::move(who));
     else
         boost::asio::post(executor, std::move(who));
+}
+
+void rethrow_on(boost::asio::any_io_executor const& executor) {
+    boost::asio::post(executor, [thrown = std::current_exception()] { std::rethrow_exception(thrown); });
 }
 
 } // namespace dunlin

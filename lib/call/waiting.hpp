@@ -80,7 +80,10 @@ public:
     // These copy the executor, because `who` owns this object and may destroy it.
     void dispatch(answered_waiter who) override {
         auto const executor = boost::asio::get_associated_executor(handler_, boost::asio::system_executor());
-        run_on(executor, std::move(who), true); // the system's executor runs it here and now
+        if constexpr (std::is_same_v<decltype(executor), boost::asio::system_executor const>)
+            who(); // that executor would do the same, but end the process at an exception
+        else
+            run_on(executor, std::move(who), true);
     }
     void post(answered_waiter who, boost::asio::any_io_executor const& home) override {
         auto const executor = boost::asio::get_associated_executor(handler_, home);

@@ -12,6 +12,10 @@
 // Folder lib/gateway/: the objects of a node over HTTP. Read next: connection.hpp (bytes become requests), router.hpp
 // (who answers them), and objects.hpp (reads, changes and watches of objects).
 #pragma once
+#pragma push_macro("slots") // Qt defines these two
+#pragma push_macro("emit")
+#undef slots
+#undef emit
 #include "../node.hpp"
 #include "../query.hpp"
 #include "access.hpp"
@@ -109,3 +113,6 @@ public:
 };
 
 } // namespace dunlin
+
+#pragma pop_macro("emit")
+#pragma pop_macro("slots")

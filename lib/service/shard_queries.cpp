@@ -74,7 +74,7 @@ std::string index_query::bytes() const {
     auto const after_key = range.after ? std::optional(range.after->key) : std::nullopt;
     auto first = encoded(index.type, index.fields, range.group, range.from, range.to, range.descending, after_key,
                          range.after ? range.after->value : std::string(), std::uint64_t(range.limit));
-    static auto const no_additions = additions_of({});
+    static auto const& no_additions = *new auto(additions_of({}));
     auto const additions = additions_of(*this);
     return additions == no_additions ? std::move(first) : encoded(true, first, additions);
 }

@@ -167,7 +167,7 @@ void call_router::take_probe(peer from, call_message const& m) {
 }
 
 peer_reports call_router::reports_about(std::string const& sharded) const {
-    static auto const of_older = std::make_shared<fitness_report const>(fitness_report{fitness::fit});
+    static auto const& of_older = *new auto(std::make_shared<fitness_report const>(fitness_report{fitness::fit}));
     peer_reports all;
     for (auto const& [n, p] : peers_) {
         auto const& l = links_.at(p);

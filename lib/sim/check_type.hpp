@@ -33,6 +33,10 @@
 // Cost    100 seeds of about 60 steps take half a second if optimised, and about three seconds under AddressSanitizer.
 // Bounds  The `checks` object sets the limits. See also play.hpp.
 #pragma once
+#pragma push_macro("slots") // Qt defines these two
+#pragma push_macro("emit")
+#undef slots
+#undef emit
 #include "../../crdt/joined.hpp"
 #include "play.hpp"
 #include <algorithm>
@@ -85,12 +89,10 @@ public:
     friend std::ostream& operator<<(std::ostream& out, type_report const& r) { return out << r.message(); }
     /// Converts to the AssertionResult of GoogleTest, so that EXPECT_TRUE prints the report.
     template <class Result>
-        requires requires(Result const& r) {
-            { r.failure_message() } -> std::convertible_to<char const*>;
-        }
-    operator Result() const {
-        return Result(bool(*this)) << message();
+    requires requires(Result const& r) {
+        { r.failure_message() } -> std::convertible_to<char const*>;
     }
+    operator Result() const { return Result(bool(*this)) << message(); }
 };
 
 /// The operations that one replica has seen. For a lattice, an operation is the value that was joined.
@@ -163,15 +165,13 @@ private:
 namespace sim::rig {
 
 /// An object of one field.
-template <class T> struct checked {
-    T value;
-};
+template <class T> struct checked { T value; };
 
 std::optional<failure> play(subject p, checks const& with);
 std::string hex(bytes_view bytes);
 
 template <class T> std::string text(T const& x) {
-    if constexpr (requires(std::ostream& out) { out << x; })
+    if constexpr (requires(std::ostream & out) { out << x; })
         return (std::ostringstream() << x).str();
     else if constexpr (value<T>) {
         encoder out;
@@ -266,24 +266,16 @@ struct no_laws {
     void begin() {}
     std::optional<failure> damaged() const { return {}; }
 };
-template <class T> struct laws_of {
-    using type = no_laws;
-};
+template <class T> struct laws_of { using type = no_laws; };
 template <class T>
-    requires requires { typename T::lattice_type; }
+requires requires { typename T::lattice_type; }
 struct laws_of<T> {
     using type = lattice_laws<typename T::lattice_type>;
 };
 
-template <class X> struct operation_of {
-    using type = X;
-};
-template <class X> struct operation_of<std::optional<X>> {
-    using type = X;
-};
-template <> struct operation_of<void> {
-    using type = std::monostate;
-};
+template <class X> struct operation_of { using type = X; };
+template <class X> struct operation_of<std::optional<X>> { using type = X; };
+template <> struct operation_of<void> { using type = std::monostate; };
 
 /// Throws `broken` if the answer of a rule reports a failure. The answer is a bool (true: the law holds), or a text
 /// that says what is wrong (empty: the law holds). A string literal counts as a text.
@@ -364,8 +356,8 @@ template <class T, class Change, class... Rules> std::optional<failure> check_fi
 
 } // namespace sim::rig
 
-template <class T> inline constexpr auto fields_of<sim::rig::checked<T>> =
-    fields("checked", named("value", &sim::rig::checked<T>::value));
+template <class T>
+inline constexpr auto fields_of<sim::rig::checked<T>> = fields("checked", named("value", &sim::rig::checked<T>::value));
 
 /// Tests the type T: see the beginning of this file.
 template <class T, class Change, class... Rules> type_report check_type(Change change, Rules... rules) {
@@ -396,3 +388,6 @@ template <class T, class Change, class... Rules> type_report check_type(Change c
 }
 
 } // namespace dunlin
+
+#pragma pop_macro("emit")
+#pragma pop_macro("slots")

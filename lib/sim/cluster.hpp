@@ -27,6 +27,10 @@
 // Threads   The whole cluster runs on one thread.
 // Errors    run() passes on an exception of the coroutine. It throws std::logic_error if the coroutine does not end.
 #pragma once
+#pragma push_macro("slots") // Qt defines these two
+#pragma push_macro("emit")
+#undef slots
+#undef emit
 #include "../node.hpp"
 #include "disk.hpp"
 #include "network.hpp"
@@ -144,3 +148,6 @@ public:
 };
 
 } // namespace dunlin::sim
+
+#pragma pop_macro("emit")
+#pragma pop_macro("slots")

@@ -14,7 +14,14 @@ from . import _native
 from ._arguments import shown, text
 from ._caller import warn
 from ._collections import List, Map, Set
-from ._declarations import NO_DEFAULT, SECRET, Declared, rules_of, take_limits, target_of
+from ._declarations import (
+    NO_DEFAULT,
+    SECRET,
+    Declared,
+    rules_of,
+    take_limits,
+    target_of,
+)
 from ._dispatcher import log
 from ._errors import FIELD_NAMES, Error, NotFound, error
 from ._fields import BoundedCounter, Expiry, Text

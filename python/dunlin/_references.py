@@ -3,7 +3,17 @@
 import contextlib
 import importlib
 import sys
-from typing import TYPE_CHECKING, Any, ClassVar, Generic, NoReturn, Self, TypeAlias, TypeVar, get_args
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    ClassVar,
+    Generic,
+    NoReturn,
+    Self,
+    TypeAlias,
+    TypeVar,
+    get_args,
+)
 from uuid import UUID
 
 from ._caller import warn

@@ -1,4 +1,4 @@
-// Engine: the one thread on which all nodes of this process run, and the lock under which Python threads use them.
+// Engine: the loop on which all nodes of this process run (lib/locked_loop.hpp), and how Python takes its lock.
 //
 // These rules keep a Python program from crashing or blocking the process:
 //   - The engine's thread never takes the GIL, and touches no Python object. It answers through mailboxes.
@@ -10,10 +10,8 @@
 //
 // Folder python/native/: the C++ half of the Python package. Read next: mailbox.hpp (calls that wait).
 #pragma once
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <condition_variable>
 #include <dunlin/lib/dynamic.hpp>
+#include <dunlin/lib/locked_loop.hpp>
 #include <dunlin/lib/store/store_runner.hpp>
 #include <mutex>
 #include <nanobind/nanobind.h>
@@ -23,9 +21,6 @@
 namespace dunlin::python {
 
 namespace nb = nanobind;
-
-/// Starts a detached thread that gets no signals, so that they reach the threads of Python.
-void start_thread(std::function<void()> run);
 
 [[noreturn]] void sleep_for_ever();
 
@@ -50,7 +45,7 @@ public:
     /// Called once, when the module is loaded.
     static void prepare();
 
-    any_io_executor executor();
+    any_io_executor executor() { return loop_.executor(); }
     /// Throws in a forked child.
     void require_own_process() const;
     /// Destroys the object under the lock, now or soon. In a forked child, it stays.
@@ -66,7 +61,7 @@ public:
     class access {
     public:
         explicit access(engine& e);
-        ~access() { engine_.mutex_.unlock(); }
+        ~access() { engine_.loop_.unlock(); }
         access(access const&) = delete;
         access& operator=(access const&) = delete;
 
@@ -80,13 +75,10 @@ public:
     /// An access that changes fields. Their turn ends at once, but at most once in a millisecond.
     class change : access {
     public:
-        explicit change(engine& e) : access(e), of_(e) { of_.is_changing_ = true; }
-        ~change() { of_.is_changing_ = false; }
+        explicit change(engine& e) : access(e) { locked_loop::is_changing = true; }
+        ~change() { locked_loop::is_changing = false; }
         change(change const&) = delete;
         change& operator=(change const&) = delete;
-
-    private:
-        engine& of_;
     };
 
     /// An atomic belongs to the task that has begun it. If another task of that thread uses a node, the first has
@@ -100,8 +92,6 @@ public:
     void refuse_other_tasks();
 
 private:
-    class locking_executor;
-    using work = boost::asio::any_completion_handler<void()>;
     struct open_atomic {
         std::uint64_t id;
         std::thread::id thread;
@@ -109,12 +99,7 @@ private:
         bool refuses_other_tasks = false; // needs only the GIL
     };
 
-    boost::asio::io_context io_;
-    std::recursive_timed_mutex mutex_;
-    std::condition_variable_any atomic_ended_;
-    std::atomic<int> waiting_ = 0;                          // Python threads that want the lock
-    std::atomic<int> queued_ = 0;                           // handlers that wait for the engine's thread
-    static thread_local std::vector<work>* kept_by_leader_; // what this thread posts in lead()
+    locked_loop loop_;
     std::atomic<bool> is_forked_ = false, has_ended_ = false;
     // These change only with the GIL and the lock, so either is enough for reading.
     std::optional<open_atomic> atomic_;
@@ -122,24 +107,14 @@ private:
     // These need only the GIL.
     bool has_undone_elsewhere_ = false; // an atomic was undone by another thread than its own
     std::set<std::uint64_t> interrupted_;
-    // These need the lock.
-    bool halts_python_ = false;
-    static thread_local bool is_changing_;
-    boost::asio::steady_timer pace_{io_};
-    std::chrono::steady_clock::time_point next_turn_{};
-    std::vector<work> paced_;
+    bool halts_python_ = false; // needs the lock
 
     engine();
-    void run();
     void lock();
-    void lock_ahead();
-    void lock_on_own_thread();
     void wait_for_atomic();
     void check_task();
     bool is_open(std::uint64_t id) const;
     void end_atomic();
-    void pace(work w);
-    void run_as_leader(commit_leader& leader) noexcept;
 };
 
 /// A C++ object that Python holds. Copies share it. It keeps its node from being destroyed.

@@ -72,12 +72,12 @@ void catch_unhandled_sigterm(started_nodes& nodes) {
         if (::pipe(nodes.sigterm_pipe.data()) != 0)
             throw boost::system::system_error(errno, boost::system::generic_category());
         for (int const end : nodes.sigterm_pipe) ::fcntl(end, F_SETFD, FD_CLOEXEC);
-        start_thread([&nodes] {
+        thread_without_signals([&nodes] {
             char sign = 0;
             if (::read(nodes.sigterm_pipe[0], &sign, 1) != 1) return;
             stop_and_wait(nodes);
             die_of_sigterm();
-        });
+        }).detach();
     }
     action.sa_handler = on_sigterm;
     action.sa_flags = SA_RESTART;

@@ -56,6 +56,7 @@ std::vector<std::string> fuzz_samples() {
     return {request_bytes(r), outcome_bytes(write_result{.json = "{}", .token = "t"}),
             "key date, variant<duration min PT1S> required\n\"-1 day, 23:00:00.5\"",
             "vector<duration> max_length 2\n[\"P1DT2H\"]",
+            // NOLINTNEXTLINE(bugprone-suspicious-missing-comma)
             "struct<a uuid, b decimal places 2 max 9.5, c int choices(A: 1, \"b\": 2)> secret = "
             "1\n{\"a\":\"0\",\"b\":\"1.25\",\"c\":\"A\"}"};
 }

@@ -15,6 +15,7 @@ inline bool may_be_installed(std::string const& path) {
     // These declare types that public functions take or return, or that public classes have as members.
     static std::set<std::string> const headers{"lib/call/waiting.hpp",
                                                "lib/call/prompt_call.hpp",
+                                               "lib/call/with_token.hpp",
                                                "lib/space/core/index/index_page.hpp",
                                                "lib/index/index_range.hpp",
                                                "lib/space/core/index/query_plan.hpp",

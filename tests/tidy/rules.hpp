@@ -43,15 +43,15 @@ inline complaints arrow(source const& s) {
     return out;
 }
 
-/// crdt/ contains only values. It must not include headers for I/O, clocks, random numbers or threads.
+/// crdt/ contains only values. It must not include headers for I/O, clocks, random numbers or threads. Snapshots
+/// that threads share need atomics and a mutex.
 inline complaints pure_values(source const& s) {
-    static std::set<std::string> const boost{"assert",   "config",    "container",      "container_hash", "core",
-                                             "describe", "endian",    "intrusive",      "json",           "mp11",
-                                             "system",   "unordered", "throw_exception"};
+    static std::set<std::string> const boost{"assert",   "config",    "container", "container_hash", "core",
+                                             "describe", "endian",    "intrusive", "json",           "mp11",
+                                             "system",   "unordered", "smart_ptr", "throw_exception"};
     static std::set<std::string> const refused{
-        "thread",     "mutex",     "shared_mutex", "condition_variable", "future",  "atomic",   "semaphore",
-        "barrier",    "latch",     "random",       "filesystem",         "fstream", "iostream", "ctime",
-        "stop_token", "coroutine", "csignal"};
+        "thread",     "shared_mutex", "condition_variable", "future", "semaphore",  "barrier",   "latch",  "random",
+        "filesystem", "fstream",      "iostream",           "ctime",  "stop_token", "coroutine", "csignal"};
     complaints out;
     if (s.folder() != "crdt") return out;
     for (auto const& i : includes_of(s)) {
@@ -84,8 +84,9 @@ inline complaints one_door(source const& s) {
 /// programs in examples/, cli/ and benchmarks/, may use the system's clocks and random sources directly.
 inline complaints seams(source const& s) {
     complaints out;
-    bool implements =
-        s.path.starts_with("net/system.") || s.path.starts_with("net/link/tcp.") || s.path.starts_with("lib/sim/");
+    bool implements = s.path.starts_with("net/system.") || s.path.starts_with("net/link/tcp.") ||
+                      s.path.starts_with("lib/sim/") || s.path.starts_with("lib/locked_loop.") ||
+                      s.path.starts_with("lib/context_watch.");
     if (implements) return out;
     bool program = s.folder() == "examples" || s.folder() == "cli" || s.folder() == "benchmarks" ||
                    s.path == "tests/soak/service.cpp" || s.path == "tests/python/peer.cpp";

@@ -1,10 +1,29 @@
 #include "space_set.hpp"
 #include "../../../net/explain.hpp"
+#include "../../log.hpp"
 #include "../../rules.hpp"
 #include "../../space/core/entries/log_row.hpp"
 #include "../context/environment.hpp"
 
 namespace dunlin {
+
+/// A ref may keep its space for longer than the event loop exists.
+static std::shared_ptr<space_body> make_space_body(space_setup setup) {
+    auto const life = life_of_context(setup.executor);
+    return {new space_body(std::move(setup)),
+            [life](space_body* s) { life.expired() ? keep_until_exit(s) : delete s; }};
+}
+
+/// It is no alarm, because the variables that the program's handler uses may be gone already.
+static void drop_space(space_body& s, bool is_quiet) {
+    bool const was_running = !s.stopped();
+    s.stop();
+    if (was_running && !is_quiet && !s.context().is_forked() && s.turns().has_unsaved_changes())
+        log_to_standard_error(
+            severity::error,
+            "a node has ended without stop(), so its last changes may not be saved; wait for stop() first",
+            {{"space", s.name()}});
+}
 
 namespace {
 /// Replays one row and posts the next one: there may be many rows, and the executor has other work too.
@@ -108,7 +127,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     if (node_.outside) setup.comparing = node_.outside->comparing;
     setup.comparing_budget = comparing_budget_;
     route_to_node(setup);
-    auto s = std::make_shared<space_body>(std::move(setup));
+    auto s = make_space_body(std::move(setup));
     if (!file_.store()) s->own(writer_for(name));
     std::lock_guard lock(mutex_);
     open_[name] = s;
@@ -184,7 +203,7 @@ void space_set::route_to_node(space_setup& setup) {
 }
 
 space_set::body space_set::stopped_space(std::string const& name, any_io_executor executor, error_code why) {
-    auto s = std::make_shared<space_body>(plain_setup(name, std::move(executor)));
+    auto s = make_space_body(plain_setup(name, std::move(executor)));
     s->own(file_.writer());
     s->context().stop_reason = why;
     s->stop();
@@ -464,12 +483,17 @@ awaitable<void> space_set::stop() {
 }
 
 void space_set::drop() {
+    // A simulator destroys nodes on purpose, and a file that has failed has had its alarm.
+    bool const is_quiet =
+        !node_.machine || (!open_.empty() && file_.store() && file_.store()->state() != store_state::open);
     divide_timer_.reset();
     for (auto const& [name, s] : open_)
         if (s->executor() == node_.executor)
-            s->stop();
+            drop_space(*s, is_quiet);
         else // the handler keeps the store alive, because the space may use it until it has stopped
-            boost::asio::post(s->executor(), [s = s, world = node_.machine, file = file_.store()] { s->stop(); });
+            boost::asio::post(s->executor(), [s = s, world = node_.machine, file = file_.store(), is_quiet] {
+                drop_space(*s, is_quiet);
+            });
     open_.clear();
 }
 

@@ -45,7 +45,9 @@ void object_cache::forget(object& o) {
     table_.erase(o);
     o.type->by_hash->erase(o);
     if (o.type->by_key) o.type->by_key->erase(&o);
-    object::destroy(&o);
+    if (&o != last_released_ || !o.type->known) return object::destroy(&o);
+    o.unsaved.unlink();
+    lingering_.reset(&o);
 }
 
 object_cache::~object_cache() {
@@ -67,6 +69,7 @@ static bool is_time_to_measure(std::uint32_t uses) { return uses < 8 || (uses & 
 bool object_cache::unpin(object& o) {
     require(o.pins > 0, "an object was unpinned that was not pinned");
     bool held = --o.pins;
+    last_released_ = &o;
     // Pinned objects are measured too, because a service may hold an object for as long as it runs.
     if (is_time_to_measure(++o.unpinned) || (!held && o.counted_bytes < 4096)) measure(o);
     return !held;

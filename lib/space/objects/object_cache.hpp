@@ -97,6 +97,9 @@ private:
     /// `idle_` has the unpinned objects, least recently used first. `leaving_` has those being saved for eviction.
     used_list idle_, leaving_;
     std::size_t bytes_ = 0, leaving_bytes_ = 0;
+    /// In `for (x : open()->field)`, the ref ends before the loop begins. So the object of the last ref is freed later.
+    object const* last_released_ = nullptr;
+    std::unique_ptr<object, void (*)(object*)> lingering_{nullptr, object::destroy};
     std::map<type_and_key, std::vector<open_handler>> loading_;
     object_table table_; // last, because it is large (space_objects::prefetch)
 

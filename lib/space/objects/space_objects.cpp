@@ -117,12 +117,12 @@ void space_objects::open(object_type& type, std::string key, open_handler handle
     if (cache_.load({&type, key}, std::move(handler))) load(type, key);
 }
 
-object* space_objects::open_at_once(object_type& type, std::string const& key) {
+object* space_objects::open_at_once(object_type& type, std::string const& key, bool is_on_executor) {
     thread_check::scope const inside(context_.threads());
     if (why_not_to_open(type, key) || context_.state.is_rebuilding() || is_join_stuck(context_.state, file_))
         return nullptr;
     auto* o = find(type, key);
-    if ((!o && file_.exists()) || !slice_.may_go_on()) return nullptr;
+    if ((!o && file_.exists()) || (is_on_executor && !slice_.may_go_on())) return nullptr;
     if (!o) o = &cache_.make(type, key);
     cache_.pin(*o);
     ++context_.counts.opens;

@@ -37,7 +37,7 @@ public:
     /// Loads the object if necessary. The handler gets it pinned, or an error. It is never called from here.
     void open(object_type& type, std::string key, open_handler handler);
     /// The object, pinned, if open() has nothing to wait for or to refuse, and the time slice is not used up. Or null.
-    object* open_at_once(object_type& type, std::string const& key);
+    object* open_at_once(object_type& type, std::string const& key, bool is_on_executor = true);
     /// Like open(), but it blocks while the row is read, and throws its errors. An atomic may be open.
     object& open_now(object_type& type, std::string const& key);
     /// Loads an object for a feature, calls f with it, and unpins it. Unlike open(), this works when the program holds

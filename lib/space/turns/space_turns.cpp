@@ -20,7 +20,7 @@ constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one 
 space_turns::space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
                          space_objects& objects)
     : context_(context), types_(types), log_(log), gossip_(gossip), objects_(objects),
-      maker_(log.known(), log.dependencies(), context.setup.thresholds) {}
+      maker_(log.known(), log.dependencies(), context.setup.thresholds), stalls_(context.setup.executor) {}
 
 /// Also finds the previous run of this node, which our first entry has to name.
 void space_turns::own() {
@@ -65,7 +65,9 @@ void space_turns::take_in_turn(object& o) {
     if (turn_.empty()) turn_.begin(log_.stamps().next());
     if (!turn_.add(o)) return;
     objects_.pin(o);
-    if (turn_.plan_end()) context_.post([this] { end_turn(); });
+    if (!turn_.plan_end()) return;
+    context_.post([this] { end_turn(); });
+    if (types_.codec.has_file()) stalls_.turn_waits();
 }
 
 /// A space that is shut out can still be read, and its expired objects must read as empty.
@@ -152,6 +154,7 @@ void space_turns::erase_fields(object& o) {
 /// Seals the turn. If the disk is behind, the turn instead stays open until the store next commits. More changes then
 /// share one entry, so there is less to write.
 void space_turns::end_turn() {
+    stalls_.turn_ends();
     if (promise_ == promise::used) promise_ = promise::none; // the turn may stay open for long
     bool waits = log_.is_half_full() && log_.awaits_commit() && turn_.makes_entry();
     turn_.end_has_come(waits);
@@ -169,7 +172,8 @@ void space_turns::end_waiting_turn() {
 
 std::uint64_t space_turns::seal() {
     thread_check::scope inside(context_.threads());
-    if (turn_.is_atomic()) throw_bad_call("seal() or snapshot() was called inside an atomic: call it before or after");
+    if (turn_.is_atomic())
+        throw_bad_call("frozen(), seal() or snapshot() was called inside an atomic: call it before or after");
     return seal_turn(context_.setup.thresholds.entry_bytes);
 }
 
@@ -237,6 +241,8 @@ std::uint64_t space_turns::make_entry(std::vector<object*> const& changed, std::
         if (rare_path<"turn: an entry has only dependencies">(!made.is_last)) continue;
         mark_unsaved(written, made.of, position);
         dot const at(context_.self, made.of.number);
+        if (std::ranges::any_of(written, [](object* o) { return !o->type->name.starts_with("dunlin"); }))
+            last_of_program_ = at;
         for (auto o : written)
             context_.observer().object_changed(*o, {change_cause::entry, false, std::exchange(o->changed, 0), at});
         return made.of.number;

@@ -10,6 +10,7 @@
 // Folder lib/space/turns/: how a change becomes an entry, and how the entry of a peer is applied. Read next:
 // entry_applier.hpp.
 #pragma once
+#include "../../call/context_watch.hpp"
 #include "../objects/space_objects.hpp"
 #include "entry_maker.hpp"
 #include "turn.hpp"
@@ -26,6 +27,8 @@ public:
     // ---- whether a change is possible
     /// True if the program's next change would be refused.
     bool overloaded() const { return !context_.state.allows(activity::change) || lacks_room(is_favoured_); }
+    /// True if the program has made changes that are not known to be on the disk. Seal the turn first.
+    bool has_unsaved_changes() const { return last_of_program_ && !log_.is_saved(last_of_program_); }
     /// While this is set, changes get the room of erases on a full disk. Returns the value before.
     bool favour(bool is) { return std::exchange(is_favoured_, is); }
     /// Admits one turn although the disk is behind. A checkpoint may use up the room that ready() has found.
@@ -114,6 +117,8 @@ private:
     series sent_;                              // our last entry; kept here so that turns reuse its buffer
     std::vector<ephemeral_update> ephemerals_; // the values that the object being flushed has set
     std::size_t tombstones_ = 0;
+    dot last_of_program_; // our last entry with an object that is not dunlin's own
+    stall_watch stalls_;
     bool holds_entry_ = false; // inside of seal_and_hold()
     bool is_erase_ = false;    // erase() causes the next call of touched()
     bool is_favoured_ = false;

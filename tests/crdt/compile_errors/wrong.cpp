@@ -8,12 +8,13 @@
 #include <dunlin/crdt/maximum.hpp>
 #include <dunlin/crdt/object.hpp>
 #include <dunlin/crdt/set.hpp>
+#include <dunlin/crdt/unique.hpp>
 #include <map>
 #include <set>
 
 struct shop {
     dunlin::latest<std::map<int, int>> prices; // error: For a std::map use dunlin::map
-}; // names: std::map<int, int>
+};                                             // names: std::map<int, int>
 DUNLIN_OBJECT(shop, prices)
 
 struct plain {
@@ -56,3 +57,5 @@ void structs(dunlin::map<int, player>& players) {
 } // names: element<player>
 
 int main() { dunlin::struct_of<shop>(), dunlin::struct_of<plain>(); }
+
+auto& names() { return dunlin::ops_of<dunlin::unique<int>>(); } // error: have no effect on an element of a map

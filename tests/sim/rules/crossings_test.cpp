@@ -69,7 +69,12 @@ template <class Place> awaitable<void> act(Place in, text key, text what, text v
         co_await in.update(found, [&](letter& l) { l.to = value; });
     } else {
         auto const found = co_await in.template get<fellow>(key);
+        // A snapshot and a loop outlast whatever happens during the call.
+        auto const before = found.exists() ? found.frozen() : found;
+        std::vector<text> const notes(found->notes.begin(), found->notes.end());
+        auto const loop = found->notes.last(notes.size());
         if (what == "rename" || what == "edit") co_await in.update(found, fill);
+        EXPECT_TRUE(std::ranges::equal(loop, notes) && std::ranges::equal(before->notes, notes));
         auto const expire = [](fellow& m) { m.expires(1s); };
         if (what == "expire") co_await in.update(found, expire);
         if constexpr (std::same_as<Place, dunlin::sharded>) {

@@ -44,6 +44,8 @@ public:
     /// The time until which this writer's announcement of its presence is valid (leases.hpp).
     virtual std::int64_t lease_ms(std::uint32_t writer, std::uint64_t stamp) const = 0;
     virtual void announced() = 0;
+    /// See owner::read_only().
+    virtual owner* read_only() const { return nullptr; }
     /// Throws if a node of the cluster cannot read texts and lists.
     virtual void changes_sequence() const {}
     /// Throws unless create() or update() is making the change.
@@ -169,6 +171,7 @@ public:
     std::string name_of_member(unsigned number) const override;
     bool schema_has(header& of, std::string_view of_type, std::uint32_t id) override;
     writers const* writer_ids(header& of) override;
+    owner* read_only() override { return host.read_only(); }
 
 private:
     bool beginning_ : 1 = false;

@@ -1,8 +1,11 @@
 #include "snapshots.hpp"
 #include "../../../../crdt/set.hpp"
 #include "../../../../crdt/text.hpp"
+#include "../../../../crdt/type/copies.hpp"
 #include "../../../../crdt/type/register_ops.hpp"
 #include "../../../error.hpp"
+#include "../../../store/store_rows.hpp"
+#include <atomic>
 #include <boost/json/value.hpp>
 #include <numeric>
 
@@ -12,6 +15,7 @@ namespace {
 class snapshot_host final : public object_host {
 public:
     object_type type;
+    std::atomic<std::uint32_t> pins = 1;
     bool allows_changes = false;
 
     snapshot_host(struct_ops const& ops, std::int64_t now_ms) : now_ms_(now_ms) {
@@ -27,6 +31,7 @@ public:
     std::int64_t now_ms() const override { return now_ms_; }
     std::int64_t lease_ms(std::uint32_t /*writer*/, std::uint64_t /*stamp*/) const override { return never_ms; }
     void announced() override {}
+    owner* read_only() const override;
     writers& table() override { return table_; }
     void show_undeclared_ephemerals(object const& /*o*/, boost::json::object& /*out*/) const override {}
 
@@ -35,27 +40,18 @@ private:
     writers table_;
 };
 
-/// Returns the slots of the writers, by their numbers in the state.
-std::vector<std::uint32_t> write_copy(type_ops const& type, void const* from, encoder& state) {
-    slot_set used;
-    type.each_slot(from, used);
-    std::vector<std::uint32_t> slots;
-    boost::unordered_flat_map<std::uint32_t, std::uint32_t> indices;
-    used.each([&](std::uint32_t s) {
-        indices.emplace(s, std::uint32_t(slots.size()));
-        slots.push_back(s);
-    });
-    state_writer out{state, indices, nullptr, true};
-    type.encode(from, out);
-    return slots;
+refusing_owner owner_of_shared_parts(refuse_change_of_snapshot);
+
+owner* snapshot_host::read_only() const { return allows_changes ? nullptr : &owner_of_shared_parts; }
+
+object* make_snapshot(struct_ops const& type, std::string_view key, std::uint64_t hash, std::int64_t now_ms) {
+    auto* const host = new snapshot_host(type, now_ms);
+    auto* const o = object::make(*host, host->type, key, hash);
+    o->head().place = header::frozen;
+    return o;
 }
 
-bool read_copy(type_ops const& type, void* to, bytes_view state, std::span<std::uint32_t const> slots) {
-    decoder in(state);
-    state_reader l{in, slots, writers::none, nullptr, 0, true};
-    type.decode(to, l);
-    return in.finished();
-}
+snapshot_host& host_of(object& snapshot) { return static_cast<snapshot_host&>(snapshot.host); }
 
 /// The field with this id, and its type. Both are null if the struct has no use for it.
 std::pair<type_ops const*, void*> place_for(object& o, std::uint32_t id) {
@@ -66,7 +62,7 @@ std::pair<type_ops const*, void*> place_for(object& o, std::uint32_t id) {
         for (auto const& was : now->rules->earlier)
             if (auto const& ops = raw_register(was.kind); field_id(now->name, ops.kind()) == id)
                 return {&ops, o.unknown(o.head(), true)->make(id, now->name, ops)};
-    static std::string const seeds = seeds_line("");
+    static auto const& seeds = *new std::string(seeds_line(""));
     for (auto const& m : members)
         if (o.made_by->converts_to_text() && field_id(seeds_line(m.name), "Ss") == id)
             return {&set<std::string>::of(), o.unknown(o.head(), true)->make(id, seeds, set<std::string>::of())};
@@ -100,10 +96,15 @@ void refuse_change_of_snapshot() {
     throw_bad_call("this is a snapshot of an object, and cannot be changed; change the object itself, with update()");
 }
 
-void copy_field(type_ops const& type, void const* from, void* to) {
-    encoder state;
-    auto const slots = write_copy(type, from, state);
-    read_copy(type, to, state.view(), slots);
+object* take_snapshot(object const& of) {
+    auto const& type = *of.made_by;
+    auto* const o = make_snapshot(type, of.key, of.hash, type.may_end() || of.undeclared ? of.now_ms() : 0);
+    type.freeze(of.value(), o->value(), owner_of_shared_parts);
+    if (!of.undeclared) return o;
+    for (auto const& one : *of.undeclared)
+        if (auto const [ops, field] = place_for(*o, one.id); ops) copy_field(*ops, one.value, field);
+    if (o->undeclared) type.lend_all(o->value());
+    return o;
 }
 
 std::string snapshot_bytes(object const& o, bool travels) {
@@ -125,9 +126,7 @@ std::string snapshot_bytes(object const& o, bool travels) {
 }
 
 object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms) {
-    auto* const host = new snapshot_host(type, now_ms);
-    auto* const o = object::make(*host, host->type, key);
-    o->pins = 1;
+    auto* const o = make_snapshot(type, key, object_hash(type.name(), key), now_ms);
     std::vector<std::uint32_t> slots;
     decoder in(bytes);
     while (!in.done()) {
@@ -146,11 +145,16 @@ object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view b
     return o;
 }
 
-void allow_changes(object& snapshot) { static_cast<snapshot_host&>(snapshot.host).allows_changes = true; }
+void allow_changes(object& snapshot) {
+    host_of(snapshot).allows_changes = true;
+    snapshot.head().place = 0;
+}
+
+void pin_snapshot(object& o) { host_of(o).pins.fetch_add(1, std::memory_order_relaxed); }
 
 void unpin_snapshot(object& o) {
-    if (--o.pins) return;
-    std::unique_ptr<snapshot_host> const host(static_cast<snapshot_host*>(&o.host));
+    if (host_of(o).pins.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
+    std::unique_ptr<snapshot_host> const host(&host_of(o));
     object::destroy(&o);
 }
 

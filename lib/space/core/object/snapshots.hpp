@@ -10,18 +10,19 @@
 
 namespace dunlin {
 
-/// The running turn must not have changed the object.
+/// The result has one pin. It shares all unchanged collections with earlier snapshots. The running turn must not have
+/// changed the object.
+object* take_snapshot(object const& of);
+/// The same as bytes.
 /// `travels`: it also has the undeclared fields, which the program of its reader may have.
 std::string snapshot_bytes(object const& o, bool travels = false);
 /// The result has one pin. Null if the bytes are malformed.
 object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms);
 /// Lets a new snapshot take changes, which go nowhere.
 void allow_changes(object& snapshot);
-/// Destroys it with its last pin.
+/// Any thread may call these two. The last unpin destroys the snapshot.
+void pin_snapshot(object& o);
 void unpin_snapshot(object& o);
 [[noreturn]] void refuse_change_of_snapshot();
-
-/// Copies one field as the program sees it.
-void copy_field(type_ops const& type, void const* from, void* to);
 
 } // namespace dunlin
