@@ -218,7 +218,7 @@ std::string snapshot_line(stored_object const& o) {
         auto& kinds = fields.emplace(dunlin::json_name(*one.name), json::object()).first->value();
         kinds.get_object()[dunlin::json_name(one.type->kind())] = "";
     }
-    auto const snapshot = dunlin::to_base64(dunlin::snapshot_bytes(*o.itself, true));
+    auto const snapshot = dunlin::to_base64(dunlin::snapshot_bytes(*o.itself));
     return dunlin::json_text(json::object{
                {"space", o.name}, {"type", o.type}, {"key", o.key}, {"fields", fields}, {"snapshot", snapshot}}) +
            "\n";

@@ -124,6 +124,12 @@ public:
         if (at(v).beginning_) s.add(at(v).beginning_.slot());
         each_hidden(v, [&](type_ops const& type, void* x) { type.each_slot(x, s); });
     }
+    void freeze(void const* from, void* to, owner& refusing) const override {
+        auto const& life = *static_cast<erase_wins const*>(from);
+        if (life.rare_) return type_ops::freeze(from, to, refusing);
+        static_cast<erase_wins*>(to)->id_ = life.id_;
+        static_cast<erase_wins*>(to)->beginning_ = life.beginning_;
+    }
     void encode(void const* v, state_writer& s) const override {
         auto const& x = at(v);
         s.out.u64(x.id_);

@@ -37,7 +37,7 @@ void list_body::check_position(std::size_t at, std::size_t count) const {
     throw boost::system::system_error(crdt_errc::out_of_bound, list_problem(at, count, size()));
 }
 
-std::size_t list_body::size() const { return elements_ ? elements_->order.size() : 0; }
+std::size_t list_body::size() const { return elements_ ? elements_->size() : 0; }
 
 void list_body::erase(std::size_t at, std::size_t count) {
     check_position(at, count);
@@ -77,7 +77,7 @@ void* list_body::make_child(std::size_t at) { return elements_->child_at(at, tru
 sequence::loop list_body::loop(std::size_t from, std::size_t to) const { return {elements_.get(), from, to}; }
 
 void list_body::follow(sequence::loop& of, loan_ptr& before, std::size_t at) {
-    auto const size = static_cast<elements const&>(*of.content).order.size();
+    auto const size = static_cast<elements const&>(*of.content).size();
     if (at >= size) throw boost::system::system_error(crdt_errc::out_of_bound, list_problem(at, 1, size));
     if (of.lent->is_old) before = of.lent;
     of.lent.reset(); // so the next change copies only one leaf
@@ -87,7 +87,7 @@ void list_body::follow(sequence::loop& of, loan_ptr& before, std::size_t at) {
 /// Null if the list has changed since the loop began, or has no such position.
 static list_body::elements* unchanged_elements(sequence::loop const& of, std::size_t at) {
     auto* const all = static_cast<list_body::elements*>(of.content.get());
-    return all && !of.lent->is_old && at < all->order.size() ? all : nullptr;
+    return all && !of.lent->is_old && at < all->size() ? all : nullptr;
 }
 
 bytes_view list_body::bytes_in(sequence::loop const& of, std::size_t at) {
@@ -109,10 +109,10 @@ list_cursor list_body::cursor(std::size_t at) const {
     list_cursor c;
     if (at == size()) return c;
     elements::reading const locked(elements_.get());
-    auto unit = elements_->order.at(std::uint32_t(at));
-    elements_->order.keep_new_ids();
+    auto unit = elements_->order().at(std::uint32_t(at));
+    elements_->order().keep_new_ids();
     auto r = elements_->find(unit);
-    std::tie(c.author_, c.n_) = elements_->order.name(r ? r->element : unit);
+    std::tie(c.author_, c.n_) = elements_->order().name(r ? r->element : unit);
     if (!c.author_) {
         if (!elements_->next_entry) elements_->next_entry = std::make_shared<dot>();
         c.next_entry_ = elements_->next_entry;
@@ -125,11 +125,11 @@ std::optional<std::size_t> list_body::position(list_cursor const& c) const {
     if (c.at_end_) return size();
     if (!elements_ || (!c.author() && c.next_entry_ != elements_->next_entry)) return {}; // the insert was undone
     elements::reading const locked(elements_.get());
-    auto unit = elements_->order.find(c.author(), c.n_);
+    auto unit = elements_->order().find(c.author(), c.n_);
     return unit ? elements_->position(*unit) : std::nullopt;
 }
 
-list_body::version list_body::seen() const { return elements_ ? elements_->order.seen() : version(); }
+list_body::version list_body::seen() const { return elements_ ? elements_->order().seen() : version(); }
 
 // ---- operations -----------------------------------------------------------------------------------------------------
 
@@ -162,11 +162,13 @@ public:
                                                                           : ephemerals_in::nothing),
           kind_(kind), child_(child), type_(type) {}
 
+    static std::size_t marker_bytes(void const* v) { return in(v) ? in(v)->marker_bytes() : 0; }
+
     struct_ops const* nested() const override { return child_ ? child_->nested() : nullptr; }
     void make(void* v) const override { new (v) made; }
     void destroy(void* v) const override { static_cast<made*>(v)->~made(); }
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
-    bool live(void const* v) const override { return in(v) && in(v)->order.size() != 0; }
+    bool live(void const* v) const override { return in(v) && in(v)->size() != 0; }
     bool vacant(void const* v) const override { return !in(v) || in(v)->is_vacant(); }
     /// True if the elements can expire. A list shows expired elements until they are erased. So, unlike a map, it does
     /// not override type_ops::shows(), which would hide them.
@@ -290,7 +292,7 @@ public:
         auto& last = static_cast<list_body const*>(from)->elements_->frozen;
         auto& copy = at(to).elements_;
         if (last) return void(copy = static_cast<elements*>(last.get()));
-        copy_field(*this, from, to);
+        if (!make_in(to).copy_for_reading(*in(from))) copy_field(*this, from, to);
         if (!copy || may_end()) return;
         copy->leave_list(refusing);
         last = copy;
@@ -306,7 +308,7 @@ public:
         elements(nothing, kind_, child_).encode(s);
     }
     void decode(void* v, state_reader& l) const override {
-        make_in(v).decode(l);
+        if (!l.unread_bytes || !make_in(v).decode_values(l)) make_in(v).decode(l);
         if (l.is_copy) make_in(v).mark_as_copy();
         free_if_vacant(v);
     }
@@ -316,14 +318,13 @@ public:
         if (!live(v)) return;
         elements::reading const locked(in(v));
         auto& x = *in(v);
-        x.each(0, x.order.size(), [&](sequence::unit_id unit, sequence::cell const& content) {
-            auto& one = all.emplace_back(nullptr);
-            auto r = content.is_none() ? x.find(unit) : nullptr;
-            if (kind_)
-                value_to_json(kind_, r ? bytes_view(r->value) : content.view(), one);
-            else
-                child_to_json(r, one);
-        });
+        if (kind_)
+            for (std::size_t at = 0; at < x.size(); ++at)
+                value_to_json(kind_, x.value_at(at), all.emplace_back(nullptr));
+        else
+            x.each(0, x.size(), [&](sequence::unit_id unit, sequence::cell const&) {
+                child_to_json(x.find(unit), all.emplace_back(nullptr));
+            });
     }
     void apply(applying& a) const override;
     std::size_t heap_bytes(void const* v) const override {
@@ -428,6 +429,10 @@ void list_ops::apply(applying& a) const {
 
 std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child, value_type_test element) {
     return std::make_unique<list_ops>(kind, child, element);
+}
+
+std::size_t marker_bytes(type_ops const& type, void const* field) {
+    return type.kind()[0] == 'L' ? list_ops::marker_bytes(field) : 0;
 }
 
 } // namespace dunlin

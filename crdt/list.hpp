@@ -143,6 +143,8 @@ static_assert(sizeof(list_body) == 16);
 
 /// For a list of values, `kind` is their kind and `child` is null.
 std::unique_ptr<type_ops const> make_list_ops(char kind, type_ops const* child, value_type_test element = {});
+/// The memory of a changed list of values that consists mostly of markers. 0 for all other fields.
+std::size_t marker_bytes(type_ops const& type, void const* field);
 
 /// Elements of a list by their positions. It has those that the list had when the range was made, also if they are
 /// moved or erased later. Views and references last as long as the range or one of its iterators.

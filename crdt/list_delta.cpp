@@ -63,7 +63,7 @@ void list_body::elements::write_ends(std::span<record* const> erased, removal co
     f.out.u8(0);
     f.out.u(part.size());
     f.put(part);
-    id_writer ids{order, f};
+    id_writer ids{order(), f};
     std::size_t n = 0;
     for (; n < erased.size() && (n == 0 || !f.full()); ++n) {
         ids.put(erased[n]->element);
@@ -86,9 +86,10 @@ bool list_body::elements::flush(delta_writer& f) {
     // f.erased tells a field that an erase of its container already names the removed dots. A list always names what it
     // removes in its own delta, so the flag is cleared while the list is written.
     auto above = std::exchange(f.erased, false);
-    if (order.has_changed() && order.is_undone()) changing().order.rollback();
-    bool edits = order.flush(f);
-    if (next_entry && (order.own_first_entry() || !f.more)) *std::exchange(next_entry, {}) = order.own_first_entry();
+    if (order().has_changed() && order().is_undone()) changing().order().rollback();
+    bool edits = order().flush(f);
+    if (next_entry && (order().own_first_entry() || !f.more))
+        *std::exchange(next_entry, {}) = order().own_first_entry();
     auto changes = f.more ? 0 : write_changes(f, edits);
     f.erased = above;
     bool written = edits || changes;
@@ -101,7 +102,7 @@ bool list_body::elements::flush(delta_writer& f) {
 }
 
 std::uint64_t list_body::elements::write_changes(delta_writer& f, bool written) {
-    id_writer ids{order, f};
+    id_writer ids{order(), f};
     std::uint64_t n = 0;
     for (; written_ < steps.size(); ++written_) {
         f.more = (written || n) && f.full();
@@ -255,12 +256,12 @@ void list_body::elements::join_delta(delta_reader& a) {
     std::vector<record*> changed;
     if (head & 2) {
         std::vector<sequence::range> erased;
-        if (!records_.empty()) order.tell_erased(&erased);
-        order.join_delta(a);
-        order.tell_erased(nullptr);
+        if (!records_.empty()) order().tell_erased(&erased);
+        order().join_delta(a);
+        order().tell_erased(nullptr);
         for (auto& r : erased) drop_seen(r, seen, changed);
     }
-    id_reader ids{order, a};
+    id_reader ids{order(), a};
     for (auto n = head / 4; n && a.in.ok(); --n) {
         auto unit = ids.unit();
         unsigned how = a.in.u8();
@@ -323,10 +324,11 @@ void list_body::elements::join_change(id_reader& ids, record& r, unsigned how, r
 /// equal, the place that comes first in the list wins.
 void list_body::elements::raise_place(record& r, unit_id unit, list_version at) {
     bool is_free = !records_.contains(key(unit)) && !moved_.contains(key(unit)) && !has_value(unit);
-    if (!is_free || !order.is_there(unit) || at == list_version()) return; // only a malicious delta names such a place
-    bool wins = at != r.moved_at ? at > r.moved_at : !order.is_there(r.place) || order.is_before(unit, r.place);
+    if (!is_free || !order().is_there(unit) || at == list_version())
+        return; // only a malicious delta names such a place
+    bool wins = at != r.moved_at ? at > r.moved_at : !order().is_there(r.place) || order().is_before(unit, r.place);
     auto other = wins ? r.place : unit;
-    if (order.is_shown(other)) order.hide(other);
+    if (order().is_shown(other)) order().hide(other);
     if (!wins) return;
     place(r, unit);
     r.moved_at = at;

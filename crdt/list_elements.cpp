@@ -44,7 +44,7 @@ bool list_body::record::is_blank() const {
 void list_body::record::touched(header&) {
     of.list->touch_sequence();
     // If the program changes the field of an erased element, the element stays erased.
-    of.note(*this, changed | (of.order.is_shown(place) ? 0 : unsigned(ended)));
+    of.note(*this, changed | (of.order().is_shown(place) ? 0 : unsigned(ended)));
 }
 
 undo_log* list_body::record::undo(header&) { return of.list->undo(); }
@@ -84,7 +84,7 @@ list_body::record* list_body::elements::find(unit_id shown) const {
 
 std::optional<std::size_t> list_body::elements::position(unit_id element) const {
     auto it = records_.find(key(element));
-    return order.position({it == records_.end() ? element : it->second->place, false});
+    return order().position({it == records_.end() ? element : it->second->place, false});
 }
 
 list_body::record& list_body::elements::record_of(unit_id element, bool* is_new) {
@@ -93,8 +93,8 @@ list_body::record& list_body::elements::record_of(unit_id element, bool* is_new)
     if (r) return *r;
     r = std::make_unique<record>(*this, element);
     if (has_value(element)) {
-        r->value = order.content(element).view();
-        order.write(element, sequence::cell());
+        r->value = order().content(element).view();
+        order().write(element, sequence::cell());
     }
     return *r;
 }
@@ -104,7 +104,7 @@ list_body::record& list_body::elements::reach(unit_id shown, bool* is_new) {
     bool made = false;
     auto& r = record_of(shown, &made);
     // If this turn has inserted the element, add its record to `steps`, so that a rollback deletes the record too.
-    if (order.is_new(shown)) note(r, 0, true);
+    if (order().is_new(shown)) note(r, 0, true);
     if (is_new) *is_new = made;
     return r;
 }
@@ -123,16 +123,17 @@ void list_body::elements::drop(record& r) {
 // ---- reading
 
 bytes_view list_body::elements::value_at(std::size_t at) const {
+    if (is_listed_) return (*listed_)[at];
     reading const locked(this);
-    auto& content = order.units()[std::uint32_t(at)];
+    auto& content = order().units()[std::uint32_t(at)];
     if (!content.is_none()) return content.view();
-    auto r = find(order.at(std::uint32_t(at)));
+    auto r = find(order().at(std::uint32_t(at)));
     return r ? bytes_view(r->value) : bytes_view();
 }
 
 void* list_body::elements::child_at(std::size_t at, bool makes) {
     reading const locked(this);
-    auto const unit = order.at(std::uint32_t(at));
+    auto const unit = order().at(std::uint32_t(at));
     if (makes) return reach(unit).make_child();
     auto r = find(unit);
     return r && r->child ? r->child_value() : nullptr;
@@ -159,7 +160,7 @@ void list_body::elements::hand_over() {
         }
     });
     std::ranges::sort(kept.elements);
-    if (!child) kept.memory.push_back(order.relocate(old.from, old.to - old.from));
+    if (!child) kept.memory.push_back(order().relocate(old.from, old.to - old.from));
 }
 
 void list_body::elements::leave_list(owner& refusing) {
@@ -175,13 +176,13 @@ void list_body::elements::leave_list(owner& refusing) {
 void list_body::elements::note(record& r, unsigned mark, bool is_new) {
     if (!(r.marks & record::noted)) {
         steps.push_back({&r, r.place, r.moved_at, r.set_at, r.value, is_new});
-        r.marks = record::noted | (order.is_new(r.element) ? unsigned(record::fresh) : 0);
+        r.marks = record::noted | (order().is_new(r.element) ? unsigned(record::fresh) : 0);
     }
     r.marks |= mark;
 }
 
 void list_body::elements::insert(std::size_t at, std::span<sequence::cell const> cells) {
-    order.insert(std::uint32_t(at), cells.data(), cells.size());
+    order().insert(std::uint32_t(at), cells.data(), cells.size());
 }
 
 void list_body::elements::erase(std::size_t at, std::size_t count) {
@@ -193,30 +194,30 @@ void list_body::elements::erase(std::size_t at, std::size_t count) {
             note(*r, record::ended);
             r->lives.collect(seen_);
         });
-    order.erase(std::uint32_t(at), std::uint32_t(count));
+    order().erase(std::uint32_t(at), std::uint32_t(count));
 }
 
 void list_body::elements::move(std::size_t from, std::size_t to) {
     bool is_new = false;
-    auto& r = reach(order.at(std::uint32_t(from)), &is_new);
+    auto& r = reach(order().at(std::uint32_t(from)), &is_new);
     note(r, record::moved, is_new);
     r.lives.collect(seen_);
     sequence::cell const none;
-    order.erase(std::uint32_t(from), 1);
-    order.insert(std::uint32_t(to), &none, 1);
-    place(r, order.at(std::uint32_t(to)));
+    order().erase(std::uint32_t(from), 1);
+    order().insert(std::uint32_t(to), &none, 1);
+    place(r, order().at(std::uint32_t(to)));
 }
 
 void list_body::elements::set(std::size_t at, bytes_view value) {
     std::string copy(value); // `value` may point into this element's old value, which reach() frees
     bool is_new = false;
-    auto& r = reach(order.at(std::uint32_t(at)), &is_new);
+    auto& r = reach(order().at(std::uint32_t(at)), &is_new);
     note(r, record::set, is_new);
     r.value = copy;
 }
 
 void list_body::elements::rollback() {
-    order.rollback();
+    order().rollback();
     next_entry.reset();
     for (auto& s : steps) {
         auto& r = *s.of;
@@ -226,7 +227,7 @@ void list_body::elements::rollback() {
         }
         place(r, s.place);
         if (r.marks & record::fresh || (kind && s.is_new)) {
-            if (kind && order.is_shown(r.element)) order.write(r.element, sequence::cell(s.value));
+            if (kind && order().is_shown(r.element)) order().write(r.element, sequence::cell(s.value));
             drop(r);
             continue;
         }
@@ -287,10 +288,10 @@ void list_body::elements::end(record& r, expiry_walk& e) {
 
 /// Shows the element at its place if a change keeps it alive. Removes its record if its marker was freed.
 void list_body::elements::show_or_hide(record& r) {
-    if (!order.is_there(r.place)) return drop(r);
+    if (!order().is_there(r.place)) return drop(r);
     bool is_alive = !r.lives.empty();
-    if (r.is_blank() || is_alive == order.is_shown(r.place)) return;
-    is_alive ? order.show(r.place, sequence::cell()) : order.hide(r.place);
+    if (r.is_blank() || is_alive == order().is_shown(r.place)) return;
+    is_alive ? order().show(r.place, sequence::cell()) : order().hide(r.place);
 }
 
 void list_body::elements::fold(folded_runs const& d) {
@@ -304,7 +305,7 @@ void list_body::elements::sweep(tombstone_walk& w) {
 }
 
 void list_body::elements::each_slot(slot_set& s) const {
-    order.each_slot(s);
+    order().each_slot(s);
     for (auto& [unit, r] : records_) {
         r->lives.each([&](dot d) { s.add(d.slot()); });
         if (r->child) child->each_slot(r->child_value(), s);
@@ -312,7 +313,7 @@ void list_body::elements::each_slot(slot_set& s) const {
 }
 
 std::size_t list_body::elements::weigh() const {
-    std::size_t bytes = 32 + order.weigh() + seen_.size() * 16;
+    std::size_t bytes = 32 + order_.weigh() + seen_.size() * 16;
     for (auto& s : steps) {
         bytes += 96 + s.of->value.size();
         if (s.of->marks & record::changed) bytes += child->weigh(s.of->child_value());
@@ -320,9 +321,16 @@ std::size_t list_body::elements::weigh() const {
     return bytes;
 }
 
+std::size_t list_body::elements::marker_bytes() const {
+    std::size_t insertions = 0;
+    for (auto const& one : order_.authors()) insertions += one.insertions.size();
+    return kind && !is_listed_ && records_.empty() && insertions / 16 > size() ? heap_bytes() * (frozen ? 2 : 1) : 0;
+}
+
 std::size_t list_body::elements::heap_bytes() const {
-    auto bytes = sizeof *this + order.heap_bytes() + steps.capacity() * sizeof(step) +
-                 (records_.bucket_count() + moved_.bucket_count()) * 17 + early_.size() * 200;
+    auto bytes = sizeof *this + (unread_ ? unread_->bytes.size() : 0) + order_.heap_bytes() +
+                 steps.capacity() * sizeof(step) + (records_.bucket_count() + moved_.bucket_count()) * 17 +
+                 early_.size() * 200;
     // Measures at most 512 records and uses their average for the rest, because each one costs a cache miss.
     std::size_t measured = 0, below = 0;
     for (auto& [unit, r] : records_) {

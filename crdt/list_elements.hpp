@@ -13,6 +13,10 @@
 // An element without a record exists as long as its unit is not erased. The record of an erased element stays. `lives`,
 // `place` and `value` only move to later versions, so the order in which changes arrive makes no difference.
 //
+// A list of "the latest 20 events" consists mostly of markers. When it is loaded, only its values are read. The order
+// and
+// the records stay bytes until a change or a cursor needs them.
+//
 // Private to the sources of lists.
 #pragma once
 #include "list.hpp"
@@ -93,7 +97,6 @@ public:
     list_body* list;
     char const kind;
     type_ops const* const child;
-    body order;
     std::vector<step> steps;
     /// A cursor identifies an element by its author's first entry in this list. If that entry is not sealed yet, the
     /// cursor shares this pointer instead, and `flush` stores the entry's dot here.
@@ -102,8 +105,26 @@ public:
     elements(list_body& l, char k, type_ops const* c) : list(&l), kind(k), child(c) {}
     elements(elements const&) = delete;
 
+    body& order() {
+        if (is_listed_) [[unlikely]]
+            read_rest();
+        return order_;
+    }
+    body const& order() const { return const_cast<elements*>(this)->order(); }
+    std::uint32_t size() const { return is_listed_ ? std::uint32_t(listed_->size()) : order_.size(); }
+    /// Reads only the values of a state, which must be sound, and fill the rest of `l.in`. Returns false if that does
+    /// not pay.
+    bool decode_values(state_reader& l);
+    /// Becomes a copy that can only be read. Returns false if the list must be copied as a whole.
+    bool copy_for_reading(elements const& of);
+    /// See list.hpp.
+    std::size_t marker_bytes() const;
+
     /// Call it before each change of the order or of a value.
     elements& changing() {
+        if (is_listed_) [[unlikely]]
+            read_rest();
+        is_listed_ = false;
         if (loops.is_lent()) hand_over();
         return *this;
     }
@@ -112,7 +133,7 @@ public:
     bytes_view value_at(std::size_t at) const;
     void* child_at(std::size_t at, bool makes);
 
-    bool is_vacant() const { return order.is_vacant() && records_.empty(); }
+    bool is_vacant() const { return !is_listed_ && order_.is_vacant() && records_.empty(); }
     /// True if this object can be freed without losing anything.
     bool is_unused() const { return is_vacant() && early_.empty(); }
     /// The record of the element that is shown at this unit, or null.
@@ -157,7 +178,7 @@ public:
     /// Calls f(unit, content) for the elements from `at` on.
     template <class F> void each(std::size_t at, std::size_t count, F f) const {
         if (count == 0) return;
-        for (auto p = order.units().before(std::uint32_t(at)); count; p = body::tree::next(p)) {
+        for (auto p = order().units().before(std::uint32_t(at)); count; p = body::tree::next(p)) {
             if (!p.span().is_shown()) continue;
             auto content = p.at->content.data() + body::tree::content_before(p);
             for (auto n = p.offset; n < p.span().length && count; ++n, --count) f(p.span().at(n), *content++);
@@ -165,6 +186,15 @@ public:
     }
 
 private:
+    struct unread_state {
+        std::string bytes;
+        std::vector<std::uint32_t> slots;
+        std::uint32_t self;
+    };
+    body order_;
+    std::shared_ptr<unread_state const> unread_;
+    std::shared_ptr<std::vector<std::string> const> listed_; // it stays, because loops may have views of it
+    bool is_listed_ = false;                                 // listed_ has the present values
     boost::unordered_flat_map<std::uint64_t, std::unique_ptr<record>> records_; // key: the element's first unit
     boost::unordered_flat_map<std::uint64_t, record*> moved_;                   // moved elements, by their new unit
     removal seen_;            // the changes in `lives` of the elements that this turn has erased or moved
@@ -179,10 +209,11 @@ private:
     std::unique_ptr<no_list> no_list_;
 
     void hand_over();
+    void read_rest();
     static std::uint64_t key(unit_id x) { return std::uint64_t(x.author) << 32 | x.n; }
     record& record_of(unit_id element, bool* is_new = nullptr);
     /// True if the unit itself holds a value. If an element has a record, the value is in the record instead.
-    bool has_value(unit_id x) const { return kind && order.is_shown(x) && !order.content(x).is_none(); }
+    bool has_value(unit_id x) const { return kind && order().is_shown(x) && !order().content(x).is_none(); }
     void place(record& r, unit_id unit);
     void drop(record& r);
     void end(record& r, expiry_walk& e);

@@ -54,7 +54,7 @@ std::optional<sequence::unit_id> list_body::elements::read_name(decoder& path) c
     auto n = path.u32();
     auto table = writer_ids();
     auto slot = table ? table->find(writer) : writers::none;
-    return slot == writers::none ? std::nullopt : order.find(dot(slot, number), n);
+    return slot == writers::none ? std::nullopt : order().find(dot(slot, number), n);
 }
 
 /// Writes what has changed in an element. Its ephemerals are sent under a path that names the element.
@@ -62,7 +62,7 @@ bool list_body::elements::flush_child(record& r, delta_writer& f) {
     auto table = child->ephemerals() == ephemerals_in::nothing ? nullptr : writer_ids();
     if (!table) return child->flush(r.child_value(), f);
     auto const here = f.path.size();
-    auto [first, n] = order.name(r.element);
+    auto [first, n] = order().name(r.element);
     put(f.path, table->id(first.slot()));
     f.path.u64(first.number());
     f.path.u32(n);
@@ -90,7 +90,7 @@ void list_body::elements::show(showing const& s) {
 /// node may bring the element back.
 void list_body::elements::show(unit_id element, showing const& s) {
     bool has_record = records_.contains(key(element));
-    bool may_have_one = s.value && !moved_.contains(key(element)) && order.is_there(element);
+    bool may_have_one = s.value && !moved_.contains(key(element)) && order().is_there(element);
     if (has_record || may_have_one) child->show(record_of(element).make_child(), s);
 }
 
@@ -115,15 +115,15 @@ void list_body::elements::show_early(std::uint32_t author) {
 
 void list_body::elements::drop_ephemerals() {
     for (auto& [unit, r] : records_)
-        if (r->child && order.is_shown(r->place)) child->drop_ephemerals(r->child_value());
+        if (r->child && order().is_shown(r->place)) child->drop_ephemerals(r->child_value());
 }
 
 void list_body::elements::copy_ephemerals(elements const& from) {
     for (auto& [unit, r] : from.records_) {
         if (!r->child || !child->holds_ephemeral(r->child_value())) continue;
-        auto [first, n] = from.order.name(r->element);
-        auto mine = order.find(first, n);
-        bool is_element = mine && (records_.contains(key(*mine)) || order.is_there(*mine));
+        auto [first, n] = from.order().name(r->element);
+        auto mine = order().find(first, n);
+        bool is_element = mine && (records_.contains(key(*mine)) || order().is_there(*mine));
         if (is_element) child->copy_ephemerals(r->child_value(), record_of(*mine).make_child());
     }
 }

@@ -26,7 +26,7 @@ std::vector<list_body::record const*> list_body::elements::sorted(state_writer c
     std::vector<std::tuple<std::uint32_t, std::uint64_t, std::uint32_t, record const*>> all;
     for (auto& [unit, r] : records_) {
         if (r->is_blank() || (s.live_only() && r->lives.empty())) continue;
-        auto [first, n] = order.name(r->element);
+        auto [first, n] = order().name(r->element);
         all.emplace_back(s.index(first.slot()), first.number(), n, r.get());
     }
     std::sort(all.begin(), all.end());
@@ -36,13 +36,13 @@ std::vector<list_body::record const*> list_body::elements::sorted(state_writer c
 }
 
 void list_body::elements::encode(state_writer& s) const {
-    order.encode(s);
+    order().encode(s);
     auto const all = sorted(s);
     s.out.u(all.size());
     dot last;
     std::uint32_t near = 0;
     auto id = [&](unit_id x) {
-        auto [first, n] = order.name(x);
+        auto [first, n] = order().name(x);
         if (s.live_only()) {
             s.name(first.slot());
             s.out.u(first.number());
@@ -87,7 +87,7 @@ void list_body::elements::decode_content(record& r, bool has_child, state_reader
 }
 
 void list_body::elements::decode(state_reader& l) {
-    order.decode(l, kind);
+    order().decode(l, kind);
     if (++l.depth > depth_max) l.in.fail();
     dot last;
     std::int64_t near = 0;
@@ -100,7 +100,8 @@ void list_body::elements::decode(state_reader& l) {
             last = first;
         }
         near += l.in.i();
-        auto unit = near < 0 || near >= body::units_max || !last ? std::nullopt : order.find(last, std::uint32_t(near));
+        auto unit =
+            near < 0 || near >= body::units_max || !last ? std::nullopt : order().find(last, std::uint32_t(near));
         if (!unit) l.in.fail();
         return unit;
     };
@@ -128,20 +129,56 @@ void list_body::elements::decode(state_reader& l) {
         // encode() never writes a blank record, so refuse one. The exception is a copy in memory (is_copy): it skips
         // undeclared fields, which can leave a record blank.
         bool says_something = !r.is_blank() || l.is_copy;
-        if (!says_something || !order.is_there(r.place) || order.is_shown(r.place) == r.lives.empty()) l.in.fail();
+        if (!says_something || !order().is_there(r.place) || order().is_shown(r.place) == r.lives.empty()) l.in.fail();
     }
     --l.depth;
     show_early();
 }
 
+bool list_body::elements::decode_values(state_reader& l) {
+    bytes_view const state(l.in.position(), l.in.left());
+    auto const content = body::content_of(state);
+    if (!kind || content.empty() || state.size() < 2 * content.size() || state.size() - content.size() < l.unread_bytes)
+        return false;
+    std::vector<std::string> values;
+    for (decoder in(content); !in.done();) {
+        auto const code = in.u(); // 0: a record has the value
+        if (!code || !check_value(kind, values.emplace_back(in.raw(code - 1))) || !in.ok()) return false;
+    }
+    listed_ = std::make_shared<std::vector<std::string>>(std::move(values));
+    unread_ = std::make_shared<unread_state>(
+        unread_state{std::string(l.in.raw(state.size())), {l.slots.begin(), l.slots.end()}, l.self});
+    return is_listed_ = true;
+}
+
+void list_body::elements::read_rest() {
+    reading const locked(this);
+    auto const state = std::exchange(unread_, nullptr);
+    if (!state) return;
+    decoder in(state->bytes);
+    state_reader l{in, state->slots, state->self};
+    decode(l);
+    require(in.finished(), "the markers of a stored list cannot be read");
+}
+
+bool list_body::elements::copy_for_reading(elements const& of) {
+    if (!kind || !of.records_.empty()) return false;
+    if (of.unread_)
+        std::tie(unread_, listed_, is_listed_) = std::tie(of.unread_, of.listed_, of.is_listed_);
+    else
+        order_.copy_for_reading(of.order_);
+    mark_as_copy();
+    return true;
+}
+
 void list_body::elements::join(elements const& other, join_context const& j) {
-    order.join(other.order, j);
+    order().join(other.order(), j);
     // The order may have started from a copy of the other one, whose units hold values that are in records here.
     for (auto& [unit, r] : records_)
-        if (has_value(r->element)) order.write(r->element, sequence::cell());
+        if (has_value(r->element)) order().write(r->element, sequence::cell());
     for (auto& [unit, theirs] : other.records_) {
-        auto [first, n] = other.order.name(theirs->element);
-        auto mine = theirs->is_blank() ? std::nullopt : order.find(first, n);
+        auto [first, n] = other.order().name(theirs->element);
+        auto mine = theirs->is_blank() ? std::nullopt : order().find(first, n);
         if (mine && !moved_.contains(key(*mine))) join_record(record_of(*mine), other, *theirs, j);
     }
     if (child) join_missing_records(other, j);
@@ -156,17 +193,17 @@ void list_body::elements::join(elements const& other, join_context const& j) {
 /// seen.
 void list_body::elements::join_missing_records(elements const& other, join_context const& j) {
     for (auto& [unit, r] : records_) {
-        auto [first, n] = order.name(r->element);
-        auto element = other.order.find(first, n);
+        auto [first, n] = order().name(r->element);
+        auto element = other.order().find(first, n);
         auto theirs = element ? other.records_.find(key(*element)) : other.records_.end();
         if (r->is_blank() || (theirs != other.records_.end() && !theirs->second->is_blank())) continue;
         r->lives.join(nullptr, j.mine, j.theirs);
         // The other side may still show the element, if a crash interrupted an erase that needed several entries. Then
         // the call below is skipped.
-        bool stays = element && other.order.is_shown(*element);
+        bool stays = element && other.order().is_shown(*element);
         // Hide the element before joining its child. That join may make the record blank, and show_or_hide() ignores
         // blank records.
-        if (!stays && order.is_there(r->place)) show_or_hide(*r);
+        if (!stays && order().is_there(r->place)) show_or_hide(*r);
         if (r->child) child->join(r->child_value(), nullptr, j);
     }
 }
@@ -174,8 +211,8 @@ void list_body::elements::join_missing_records(elements const& other, join_conte
 void list_body::elements::join_record(record& r, elements const& other, record const& theirs, join_context const& j) {
     r.lives.join(&theirs.lives, j.mine, j.theirs);
     if (theirs.was_moved()) {
-        auto [first, n] = other.order.name(theirs.place);
-        if (auto unit = order.find(first, n); unit && *unit != r.place) raise_place(r, *unit, theirs.moved_at);
+        auto [first, n] = other.order().name(theirs.place);
+        if (auto unit = order().find(first, n); unit && *unit != r.place) raise_place(r, *unit, theirs.moved_at);
     }
     if (kind) raise_value(r, theirs.value, theirs.set_at);
     if (child && (theirs.child || r.child))

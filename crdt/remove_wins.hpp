@@ -47,13 +47,13 @@ class remove_wins_body : public field {
     std::uint32_t size_ = 0; // number of elements in the set
     std::unique_ptr<rows> rows_;
 
-    /// In a snapshot, these stand in for the table.
-    frozen_rows const* frozen() const { return has_type_flag() ? &rows_->elements.snapshot.rows() : nullptr; }
     bool still_has(row_loop const& at) const { return contains_bytes(at.key()); }
 
     bool change(bytes_view element, mark to);
 
 protected:
+    /// In a snapshot, these stand in for the table.
+    frozen_rows const* frozen() const { return has_type_flag() ? &rows_->elements.snapshot.rows() : nullptr; }
     remove_wins_body() = default;
     remove_wins_body(remove_wins_body&& other);
     ~remove_wins_body();

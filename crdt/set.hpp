@@ -41,11 +41,11 @@ class set_body : public field {
     std::uint32_t size_ = 0; // number of elements that are shown
     std::unique_ptr<rows> rows_;
 
-    /// In a snapshot, these stand in for the table.
-    frozen_rows const* frozen() const { return has_type_flag() ? &rows_->elements.snapshot.rows() : nullptr; }
     bool still_has(row_loop const& at) const { return contains_bytes(at.key()); }
 
 protected:
+    /// In a snapshot, these stand in for the table.
+    frozen_rows const* frozen() const { return has_type_flag() ? &rows_->elements.snapshot.rows() : nullptr; }
     set_body() = default;
     set_body(set_body&& other);
     ~set_body();

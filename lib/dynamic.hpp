@@ -96,7 +96,9 @@ public:
     }
     /// Snapshots of the objects with these keys, as far as they still meet the conditions. Await it on executor().
     awaitable<std::vector<dynamic_ref>> load(std::vector<std::string> keys) const;
+    awaitable<loaded_page> page() const { return load_page(body()); }
     any_io_executor executor() const { return in_.executor(); }
+    bool is_sharded() const { return bool(in_.shards()); }
     /// Of all objects of the type, whatever this query selects.
     key_query keys() const { return {in_, type_}; }
 

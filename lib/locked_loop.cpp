@@ -8,21 +8,7 @@ namespace dunlin {
 
 namespace {
 constexpr int yields_max = 100;
-
-class blocked_signals {
-public:
-    blocked_signals() {
-        sigset_t all;
-        ::sigfillset(&all);
-        ::pthread_sigmask(SIG_SETMASK, &all, &before_);
-    }
-    ~blocked_signals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
-    blocked_signals(blocked_signals const&) = delete;
-    blocked_signals& operator=(blocked_signals const&) = delete;
-
-private:
-    sigset_t before_{};
-};
+thread_local constinit locked_loop const* helped = nullptr; // by this thread
 
 template <class F> void logging_errors(F run) {
     try {
@@ -33,34 +19,18 @@ template <class F> void logging_errors(F run) {
 }
 } // namespace
 
+blocked_signals::blocked_signals() {
+    sigset_t all;
+    ::sigfillset(&all);
+    ::pthread_sigmask(SIG_SETMASK, &all, &before_);
+}
+
+blocked_signals::~blocked_signals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+
 std::thread thread_without_signals(std::function<void()> run) {
     blocked_signals const inherited;
     return std::thread(std::move(run));
 }
-
-/// Takes what this thread posts, so that it can run that itself. The rest is posted at the end.
-class locked_loop::kept_handlers {
-public:
-    static inline thread_local constinit kept_handlers* now = nullptr;
-    locked_loop& of;
-    std::vector<work> all;
-
-    explicit kept_handlers(locked_loop& loop) : of(loop) { now = this; }
-    ~kept_handlers() { post_rest(); }
-    kept_handlers(kept_handlers const&) = delete;
-    kept_handlers& operator=(kept_handlers const&) = delete;
-
-    void run(std::size_t most = 16) {
-        while (next_ < std::min(all.size(), most)) logging_errors(std::move(all[next_++]));
-    }
-    void post_rest() {
-        now = nullptr;
-        while (next_ < all.size()) boost::asio::post(of.executor(), std::move(all[next_++]));
-    }
-
-private:
-    std::size_t next_ = 0;
-};
 
 /// Runs each handler under the lock.
 class locked_loop::locking_executor {
@@ -81,18 +51,12 @@ public:
     bool operator==(locking_executor const&) const noexcept = default;
 
     template <class F> void execute(F f) const {
-        if (auto* const kept = kept_handlers::now; kept && &kept->of == loop_)
-            return void(kept->all.emplace_back(std::move(f)));
-        ++loop_->queued_;
-        auto locked = [e = loop_, f = std::move(f)]() mutable {
-            e->lock_on_own_thread();
-            --e->queued_;
-            std::lock_guard const unlocks(e->mutex_, std::adopt_lock);
-            F own(std::move(f)); // what it has captured is destroyed under the lock too
-            own();
-        };
-        if (!posts_ && loop_->io_.get_executor().running_in_this_thread()) return locked();
-        is_changing ? loop_->pace(std::move(locked)) : boost::asio::post(loop_->io_, std::move(locked));
+        if (posts_ || !loop_->io_.get_executor().running_in_this_thread())
+            return is_changing ? loop_->pace(std::move(f)) : loop_->post(std::move(f));
+        loop_->lock_on_own_thread();
+        std::lock_guard const unlocks(loop_->mutex_, std::adopt_lock);
+        F own(std::move(f)); // what it has captured is destroyed under the lock too
+        own();
     }
 
 private:
@@ -112,27 +76,39 @@ void locked_loop::halt() {
     if (mutex_.try_lock_for(std::chrono::seconds(5))) mutex_.unlock();
 }
 
-/// Handlers keep their order: none is run here while an earlier one waits, and later answers of the store come after
-/// leader.end(). The leader never waits for the lock, because its holder may be waiting for the store.
-void locked_loop::lead(commit_leader& leader) noexcept {
-    blocked_signals const as_on_other_threads;
-    kept_handlers kept(*this);
-    leader.run();
-    std::unique_lock const locked(mutex_, std::try_to_lock);
-    if (locked && !is_paused_ && !is_halted_ && !queued_) {
-        leader.end();
-        kept.run();
+// ---- the queue
+
+void locked_loop::post(work w) {
+    {
+        std::lock_guard const locked(queue_mutex_);
+        queue_.push_back(std::move(w));
     }
-    kept.post_rest();
-    leader.end();
+    if (helped != this) announce();
 }
 
-/// A new coroutine may overtake the handlers that wait, but what it posts may not.
-void locked_loop::begin_here(std::function<void()> const& spawn) {
-    kept_handlers kept(*this);
-    spawn();
-    kept.run(1);
-    if (!queued_) kept.run();
+locked_loop::work locked_loop::next_handler(bool uses_announcement) {
+    std::lock_guard const locked(queue_mutex_);
+    announced_ -= uses_announcement;
+    if (queue_.empty()) return {};
+    auto first = std::move(queue_.front());
+    queue_.pop_front();
+    return first;
+}
+
+/// An announcement that never runs destroys a handler. So no handler outlives the io_context.
+void locked_loop::announce() {
+    std::unique_lock locked(queue_mutex_);
+    auto missing = std::max(queue_.size(), announced_) - announced_;
+    announced_ += missing;
+    locked.unlock();
+    auto drop = [](locked_loop* of) { of->next_handler(true); };
+    for (; missing; --missing)
+        boost::asio::post(io_, [unused = std::unique_ptr<locked_loop, decltype(drop)>(this, drop)]() mutable {
+            auto& loop = *unused.release();
+            loop.lock_on_own_thread();
+            std::lock_guard const unlocks(loop.mutex_, std::adopt_lock);
+            if (auto next = loop.next_handler(true)) std::move(next)();
+        });
 }
 
 /// Ending a turn costs far more than a change, so a busy program gets one turn for many changes.
@@ -141,7 +117,7 @@ void locked_loop::pace(work w) {
     auto const now = std::chrono::steady_clock::now();
     if (paced_.empty() && now >= next_turn_) {
         next_turn_ = now + 1ms;
-        return boost::asio::post(io_, std::move(w));
+        return post(std::move(w));
     }
     paced_.push_back(std::move(w));
     if (paced_.size() > 1) return;
@@ -152,6 +128,50 @@ void locked_loop::pace(work w) {
         next_turn_ = std::chrono::steady_clock::now() + 1ms;
         for (auto& one : std::exchange(paced_, {})) logging_errors(std::move(one));
     });
+}
+
+// ---- helpers
+
+locked_loop::helper::helper(locked_loop& loop, std::function<bool()> has_ended, bool may_block)
+    : loop_(loop), has_ended_(std::move(has_ended)), may_block_(may_block) {
+    helped = &loop_;
+}
+
+/// A call often leaves a small handler behind, which is cheaper to run than to hand over.
+bool locked_loop::helper::run() noexcept {
+    using namespace std::chrono_literals;
+    if (!signals_) signals_.emplace();
+    auto const time = std::chrono::steady_clock::now;
+    for (auto until = time() + 3ms; !loop_.is_paused_ && !loop_.is_halted_;) {
+        auto next = loop_.next_handler(false);
+        if (!next) break;
+        logging_errors(std::move(next));
+        auto const at = time();
+        if (at >= until) break;
+        if (has_ended_()) until = std::min<time_point>(until, at + 200us);
+    }
+    bool const leads = may_block_ && leader_ && !has_ended_() && leader_->leads();
+    if (!leads) leader_.reset();
+    hand_over();
+    return leads;
+}
+
+/// It does not wait for the lock, because the loop's thread can go on as well.
+void locked_loop::helper::use_disk() noexcept {
+    constexpr int trips_max = 4;
+    for (int trips = 1; leader_; ++trips) {
+        helped = &loop_;
+        leader_->run();
+        leader_.reset();
+        std::unique_lock const locked(loop_.mutex_, std::try_to_lock);
+        if (!locked) return hand_over();
+        if (trips < trips_max) leader_.emplace();
+        run();
+    }
+}
+
+void locked_loop::helper::hand_over() {
+    if (std::exchange(helped, nullptr)) loop_.announce();
 }
 
 // ---- the lock. A mutex is not fair, so each side gives way to the other a few times

@@ -9,10 +9,25 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <condition_variable>
+#include <csignal>
+#include <deque>
 #include <mutex>
+#include <optional>
 #include <thread>
 
 namespace dunlin {
+
+/// While it exists, this thread gets no signals.
+class blocked_signals {
+public:
+    blocked_signals();
+    ~blocked_signals();
+    blocked_signals(blocked_signals const&) = delete;
+    blocked_signals& operator=(blocked_signals const&) = delete;
+
+private:
+    sigset_t before_{};
+};
 
 /// Starts a thread that gets no signals, so that they reach the threads of the program.
 std::thread thread_without_signals(std::function<void()> run);
@@ -41,23 +56,44 @@ public:
     /// Set it under the lock while changing fields. Their turn then ends at once, but at most once in a millisecond.
     static inline thread_local constinit bool is_changing = false;
 
-    /// Makes the commit on this thread, which must not have the lock. If the loop is idle, it also runs what follows.
-    void lead(commit_leader& leader) noexcept;
-    /// Calls `spawn`, and runs the handler that it posts on this thread. It needs the lock.
-    void begin_here(std::function<void()> const& spawn);
+    /// Lets the thread that begins a call also run its handlers, so that no other thread wakes. Handlers keep their
+    /// order, so it may run some of other calls too. What is left goes to the loop's thread.
+    class helper {
+    public:
+        /// Make it under the lock, before the call begins. `has_ended` is called under the lock.
+        helper(locked_loop& loop, std::function<bool()> has_ended, bool may_block);
+        ~helper() { hand_over(); }
+        helper(helper const&) = delete;
+        helper& operator=(helper const&) = delete;
+
+        /// Runs handlers, for a few milliseconds at most. It needs the lock. Returns true if use_disk() should follow.
+        bool run() noexcept;
+        /// Reads or commits what the call waits for, and goes on with its handlers. The thread must not have the lock.
+        void use_disk() noexcept;
+
+    private:
+        locked_loop& loop_;
+        std::function<bool()> has_ended_;
+        bool may_block_;
+        std::optional<commit_leader> leader_{std::in_place};
+        std::optional<blocked_signals> signals_;
+
+        void hand_over();
+    };
 
 private:
     class locking_executor;
-    class kept_handlers;
     using work = boost::asio::any_completion_handler<void()>;
     using time_point = std::chrono::steady_clock::time_point;
 
     std::recursive_timed_mutex mutex_;
     std::condition_variable_any resumed_;
     std::atomic<int> waiting_ = 0;      // other threads that want the lock
-    std::atomic<int> queued_ = 0;       // handlers that wait for the loop's thread
     std::atomic<unsigned> entered_ = 0; // how often a waiting thread has got the lock
     std::atomic<bool> wants_lock_ = false, is_halted_ = false;
+    std::mutex queue_mutex_;
+    std::deque<work> queue_;
+    std::size_t announced_ = 0; // calls of next_handler() that wait in io_; only a helper leaves too few
     boost::asio::io_context io_;
 
     // These need the lock.
@@ -69,6 +105,9 @@ private:
     void wait_for_lock();
     void lock_on_own_thread();
     void pace(work w);
+    void post(work w);
+    void announce();
+    work next_handler(bool uses_announcement);
 };
 
 } // namespace dunlin

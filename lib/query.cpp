@@ -7,7 +7,6 @@
 #include "service/operations.hpp"
 #include "service/page_watch.hpp"
 #include "service/spawned_call.hpp"
-#include "space/core/index/index.hpp"
 #include "space/core/index/index_shape.hpp"
 #include "space/features/indexes.hpp"
 #include "space/space_body.hpp"
@@ -54,18 +53,12 @@ awaitable<std::optional<std::size_t>> count_rank(query_scope in, struct_ops cons
                                                  query_body query, std::vector<std::string> keys) {
     auto const found = co_await rules::load(in, type, keys);
     if (!found.front().is_frozen()) co_return std::nullopt;
-    object_terms terms;
-    read_terms(shape, object_in(found.front()), terms);
-    object_index own;
-    own.put(keys.front(), terms, false);
     auto& range = query.range();
-    range.after.reset();
+    range.after = selected_row(object_in(found.front()), shape, range);
+    if (!range.after) co_return std::nullopt;
     range.skip = 0;
     range.limit = 1;
     range.wants_total = true;
-    auto const rows = own.page(range).rows;
-    if (rows.empty()) co_return std::nullopt;
-    range.after = rows.front();
     auto const page =
         co_await wait_for<void(boost::system::error_code, index_page)>(default_token(), query.reading_exactly());
     co_return page.first ? page.first - 1 : 0; // the object may have moved meanwhile
@@ -122,10 +115,23 @@ awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vec
     co_return objects;
 }
 
-awaitable<std::vector<pinned>> query_body::load(std::vector<std::string> keys) const {
-    auto wanted = plan_;
-    if (index_) wanted.shape = indexes::shape_of(*index_);
-    return only_selected(std::move(wanted), rules::load(scope_, *type_, std::move(keys)));
+awaitable<loaded_page> load_page(query_body of) {
+    loaded_page page;
+    if (auto rows = of.answer_now())
+        page.rows = std::move(*rows);
+    else
+        page.rows = co_await wait_for<void(boost::system::error_code, index_page)>(default_token(), of.reading());
+    std::vector<std::string> keys;
+    keys.reserve(page.rows.rows.size());
+    for (auto const& row : page.rows.rows) keys.push_back(row.key);
+    page.objects = co_await rules::load(of.scope(), of.type(), std::move(keys));
+    std::erase_if(page.objects, [&](pinned const& one) { return !one.is_frozen() || !of.selects(object_in(one)); });
+    co_return page;
+}
+
+std::optional<index_page> query_body::answer_now() const {
+    return index_ && !with_json && rules::serves_at_once(scope_.in()) && body().objects().may_go_on() ? at_once()
+                                                                                                      : std::nullopt;
 }
 
 std::optional<index_page> query_body::local() const {

@@ -131,6 +131,12 @@ struct opened_objects {
     }
 };
 
+/// Rows, and snapshots of those of their objects that still meet the conditions.
+struct loaded_page {
+    index_page rows;
+    std::vector<pinned> objects;
+};
+
 /// The part of a query that does not depend on its types.
 class query_body {
     query_scope scope_;
@@ -146,6 +152,7 @@ public:
     query_body(query_scope in, struct_ops const& type, indexed_fields const& fields)
         : query_body(std::move(in), type, query_plan{{fields}}) {}
     query_scope const& scope() const { return scope_; }
+    struct_ops const& type() const { return *type_; }
     query_plan& plan() { return plan_; }
     query_plan const& plan() const { return plan_; }
     index_range& range() { return plan_.range; }
@@ -164,8 +171,8 @@ public:
     /// True if the object meets the conditions now.
     bool selects(object const& o) const;
     sharding::index_name name() const;
-    /// Snapshots of those objects with these keys that still meet the conditions.
-    awaitable<std::vector<pinned>> load(std::vector<std::string> keys) const;
+    /// Like at_once(), but only if read() would give the same without waiting.
+    std::optional<index_page> answer_now() const;
     /// Without fields, it iterates over all objects.
     std::shared_ptr<iteration_place> begin_iteration() const;
     call_start<opened_objects> next_objects(std::shared_ptr<iteration_place> const& place) const;
@@ -177,6 +184,7 @@ private:
     void read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const;
 };
 
+awaitable<loaded_page> load_page(query_body of);
 /// Leaves out the snapshots that are empty, or do not meet the conditions.
 awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading);
 
@@ -231,11 +239,9 @@ template <class T, class F> class query {
     using page_of_objects = snapshot_page<T, typename query_value<F>::type>;
     static awaitable<page_of_objects> read_page(query of) {
         page_of_objects page;
-        page.rows = co_await of.read();
-        std::vector<std::string> keys;
-        for (auto const& row : page.rows) keys.push_back(row.key);
-        auto objects = co_await of.what_.load(std::move(keys));
-        for (auto& one : objects) page.emplace_back(std::move(one));
+        auto found = co_await load_page(of.what_);
+        page.rows = rows(found.rows);
+        for (auto& one : found.objects) page.emplace_back(std::move(one));
         co_return page;
     }
 
@@ -313,7 +319,7 @@ public:
         return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what_.reading());
     }
     ///@{
-    /// Like read(), but returns an snapshot_page. It also works in a sharded space.
+    /// Like read(), but returns a snapshot_page. It also works in a sharded space.
     awaitable<page_of_objects> page() const { return read_page(*this); }
     template <class Token> auto page(Token&& token) const {
         return with_token(what_.scope().executor(), page(), std::forward<Token>(token));

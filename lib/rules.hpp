@@ -42,6 +42,12 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys);
 
+/// True if the objects and indexes in memory can answer a call.
+bool serves_at_once(space const& in);
+/// Like get(), for an object in memory. Empty if only get() can tell. `offset` is that of a unique field.
+pinned get_at_once(space const& in, struct_ops const& type, std::string_view key);
+pinned get_at_once(space const& in, struct_ops const& type, std::size_t offset, bytes_view value);
+
 /// A change of an object that the caller keeps in memory, by the name of its type.
 struct change {
     std::string type, key;

@@ -110,21 +110,20 @@ void threaded_node::wait(std::function<awaitable<void>(node&)> const& make, purp
     boost::asio::cancellation_signal cancel;
     std::promise<void> ends;
     auto const ended = ends.get_future();
-    std::optional<commit_leader> leader;
     {
-        access const locked(*this, false);
-        auto work = tell_end(make(locked.its_node()), thrown, std::move(ends));
+        std::optional<access> locked(std::in_place, *this, false);
+        auto work = tell_end(make(locked->its_node()), thrown, std::move(ends));
         state_->waiting.emplace(&cancel, of);
-        if (of == purpose::saving) leader.emplace();
-        loop.begin_here([&] {
-            run_on(loop.executor(), std::move(work),
-                   boost::asio::bind_cancellation_slot(cancel.slot(), [](std::exception_ptr const&) {}));
-        });
-    }
-    if (leader && leader->leads()) {
-        is_inside_node = true;
-        loop.lead(*leader);
-        is_inside_node = false;
+        auto const has_ended = [&] { return ended.wait_for(std::chrono::seconds(0)) == std::future_status::ready; };
+        locked_loop::helper here(loop, has_ended, of == purpose::saving);
+        run_on(loop.executor(), std::move(work),
+               boost::asio::bind_cancellation_slot(cancel.slot(), [](std::exception_ptr const&) {}));
+        if (here.run()) {
+            locked.reset();
+            is_inside_node = true;
+            here.use_disk();
+            is_inside_node = false;
+        }
     }
     ended.wait();
     access const after_its_frames(*this, false); // their destructors may still use variables of the caller

@@ -5,6 +5,7 @@ leave out the kernel. Ends with status 1 if a count has grown by more than a ten
 """
 
 import argparse
+import functools
 import json
 import os
 import re
@@ -15,10 +16,11 @@ from contextlib import ExitStack
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "cluster"))
+sys.path += [str(HERE.parent / "cluster"), str(HERE.parent / "application")]
 from cluster import new_side
 from clusters import COUNTERS, TOP, Dunlin, connect, servers
 from request import languages_of, on_dunlin
+from sides import Worker
 
 KEPT = HERE / "counts.json"
 ALLOWED_GROWTH = 1.1
@@ -73,6 +75,17 @@ def count_requests(name: str, command: list[str], folder: str) -> Iterator[tuple
         yield f"the request, in {name}, saved", saved
 
 
+def count_application(folder: str) -> Iterator[tuple[str, Count]]:
+    with ExitStack() as stack:
+        side = counted_side(stack, "application", folder)
+        command = [sys.executable, "-B", str(HERE.parent / "application/on_dunlin.py"), f"{side.folder}/data"]
+        worker = Worker(side.start("worker", command, env=dict(os.environ)))
+        worker("each", "publish", list(range(20)))
+        for call, path in ("page", "a warm page with its authors"), ("create", "`create`, saved"):
+            [count] = side.count(functools.partial(worker, "each", call, [0] * REQUESTS))
+            yield f"{path}, in Python", count
+
+
 def count_writes(service: Path, folder: str) -> Iterator[tuple[str, Count]]:
     with ExitStack() as stack:
         side = counted_side(stack, "writes", folder)
@@ -96,6 +109,7 @@ def main() -> int:
     def measure(folder: str) -> None:
         for language in languages_of(programs).values():
             counts.update(count_requests(language.name, language.commands["dunlin"], folder))
+        counts.update(count_application(folder))
         counts.update(count_writes(programs / "stack_service", folder))
 
     if servers.run_in_folder("counts-", os.path.join(TOP, "build"), measure):

@@ -185,7 +185,7 @@ class Side:
             server.stop()
 
 
-def start_postgres(side):
+def start_postgres(side, by_socket=False):
     """Returns its URL. PostgreSQL refuses to run as root. The capability lets its own user reach a folder of root."""
     programs = os.path.dirname(max(glob.glob(POSTGRES)))
     data, password_file = os.path.join(side.folder, "postgres"), os.path.join(side.folder, "password")
@@ -200,8 +200,12 @@ def start_postgres(side):
     subprocess.run([*user, f"{programs}/initdb", "-D", data, "-U", "bench", "--locale=C.UTF-8", "--auth=scram-sha-256",
                     f"--pwfile={password_file}"], check=True, stdout=subprocess.DEVNULL)
     command = [*user, f"{programs}/postgres", "-D", data, "-p", str(port), "-c", "listen_addresses=127.0.0.1",
-               "-c", "unix_socket_directories="]
+               "-c", "unix_socket_directories=" + side.folder * by_socket]
     wait_for_port(port, side.start("PostgreSQL", command, stop=signal.SIGINT, text=""))
+    if by_socket:
+        side.wait_until(lambda: not subprocess.call([f"{programs}/pg_isready", "-q", "-h", side.folder, "-p", str(port)]),
+                        START_LIMIT, "PostgreSQL is not ready", 0.05)
+        return f"postgresql://bench:{password}@/postgres?host={side.folder}&port={port}"
     return f"postgresql://bench:{password}@127.0.0.1:{port}/postgres"
 
 

@@ -51,15 +51,21 @@ bool needs_guard(std::string_view text) {
     text = trimmed(text);
     for (std::string_view const first : {"=", "+", "-", "@", "＝", "＋", "－", "＠"})
         if (text.starts_with(first)) return true;
+    constexpr std::size_t letters_max = 16; // more than any of the words below has
     std::string letters;
-    for (char const c : lower_case(text))
+    for (char const c : text) {
         if (std::string_view("0123456789 .,:/+-%$()").find(c) == std::string::npos) letters += c;
+        if (letters.size() > letters_max) return false;
+    }
+    letters = lower_case(letters);
     if (!std::ranges::any_of(text, is_digit)) return is_one_of(lower_case(text), " true false ") || names_a_sum(text);
     return letters.empty() || month_number(letters) || is_one_of(letters, " e t tz am pm € £ ");
 }
 
 std::string quoted_cell(std::string const& text) {
-    if (!text.empty() && text == trimmed(text) && text.find_first_of(",;\t\"\r\n|") == text.npos) return text;
+    auto const has = [&](char c) { return text.find(c) != text.npos; };
+    if (!text.empty() && text == trimmed(text) && std::ranges::none_of(std::string_view(",;\t\"\r\n|"), has))
+        return text;
     std::string out = "\"";
     for (char const c : text) out.append(c == '"' ? 2 : 1, c);
     return out + '"';

@@ -30,7 +30,8 @@ struct dialect_signs {
 };
 
 class layout_finder {
-    static constexpr std::uint64_t title_lines_max = 100, all_lines = std::numeric_limits<std::uint64_t>::max();
+    static constexpr std::uint64_t title_lines_max = 100, name_bytes_max = 1000,
+                                   all_lines = std::numeric_limits<std::uint64_t>::max();
     std::istream& in_;
     file_hints const& hints_;
     std::vector<field_shape> const& fields_;
@@ -78,6 +79,7 @@ class layout_finder {
                 here.dialect.is_padded = cells.size() > 1 && cells[1].text.starts_with(' ');
                 if (!here.is_dump)
                     for (auto const& c : cells) here.names.push_back(unguarded(c.text));
+                if (here.names.size() == 1 && here.names[0].size() > name_bytes_max) continue; // a wrong separator
                 auto const score = known_among(here.names);
                 bool const is_complete = score > 1 && key_position(here.names, hints_) < here.names.size();
                 if (score > best.score) best = {std::move(here), score};

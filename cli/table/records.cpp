@@ -23,27 +23,46 @@ bool record_reader::begin_row(bool is_long) {
     row_mib_max_ = is_long ? 512 : 8;
     row_line_ = line_;
     row_start_ = bytes_;
-    return in_.sgetc() != end_of_file;
+    return peek() != end_of_file;
+}
+
+int record_reader::peek() {
+    if (unread_.empty()) {
+        buffer_.resize(64 << 10);
+        unread_ = {buffer_.data(), std::size_t(in_.sgetn(buffer_.data(), std::ssize(buffer_)))};
+    }
+    return unread_.empty() ? end_of_file : std::uint8_t(unread_[0]);
+}
+
+/// Takes some bytes at once, but no line end and none of `special`.
+void record_reader::take_until(std::string_view special, std::string& text) {
+    auto plain = unread_.substr(0, 1024);
+    for (auto const some : {special, std::string_view("\n\r")})
+        for (char const c : some) plain = plain.substr(0, plain.find(c));
+    text += plain;
+    bytes_ += plain.size();
+    unread_.remove_prefix(plain.size());
 }
 
 int record_reader::take() {
     if (++bytes_ - row_start_ > row_mib_max_ << 20)
         throw bad_row(row_line_, "",
                       "the row has more than " + std::to_string(row_mib_max_) + " MiB; is a quote not closed?");
-    int const c = in_.sbumpc();
-    if (c == '\n' || (c == '\r' && in_.sgetc() != '\n')) ++line_;
+    int const c = peek();
+    if (c != end_of_file) unread_.remove_prefix(1);
+    if (c == '\n' || (c == '\r' && peek() != '\n')) ++line_;
     return c;
 }
 
 bool record_reader::ends_line(int c) {
-    if (c == '\r' && in_.sgetc() == '\n') take();
+    if (c == '\r' && peek() == '\n') take();
     return c == '\n' || c == '\r' || c == end_of_file;
 }
 
 bool record_reader::next_line(std::string& text) {
     text.clear();
     if (!begin_row(true)) return false;
-    for (int c = take(); !ends_line(c); c = take()) text += char(c);
+    for (int c = take(); !ends_line(c); c = take()) take_until({}, text += char(c));
     return true;
 }
 
@@ -68,15 +87,15 @@ bool record_reader::next(std::vector<cell>& cells) {
             throw bad_row(line_, std::to_string(cells.size()),
                           "text follows a closing quote; write a quote in a text twice");
         } else if (dialect_.is_copy && c == '\\') {
-            present.is_null = present.text.empty() && in_.sgetc() == 'N';
-            if (present.text.empty() && cells.size() == 1 && in_.sgetc() == '.') present.is_null = true;
+            present.is_null = present.text.empty() && peek() == 'N';
+            if (present.text.empty() && cells.size() == 1 && peek() == '.') present.is_null = true;
             present.text += read_escape();
             has_escape = true;
         } else if (!dialect_.is_copy && c == '"' && present.text.find_first_not_of(' ') == std::string::npos) {
             read_quoted(present.text, cells.size());
             present.is_quoted = true;
         } else if (!dialect_.is_padded || c != ' ' || !present.text.empty()) {
-            present.text += char(c);
+            take_until(std::string{dialect_.separator, '"', '\\'}, present.text += char(c));
             present.is_null = false;
         }
     }
@@ -84,10 +103,11 @@ bool record_reader::next(std::vector<cell>& cells) {
 
 void record_reader::read_quoted(std::string& text, std::size_t column) {
     text.clear();
-    for (int c = take(); c != '"' || in_.sgetc() == '"'; c = take()) {
+    for (int c = take(); c != '"' || peek() == '"'; c = take()) {
         if (c == end_of_file)
             throw bad_row(row_line_, std::to_string(column), "the quote is never closed; is the file complete?");
         text += char(c == '"' ? take() : c);
+        take_until("\"", text);
     }
 }
 
@@ -97,9 +117,9 @@ char record_reader::read_escape() {
     int const c = take();
     if (c == end_of_file) throw bad_row(row_line_, "", "the file ends with a backslash; is it complete?");
     if (auto const at = letters.find(char(c)); at != letters.npos) return meanings[at];
-    int const base = c == 'x' && digit_value(in_.sgetc()) < 16 ? 16 : digit_value(c) < 8 ? 8 : 0;
+    int const base = c == 'x' && digit_value(peek()) < 16 ? 16 : digit_value(c) < 8 ? 8 : 0;
     int value = base == 16 ? 0 : base == 8 ? c - '0' : c;
-    for (int k = 0; k < 2 && digit_value(in_.sgetc()) < base; ++k) value = value * base + digit_value(take());
+    for (int k = 0; k < 2 && digit_value(peek()) < base; ++k) value = value * base + digit_value(take());
     return char(value);
 }
 

@@ -47,6 +47,9 @@ class record_reader {
 public:
     /// Begins at the start of the stream, behind a byte-order mark.
     record_reader(std::istream& in, dialect d);
+    record_reader(record_reader const&) = delete;
+    record_reader& operator=(record_reader const&) = delete;
+    ~record_reader() = default;
     /// Returns false at the end. Throws bad_row.
     bool next(std::vector<cell>& cells);
     /// Reads one line as it is. Returns false at the end.
@@ -57,11 +60,15 @@ public:
 
 private:
     std::streambuf& in_;
+    std::string buffer_;
+    std::string_view unread_; // of buffer_
     dialect dialect_;
     std::uint64_t line_ = 1, row_line_ = 0, bytes_ = 0, row_start_ = 0, row_mib_max_ = 0;
 
     bool begin_row(bool is_long);
+    int peek();
     int take();
+    void take_until(std::string_view special, std::string& text);
     bool ends_line(int c);
     void read_quoted(std::string& text, std::size_t column);
     char read_escape();

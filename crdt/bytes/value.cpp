@@ -9,6 +9,7 @@
 #include <boost/system/system_error.hpp>
 #include <charconv>
 #include <cmath>
+#include <cstring>
 #include <limits>
 #include <locale>
 #include <sstream>
@@ -22,6 +23,13 @@ constexpr std::uint64_t one_nan = 0x7FF8000000000000u;
 
 bool is_utf8(bytes_view b) {
     for (std::size_t k = 0; k < b.size();) {
+        if (std::uint64_t word = 0; k + sizeof word <= b.size()) {
+            std::memcpy(&word, b.data() + k, sizeof word);
+            if (!(word & 0x8080808080808080)) { // ASCII
+                k += sizeof word;
+                continue;
+            }
+        }
         auto c = std::uint8_t(b[k]);
         std::size_t n = c < 0x80                ? 1
                         : c >= 0xC2 && c < 0xE0 ? 2

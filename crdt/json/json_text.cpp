@@ -5,6 +5,7 @@
 #include <boost/json/value.hpp>
 #include <charconv>
 #include <cmath>
+#include <cstring>
 
 namespace dunlin {
 
@@ -30,13 +31,28 @@ std::string number_text(double d) {
 }
 
 namespace {
+/// How many of the first bytes need no escape. It tests eight at a time: subtracting n from a byte below n sets its
+/// high bit.
+std::size_t plain_bytes(boost::json::string_view text) {
+    constexpr std::uint64_t ones = 0x0101010101010101;
+    auto const any_below = [](std::uint64_t word, std::uint64_t n) { return (word - n * ones) & ~word & 0x80 * ones; };
+    std::size_t at = 0;
+    for (std::uint64_t word = 0; at + sizeof word <= text.size(); at += sizeof word) {
+        std::memcpy(&word, text.data() + at, sizeof word);
+        if (any_below(word, 0x20) | any_below(word ^ '"' * ones, 1) | any_below(word ^ '\\' * ones, 1)) break;
+    }
+    while (at < text.size() && std::uint8_t(text[at]) >= 0x20 && text[at] != '"' && text[at] != '\\') ++at;
+    return at;
+}
+
 void write(std::string& out, boost::json::string_view text) {
-    bool is_plain =
-        std::all_of(text.begin(), text.end(), [](unsigned char c) { return c >= 0x20 && c != '"' && c != '\\'; });
-    if (is_plain)
-        out.append(1, '"').append(text.data(), text.size()).append(1, '"');
-    else
-        out += boost::json::serialize(text);
+    out += '"';
+    for (auto plain = plain_bytes(text); plain < text.size(); plain = plain_bytes(text)) {
+        if (std::uint8_t(text[plain]) < 0x20) return void(out.append(boost::json::serialize(text), 1));
+        out.append(text.data(), plain).append({'\\', text[plain]});
+        text.remove_prefix(plain + 1);
+    }
+    out.append(text.data(), text.size()) += '"';
 }
 
 void write(std::string& out, boost::json::value const& v) {

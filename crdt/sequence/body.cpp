@@ -174,6 +174,44 @@ template <class C> void body<C>::note_erased(std::uint32_t slot, erasure const& 
 
 template <class C> void body<C>::decode(dunlin::state_reader& l, char kind) { state_reader{*this, l, kind}.read(); }
 
+/// Adds the markers to one of the last spans of a gap, if their ids touch.
+static bool merge_markers(std::vector<span>& all, span const& markers) {
+    constexpr std::ptrdiff_t authors_max = 16; // that take turns
+    for (auto it = all.rbegin(); it != all.rend() && it - all.rbegin() < authors_max && !it->is_shown(); ++it) {
+        if (it->author() != markers.author() ||
+            (it->n + it->length != markers.n && markers.n + markers.length != it->n))
+            continue;
+        it->n = std::min(it->n, markers.n);
+        it->length += markers.length;
+        return true;
+    }
+    return false;
+}
+
+template <class C> void body<C>::copy_for_reading(body const& of) {
+    for (auto const& a : of.authors_) {
+        authors_.emplace_back().first = a.first;
+        authors_.back().end = a.end;
+    }
+    std::vector<piece> content;
+    std::vector<span> spans;
+    for (auto l = of.tree_.first(); l; l = l->next) {
+        content.insert(content.end(), l->content.data(), l->content.data() + l->content.size());
+        for (auto const& s : l->spans)
+            if (!spans.empty() && spans.back().continues(s))
+                spans.back().length += s.length;
+            else if (s.is_shown() || !merge_markers(spans, s))
+                spans.push_back(s);
+    }
+    typename tree::builder leaves(tree_);
+    for (std::uint32_t done = 0; auto const& s : spans) {
+        auto const pieces =
+            s.is_shown() ? C::pieces(content.data() + done, std::uint32_t(content.size()) - done, s.length) : 0;
+        leaves.add(s, content.data() + done, pieces);
+        done += pieces;
+    }
+}
+
 template <class C> void body<C>::each_slot(slot_set& s) const {
     for (auto& a : authors_)
         if (a.first) s.add(a.first.slot());

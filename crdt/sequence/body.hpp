@@ -159,6 +159,9 @@ public:
     /// Joins another state. Units keep their ids.
     void join(body const& other, join_context const& j);
 
+    /// Fills an empty body with all that reads and anchors need. Markers keep their places among the shown units, but
+    /// not their own order, so most of them merge.
+    void copy_for_reading(body const& of);
     /// Call this only between two turns.
     void encode(dunlin::state_writer& s) const;
     /// Decodes into an empty body. l.in fails if `encode` would not have written these bytes.

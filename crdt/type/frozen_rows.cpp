@@ -56,6 +56,26 @@ void drop_repeated(std::vector<std::string>& keys) {
 }
 } // namespace
 
+/// Keys are scattered in memory. So it compares copies of the first eight bytes in which they differ.
+std::vector<std::uint32_t> order_of_keys(std::span<bytes_view const> keys) {
+    auto common = keys.empty() ? bytes_view() : keys[0];
+    for (auto const key : keys)
+        if (!key.starts_with(common)) common = {common.begin(), std::ranges::mismatch(common, key).in1};
+    std::vector<std::pair<std::uint64_t, std::uint32_t>> heads(keys.size());
+    for (std::uint32_t k = 0; k < keys.size(); ++k) {
+        std::uint64_t head = 0;
+        for (auto at = common.size(); at < common.size() + 8; ++at)
+            head = head << 8 | (at < keys[k].size() ? std::uint8_t(keys[k][at]) : 0);
+        heads[k] = {head, k};
+    }
+    std::sort(heads.begin(), heads.end(), [&](auto const& a, auto const& b) {
+        return a.first != b.first ? a.first < b.first : keys[a.second] < keys[b.second];
+    });
+    std::vector<std::uint32_t> order(keys.size());
+    for (std::size_t k = 0; k < order.size(); ++k) order[k] = heads[k].second;
+    return order;
+}
+
 frozen_rows::frozen_rows(std::vector<row> sorted) {
     if (sorted.empty()) return;
     while (sorted.size() > 1 || !sorted[0].is_inner) sorted = level_above(std::move(sorted));
@@ -91,6 +111,30 @@ frozen_row const* frozen_rows::find(bytes_view key) const {
 void frozen_rows::assign(bytes_view key, std::optional<row> now) {
     frozen_node const none;
     *this = frozen_rows(with_row(root_ ? *root_ : none, key, now));
+}
+
+std::array<std::vector<std::string>, 2> frozen_rows::difference(frozen_rows const& other) const {
+    using level = std::vector<row const*>;
+    auto const add = [](level& to, frozen_node const& all) {
+        for (auto const& one : all) to.push_back(&one);
+    };
+    auto const name = [](row const* r) { return std::pair(r->key.view(), std::uintptr_t(r->owned.get())); };
+    std::array<level, 2> sides;
+    if (root_) add(sides[0], *root_);
+    if (other.root_) add(sides[1], *other.root_);
+    for (bool goes_down = true; std::exchange(goes_down, false);) {
+        auto const above = std::exchange(sides, {});
+        for (std::size_t k = 0; k < 2; ++k) {
+            level own;
+            std::ranges::set_difference(above[k], above[1 - k], std::back_inserter(own), {}, name, name);
+            for (auto const* const r : own) r->is_inner ? add(sides[k], node_below(*r)) : sides[k].push_back(r);
+            goes_down = goes_down || (!own.empty() && own[0]->is_inner);
+        }
+    }
+    std::array<std::vector<std::string>, 2> keys;
+    for (std::size_t k = 0; k < 2; ++k)
+        for (auto const* const r : sides[k]) keys[k].emplace_back(r->key.view());
+    return keys;
 }
 
 void frozen_rows::each_slot(slot_set& s) const {

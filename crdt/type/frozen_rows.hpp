@@ -8,8 +8,12 @@
 #pragma once
 #include "short_bytes.hpp"
 #include "type_ops.hpp"
+#include <array>
 
 namespace dunlin {
+
+/// The positions of the keys, in their order.
+std::vector<std::uint32_t> order_of_keys(std::span<bytes_view const> keys);
 
 class frozen_rows {
 public:
@@ -42,6 +46,8 @@ public:
     }
 
     // ---- for both kinds of sets
+    /// The keys that only these rows have, and those that only `other` has. It passes over the nodes that both share.
+    std::array<std::vector<std::string>, 2> difference(frozen_rows const& other) const;
     void each_slot(slot_set& s) const;
     void encode(char kind, bool has_erases, state_writer& s) const;
     void to_json(char kind, boost::json::value& out) const;

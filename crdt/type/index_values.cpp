@@ -1,6 +1,7 @@
 #include "index_values.hpp"
 #include "../decimal.hpp"
 #include "../set.hpp"
+#include "copies.hpp"
 #include "register_ops.hpp"
 #include "shown_value.hpp"
 
@@ -8,6 +9,17 @@ namespace dunlin {
 
 namespace {
 template <class Body> struct set_elements : Body {
+    static std::optional<frozen_rows> shared(type_ops const& type, void const* field, std::size_t least) {
+        auto const& set = *static_cast<Body const*>(field);
+        if (auto const* const rows = (set.*&set_elements::frozen)()) return *rows;
+        if ((set.*&set_elements::row_count)() < least || (set.*&set_elements::is_dirty)() ||
+            set.head().place == header::frozen)
+            return std::nullopt;
+        auto const copy = make_element(type, owner_of_erased());
+        type.freeze(field, copy.get() + 1, owner_of_erased());
+        auto const* const rows = (reinterpret_cast<Body const*>(copy.get() + 1)->*&set_elements::frozen)();
+        return rows ? std::optional(*rows) : std::nullopt;
+    }
     static void add(void const* field, std::vector<std::string>& to) {
         auto const& set = *static_cast<Body const*>(field);
         for (std::uint32_t at = 0; at < (set.*&set_elements::row_count)(); ++at)
@@ -54,6 +66,11 @@ void add_index_values(type_ops const& type, void const* field, std::vector<std::
     encoder out;
     put_shown_value(type, field, out);
     to.push_back(sortable_value(type.kind().back(), out.take()));
+}
+
+std::optional<frozen_rows> shared_elements(type_ops const& type, void const* field, std::size_t least) {
+    return (type.kind()[0] == 'W' ? set_elements<remove_wins_body>::shared
+                                  : set_elements<set_body>::shared)(type, field, least);
 }
 
 std::string sortable_value(char kind, std::string bytes) {

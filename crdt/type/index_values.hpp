@@ -3,6 +3,7 @@
 // An index compares bytes. So it takes each value in a sortable form: -0.0 becomes 0.0, and the content of an optional
 // loses its length. A missing optional comes first.
 #pragma once
+#include "frozen_rows.hpp"
 #include "type_ops.hpp"
 
 namespace dunlin {
@@ -14,6 +15,9 @@ bool has_elements(type_ops const& type);
 /// Appends the values in their sortable form.
 void add_index_values(type_ops const& type, void const* field, std::vector<std::string>& to);
 
+/// The elements of a set, as its snapshots share them. Nothing if it has fewer than `least`, or has changes of the
+/// running turn.
+std::optional<frozen_rows> shared_elements(type_ops const& type, void const* field, std::size_t least);
 std::string sortable_value(char kind, std::string bytes);
 /// The reverse of sortable_value().
 std::string plain_value(char kind, std::string sortable);

@@ -172,6 +172,8 @@ struct state_reader {
     unsigned depth = 0;
     bool is_copy = false; // the bytes only serve to copy a value in memory; undeclared fields are then skipped
     struct_ops const* within = nullptr; // the struct whose member is being read
+    /// Set only for bytes that were checked before. A list that is a member may then leave so many unread, or more.
+    std::size_t unread_bytes = 0;
 
     dot one() {
         auto index = in.u();

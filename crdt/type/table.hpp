@@ -166,11 +166,10 @@ public:
 
     /// Positions in the order of the keys' bytes. O(n log n).
     std::vector<std::uint32_t> sorted() const {
-        std::vector<std::uint32_t> order(rows_.size());
-        for (std::uint32_t k = 0; k < order.size(); ++k) order[k] = k;
-        std::sort(order.begin(), order.end(),
-                  [&](auto a, auto b) { return rows_[a].key.view() < rows_[b].key.view(); });
-        return order;
+        std::vector<bytes_view> keys;
+        keys.reserve(rows_.size());
+        for (std::uint32_t k = 0; k < rows_.size(); ++k) keys.push_back(rows_[k].key.view());
+        return order_of_keys(keys);
     }
     std::size_t heap_bytes() const {
         std::size_t n = rows_.capacity() * sizeof(row) + index_.bucket_count() * 5 + snapshot.heap_bytes();

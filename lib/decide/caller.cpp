@@ -5,6 +5,10 @@ namespace dunlin::deciding {
 
 void caller::add(request r, instant deadline, result_handler done, instant now) {
     if (calls_.empty()) heard_at_ = now;
+    if (r.timing != timing::late)
+        last_awaited_ = last_id_ + 1;
+    else if (last_sent_ == last_id_)
+        late_until_ = now + std::chrono::milliseconds(10);
     calls_.emplace_hint(calls_.end(), ++last_id_, call{std::move(r), deadline, std::move(done)});
     deadlines_.emplace(deadline, last_id_);
 }
@@ -17,6 +21,7 @@ std::optional<call_message> caller::next_message(route const& to, instant now, s
         attempt_ += 2;
         last_sent_ = sent_bytes_ = 0;
     }
+    if (last_awaited_ <= last_sent_ && now < late_until_) return std::nullopt;
     if (!sent_bytes_) sent_at_ = now;
     call_message m{to.term, attempt_, {}};
     for (auto it = calls_.upper_bound(last_sent_); it != calls_.end() && sent_bytes_ < sent_bytes_max; ++it) {

@@ -37,6 +37,8 @@ public:
     void forget_leases();
 
     std::size_t size() const { return calls_.size(); }
+    /// True if the last request is late, and has no answer yet.
+    bool ends_with_late() const { return !calls_.empty() && calls_.rbegin()->first > last_awaited_; }
     instant first_deadline() const { return deadlines_.empty() ? instant::max() : deadlines_.begin()->first; }
     /// Since when requests have waited without any reply. Nothing if none waits.
     std::optional<instant> waits_since() const { return calls_.empty() ? std::nullopt : std::optional(heard_at_); }
@@ -50,11 +52,11 @@ private:
     };
     std::map<std::uint64_t, call> calls_; // by id
     std::set<std::pair<instant, std::uint64_t>> deadlines_;
-    std::uint64_t last_id_ = 0, last_sent_ = 0, attempt_;
+    std::uint64_t last_id_ = 0, last_sent_ = 0, last_awaited_ = 0, attempt_;
     std::chrono::seconds patience_ = first_patience;
     std::size_t sent_bytes_ = 0; // of the requests of this attempt that have no reply yet
     route route_;
-    instant heard_at_{}, sent_at_{};
+    instant heard_at_{}, sent_at_{}, late_until_ = instant::min();
 
     result_handler take(std::uint64_t id);
 };

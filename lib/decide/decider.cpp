@@ -1,4 +1,5 @@
 #include "decider.hpp"
+#include "../../net/system/rare_path.hpp"
 
 namespace dunlin::deciding {
 
@@ -50,21 +51,30 @@ void decider::step(instant now) {
     if (applied_ != values_.latest().index) values_.apply();
     applied_ = values_.latest().index;
     if (!values_.is_sound()) return; // the disk is behind
-    send_replies();
+    send_replies([](task const& t) { return !t.result.is_early; });
+    proposed_.clear();
     if (votes_.is_in_transition()) return votes_.propose({}, false, now);
     batch next([this](std::string const& key) { return values_.record(key); }, values_.latest().epoch);
     end_silent_leases(next, now);
     auto decided = fill(next, now);
     votes_.propose(next.writes(), !decided.empty(), now);
     proposed_ = std::move(decided);
+    auto const& made = values_.latest();
+    if (made.voters.size() != 1 || !made.next_voters.empty() || made.index == applied_ || !made.names(term_.run.node))
+        return;
+    for (auto& t : proposed_)
+        t.result.is_early =
+            rare_path<"decisions: a lone voter answers early">(t.request.timing == timing::early && t.result.is_yes());
+    send_replies([](task const& t) { return t.result.is_early; });
 }
 
-void decider::send_replies() {
+template <class Is> void decider::send_replies(Is is_due) {
     std::map<std::pair<peer_number, std::uint64_t>, reply_message> replies;
-    for (auto& t : std::exchange(proposed_, {})) {
+    for (auto const& t : proposed_) {
+        if (!is_due(t)) continue;
         auto& reply = replies[{t.from, t.attempt}];
         reply.attempt = t.attempt;
-        reply.results.emplace_back(t.id, std::move(t.result));
+        reply.results.emplace_back(t.id, t.result);
     }
     for (auto& [to, reply] : replies) reply_(to.first, std::move(reply));
 }
@@ -79,6 +89,8 @@ void decider::end_silent_leases(batch& next, instant now) {
 /// Keeps the order of the usual requests. So a request that has timed out cannot undo a later one of the same node.
 std::vector<decider::task> decider::fill(batch& next, instant now) {
     std::vector<task> decided;
+    auto const awaited = std::ranges::find_if(waiting_, [](task const& t) { return t.request.timing != timing::late; });
+    if (awaited != waiting_.end() && awaited->records->missing) return decided; // late ones share its proposal
     auto const bytes_max = space_->context().setup.thresholds.decision_bytes;
     while (!waiting_.empty() && !waiting_.front().records->missing && next.bytes() < bytes_max) {
         auto t = std::move(waiting_.front());

@@ -62,7 +62,7 @@ private:
 
     void load(std::shared_ptr<loaded_records> const& into, std::string const& key);
     bool has_first_records(instant now);
-    void send_replies();
+    template <class Is> void send_replies(Is is_due);
     void end_silent_leases(batch& next, instant now);
     std::vector<task> fill(batch& next, instant now);
 };

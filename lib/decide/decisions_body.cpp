@@ -85,6 +85,9 @@ awaitable<void> decisions_body::release_names(procedures& tasks) {
     if (main_->gossip().has_machine())
         main_->gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
     takes_owners_ = false;
+    request const behind_late{operation::read, token_key};
+    if (calls_.usual.ends_with_late())
+        co_await tasks.call<error_and<result>>(&decisions_body::ask, this, behind_late, deadline_after(1s));
     request const release{.operation = operation::end_lease, .lease = owned_.close(node_errc::stopped)};
     if (release.lease && may_release)
         co_await tasks.call<error_and<result>>(&decisions_body::ask, this, release, deadline_after(1s));
@@ -190,7 +193,7 @@ void decisions_body::ask_until_answered(request r, std::function<void(result&&)>
     };
     auto& lane = calls_.of(r);
     lane.add(std::move(r), instant::max(), std::move(done), context().now());
-    if (group_) group_->wake();
+    if (group_ && !lane.ends_with_late()) group_->wake();
 }
 
 void decisions_body::own(std::string const& key, std::chrono::nanoseconds deadline, tenure_handler handler) {

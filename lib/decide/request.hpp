@@ -46,6 +46,15 @@ enum class operation : std::uint8_t {
     replace
 };
 
+/// For a node that is the only voter, and decides its own requests. It does not travel.
+enum class timing : std::uint8_t {
+    usual,
+    /// A yes may come when the proposal is queued for the file. It holds once any later entry of the node is on disk.
+    early,
+    /// Nobody waits for the answer, so the request may wait a moment to share the proposal of another.
+    late
+};
+
 struct request {
     deciding::operation operation = operation::read;
     std::string key{};        // the record that it is about; empty for leases
@@ -54,6 +63,7 @@ struct request {
     std::uint64_t amount = 0; // of numbers or of stock; or the token of an owner; or the hash of what is replaced
     std::uint64_t lease = 0;
     std::optional<std::uint64_t> deadline{}; // on the clock of the decider
+    deciding::timing timing = timing::usual;
 
     bool operator==(request const&) const = default;
     bool is_urgent() const { return operation == operation::begin_lease || operation == operation::renew_lease; }
@@ -66,6 +76,7 @@ struct result {
     deciding::outcome outcome = outcome::no;
     std::uint64_t number = 0;
     std::string value{};
+    bool is_early = false;
 
     bool operator==(result const&) const = default;
     bool is_yes() const { return outcome == outcome::yes; }

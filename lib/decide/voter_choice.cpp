@@ -94,7 +94,9 @@ bool voter_choice::may_need(node_id const& n, node_set const& present, instant n
                (roster_.share_disk(n, voter) && is_paused(voter, now)) ||
                in_zone_of(n, present) + 1 < in_zone_of(voter, present);
     };
-    return present.size() < roster_.voters || std::ranges::any_of(present, may_replace);
+    auto const votes_for_it = [&](node_id const& voter) { return roster_.share_disk(n, voter); };
+    return (present.size() < roster_.voters && std::ranges::none_of(present, votes_for_it)) ||
+           std::ranges::any_of(present, may_replace);
 }
 
 } // namespace dunlin::deciding

@@ -22,4 +22,9 @@ struct object_terms {
     }
 };
 
+/// The terms that an object has gained and lost, while all else has stayed.
+struct term_changes {
+    object_terms added, removed;
+};
+
 } // namespace dunlin

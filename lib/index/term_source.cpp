@@ -48,15 +48,6 @@ std::string const* selecting_group(index_range const& range, bytes_view value, b
     return span_of(range, behind[-1]).contains(value, key) ? &behind[-1] : nullptr;
 }
 
-/// The row with which an object is among the rows of the range.
-std::optional<index_row> selected_row(index_range const& range, bytes_view key, object_terms const& terms) {
-    if (!passes_filters(range, terms)) return std::nullopt;
-    for (auto const& value : terms.values)
-        if (auto const* const group = selecting_group(range, value, key))
-            return index_row{std::string(key), value.substr(group->size())};
-    return std::nullopt;
-}
-
 bool is_more_frequent(index_row const& a, index_row const& b) {
     return std::tie(b.key, a.value) < std::tie(a.key, b.value);
 }
@@ -131,7 +122,7 @@ private:
 
     /// An object that is in several groups counts in the first of them.
     bool takes(bytes_view value, bytes_view key) const {
-        auto const terms = from_.terms_of(key);
+        auto const terms = range_.groups_overlap ? from_.terms_of(key) : from_.filtered_of(key);
         auto const is_earlier = [&](std::string const& other) {
             return other < value && selecting_group(range_, other, key);
         };
@@ -198,6 +189,14 @@ private:
     }
 };
 } // namespace
+
+std::optional<index_row> selected_row(index_range const& range, bytes_view key, object_terms const& terms) {
+    if (!passes_filters(range, terms)) return std::nullopt;
+    for (auto const& value : terms.values)
+        if (auto const* const group = selecting_group(range, value, key))
+            return index_row{std::string(key), value.substr(group->size())};
+    return std::nullopt;
+}
 
 bool value_test::passes(std::string_view value) const {
     return (!least || value >= *least) && (!below || value < *below) &&

@@ -34,6 +34,8 @@ public:
     /// The number of terms, if that is quicker than to pass them.
     virtual std::optional<std::size_t> size_of(term_span const&) { return std::nullopt; }
     virtual object_terms terms_of(bytes_view key) = 0;
+    /// The same, but it may leave out the values.
+    virtual object_terms filtered_of(bytes_view key) { return terms_of(key); }
 
     index_page select(index_range const& range);
 
@@ -56,6 +58,8 @@ private:
     std::vector<index_row> best_;
 };
 
+/// The row with which an object is among the rows of the range.
+std::optional<index_row> selected_row(index_range const& range, bytes_view key, object_terms const& terms);
 /// False if `page` is still the answer to `range`, apart from its total, after the object has got these terms.
 bool may_change_page(index_range const& range, index_page const& page, bytes_view key, object_terms const& terms);
 

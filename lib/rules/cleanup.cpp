@@ -137,20 +137,27 @@ awaitable<void> cascade_all(space in, std::vector<std::string> keys) {
 awaitable<bool> finish(space in, std::vector<note_content> notes) {
     auto& body = *in.body();
     auto const scope = co_await scope_of(in);
-    std::vector<name_claim> names;
+    std::vector<std::pair<ended_target const*, name_claim>> claims; // with the object that had the name
     for (auto const& note : notes)
         for (auto const& one : note.names)
-            for (auto const& hash : one.second) {
-                name_claim claim(in, scope, note.type, one.first, hash, body.context().now() + 1min);
-                bool const is_free = co_await claim.is_left_by(note.target.key);
-                if (is_free) names.push_back(std::move(claim));
-            }
+            for (auto const& hash : one.second)
+                claims.emplace_back(&note.target,
+                                    name_claim(in, scope, note.type, one.first, hash, body.context().now() + 1min));
+    name_claim::group names;
+    for (auto& one : claims) names.push_back(&one.second);
+    co_await name_claim::read(names);
+    names.clear();
+    for (auto& one : claims) {
+        bool const is_free = co_await one.second.is_left_by(one.first->key, one.first->lives);
+        if (is_free) names.push_back(&one.second);
+    }
+    if (!names.empty()) co_await save_all(in); // the proofs
     auto const beside = co_await space_of_children(in);
     bool is_level = co_await level_with_all(in);
     if (is_level && beside.name() != in.name())
         is_level = co_await run_at(in, beside.executor(), level_with_all(beside));
     if (!is_level) co_return false;
-    for (auto& claim : names) co_await claim.release();
+    co_await name_claim::release(names);
     std::vector<std::string> done;
     for (auto const& note : notes) {
         bool const is_complete = co_await cascade(in, note);
@@ -221,7 +228,8 @@ awaitable<void> report_duplicates(space in, struct_ops const& type, struct_ops::
                                                   ". Change or erase these objects; count_by() finds all of them"});
 }
 
-awaitable<void> do_work(space in, cleanups::work work) {
+/// `gathers`: erases keep coming, so it lets more of them share the next decision.
+awaitable<void> do_work(space in, cleanups::work work, bool gathers) {
     co_await cascade_all(in, work.notes);
     for (std::string after; work.has_more;) {
         auto const page = co_await notes_after(in, after);
@@ -234,14 +242,15 @@ awaitable<void> do_work(space in, cleanups::work work) {
         for (auto const& m : type->members())
             if (m.rules && m.rules->is_unique) co_await report_duplicates(in, *type, m);
     if (!work.finishes) co_return;
+    if (gathers) co_await pause(in, 20ms);
     bool const is_complete = co_await finish_old(in);
     if (!is_complete) in.body()->features().cleanups.finish_later();
 }
 
 awaitable<void> clean_up(space in) {
     auto& body = *in.body();
-    while (auto work = body.features().cleanups.take()) try {
-            co_await do_work(in, std::move(*work));
+    for (int rounds = 0; auto work = body.features().cleanups.take(); rounds = std::min(rounds + 1, 3)) try {
+            co_await do_work(in, std::move(*work), rounds == 3);
         } catch (std::exception const& e) {
             auto const* const coded = dynamic_cast<boost::system::system_error const*>(&e);
             if (body.context().ended() || (coded && coded->code() == node_errc::stopped)) co_return;

@@ -75,7 +75,6 @@ awaitable<bool> await_entry(space here, std::string token) {
     co_return co_await is_lost(here, token);
 }
 
-/// A proof must not be lost in a crash, because what relies on it may be in another shard.
 awaitable<standing> find_standing(space here, holding_question q, bool ends_expired) {
     auto const o = co_await held_object::open(here, q.type, q.of.key);
     if (q.catches_up) {
@@ -99,14 +98,14 @@ awaitable<standing> find_standing(space here, holding_question q, bool ends_expi
         body.turns().try_seal();
         if (is_level && has_expired()) body.turns().erase(*o);
     }
-    auto const found = standing_in(body, *o, q, is_token_lost);
-    if (found == standing::over) co_await save_all(here);
-    co_return found;
+    co_return standing_in(body, *o, q, is_token_lost);
 }
 
+/// A proof must not be lost in a crash, because what relies on it may be in another shard.
 awaitable<std::string> tell_standing(space here, std::string arguments) {
     auto const q = holding_question::read(arguments);
     auto const found = co_await find_standing(here, q, !q.field.empty());
+    if (found == standing::over) co_await save_all(here);
     co_return sharding::encoded(std::uint8_t(found));
 }
 
@@ -119,7 +118,8 @@ awaitable<void> outrank_rename(space here, held_object o, holding_question q) {
     name_claim again(here, scope, q.type, q.field, hash, body.context().now() + usual_decision_deadline);
     holding const mine{.key = q.of.key, .life = q.of.life, .version = q.of.version + 1, .token = q.of.token};
     if (!hash.empty()) {
-        bool const is_ours = co_await again.take(mine, true);
+        again.want(mine);
+        bool const is_ours = co_await again.take(0, true);
         if (!is_ours) co_return;
     }
     auto const version = hash.empty() ? mine.version : again.version();
@@ -202,23 +202,41 @@ name_claim::name_claim(space in, query_scope scope, std::string type, std::strin
       key_(deciding::hashed_key("unique/", name_of(scope_), sharding::encoded(type_, field_, hash_))),
       deadline_(deadline) {}
 
-awaitable<void> name_claim::read() {
-    deciding::request const what{deciding::operation::read, key_};
-    auto answer = co_await decide(in_, what, deadline_);
-    record_ = std::move(answer.value);
+awaitable<bool> name_claim::ask(group all, std::function<deciding::request(name_claim const&)> make) {
+    if (all.empty()) co_return true;
+    std::vector<deciding::request> requests;
+    for (auto* const one : all) {
+        requests.push_back(make(*one));
+        one->is_unsure_ = one->is_unsure_ || requests.back().operation != deciding::operation::read;
+    }
+    auto answers = co_await decide_all(all.front()->in_, std::move(requests), all.front()->deadline_);
+    for (std::size_t k = 0; k < all.size(); ++k) {
+        all[k]->is_unsure_ = false;
+        all[k]->is_early_ = answers[k].is_early;
+        all[k]->record_ = std::move(answers[k].value);
+    }
+    if (std::ranges::count(answers, deciding::outcome::invalid, &deciding::result::outcome))
+        throw boost::system::system_error(
+            reworded(node_errc::older_member, "the decider has an older release; update it"));
+    co_return std::ranges::all_of(answers, &deciding::result::is_yes);
+}
+
+awaitable<void> name_claim::read(group all) {
+    auto const reading = [](name_claim const& one) { return deciding::request{deciding::operation::read, one.key_}; };
+    co_await ask(std::move(all), reading);
+}
+
+deciding::request name_claim::replacing(std::vector<holding> const& all) const {
+    return {deciding::operation::replace, key_, {}, holdings_bytes(all), hash64(record_)};
 }
 
 /// Returns false if the record has changed since it was last seen.
-awaitable<bool> name_claim::replace(std::vector<holding> all) {
-    deciding::request const what{deciding::operation::replace, key_, {}, holdings_bytes(all), hash64(record_)};
-    is_unsure_ = true;
-    auto answer = co_await decide(in_, what, deadline_);
-    is_unsure_ = false;
-    if (answer.outcome == deciding::outcome::invalid)
-        throw boost::system::system_error(
-            reworded(node_errc::older_member, "the decider has an older release; update it"));
-    record_ = std::move(answer.value);
-    co_return answer.is_yes();
+awaitable<bool> name_claim::replace(std::vector<holding> const& all) {
+    return ask({this}, [what = replacing(all)](name_claim const&) { return what; });
+}
+
+bool name_claim::has_own_holding() const {
+    return std::ranges::count(read_holdings(record_), mine_.nonce, &holding::nonce) != 0;
 }
 
 awaitable<void> name_claim::void_write(holding dead) {
@@ -234,13 +252,29 @@ awaitable<void> name_claim::void_write(holding dead) {
     co_await run_step(in_, scope_, voiding_step, dead.key, q.bytes());
 }
 
-awaitable<bool> name_claim::take(holding mine, bool only_renews) {
+void name_claim::want(holding mine) {
     mine_ = std::move(mine);
     mine_.nonce = in_.body()->context().setup.chance->next();
+}
+
+awaitable<void> name_claim::take_free(group all, deciding::timing when) {
+    auto const taking = [when](name_claim const& one) {
+        auto what = one.replacing({one.mine_});
+        what.timing = when;
+        return what;
+    };
+    co_await ask(all, taking);
+    for (auto it = std::ranges::find_if_not(all, &name_claim::has_own_holding); it != all.end(); ++it)
+        co_await (*it)->step_back();
+}
+
+awaitable<bool> name_claim::take(std::uint64_t least_version, bool only_renews) {
+    if (has_own_holding()) co_return true;
+    mine_.version = std::max(mine_.version, least_version);
     std::optional<std::pair<std::uint64_t, instant>> watched; // an unfinished holding, and since when we know it
     while (now() < deadline_) {
         auto all = read_holdings(record_);
-        if (std::ranges::count(all, mine_.nonce, &holding::nonce)) co_return true;
+        if (has_own_holding()) co_return true;
         std::optional<holding> unfinished;
         for (auto const& other : all) {
             if (other.is_of_same_object(mine_)) {
@@ -271,19 +305,35 @@ awaitable<bool> name_claim::take(holding mine, bool only_renews) {
                                                                          ", so nothing was changed; try again"));
 }
 
-/// The holdings before ours are over, or are outranked by ours. A later confirmation may have dropped ours likewise.
+/// The holdings before ours are over, or are outranked by ours.
+std::vector<holding> name_claim::confirmed(std::string const& token) const {
+    auto all = read_holdings(record_);
+    auto const own = std::ranges::find(all, mine_.nonce, &holding::nonce);
+    if (own == all.end() || own->at != holding::stage::pending) return all;
+    own->at = holding::stage::confirmed;
+    own->token = token;
+    all.erase(all.begin(), own);
+    return all;
+}
+
+/// A later confirmation may have dropped our holding.
 awaitable<bool> name_claim::confirm(std::string token) {
     for (;;) {
         auto all = read_holdings(record_);
         auto const own = std::ranges::find(all, mine_.nonce, &holding::nonce);
         if (own == all.end()) co_return !all.empty() && all.front().is_of_same_object(mine_);
         if (own->at != holding::stage::pending) co_return own->at == holding::stage::confirmed;
-        own->at = holding::stage::confirmed;
-        own->token = token;
-        all.erase(all.begin(), own);
+        all = confirmed(token);
         co_await replace(all);
     }
 }
+
+awaitable<void> name_claim::try_to_confirm(group all, std::string token) {
+    auto const confirming = [&](name_claim const& one) { return one.replacing(one.confirmed(token)); };
+    co_await ask(std::move(all), confirming);
+}
+
+void name_claim::confirm_later(std::string const& token) const { decide_later(in_, replacing(confirmed(token))); }
 
 awaitable<void> name_claim::withdraw() {
     deadline_ = now() + 1s; // otherwise the next caller voids it
@@ -293,11 +343,22 @@ awaitable<void> name_claim::withdraw() {
         co_await replace(all);
 }
 
-awaitable<bool> name_claim::is_left_by(std::string key) {
-    co_await read();
+/// A revoked holding stays, and lets the confirmation fail. Its write is being voided, so a new holding would not help.
+awaitable<void> name_claim::step_back() {
+    auto const is_pending = [&](holding const& one) {
+        return one.nonce == mine_.nonce && one.at == holding::stage::pending;
+    };
+    for (auto all = read_holdings(record_); std::erase_if(all, is_pending); all = read_holdings(record_))
+        co_await replace(all);
+}
+
+awaitable<bool> name_claim::is_left_by(std::string key, std::vector<std::uint64_t> ended_lives) {
     auto const all = read_holdings(record_);
     for (auto const& one : all) {
         if (one.key != key) co_return false;
+        // A crash may have kept a lone node from confirming the creation.
+        if (!one.version && std::ranges::count(ended_lives, one.life) && in_.body()->features().cleanups.is_alone())
+            continue;
         holding_question const q{type_, field_, hash_, one};
         auto const found = co_await find_standing(in_, q, false);
         if (found != standing::over) co_return false;
@@ -305,9 +366,9 @@ awaitable<bool> name_claim::is_left_by(std::string key) {
     co_return !all.empty();
 }
 
-awaitable<void> name_claim::release() {
-    std::vector<holding> const none;
-    co_await replace(none);
+awaitable<void> name_claim::release(group all) {
+    auto const deleting = [](name_claim const& one) { return one.replacing({}); };
+    co_await ask(std::move(all), deleting);
 }
 
 } // namespace dunlin::rules

@@ -11,6 +11,9 @@
 // A holding is also over if its write is lost for good. If its object has expired, the caller erases that first. The
 // erase wins, so a deadline that another node has extended cannot bring the object back.
 //
+// A node without peers saves a creation in the same commit as its holdings. Nobody can revoke these without seeing the
+// object, so it does not wait for the confirmation. A creation then takes one sync.
+//
 //   record := {u8 stage, 8 nonce, bytes key, 8 life, 8 version, bytes token}          (notation: crdt/bytes/codec.hpp)
 //
 // tests/python/test_rules_model.py is a model of this.
@@ -48,17 +51,33 @@ class name_claim {
 public:
     name_claim(space in, query_scope scope, std::string type, std::string field, std::string hash, instant deadline);
 
+    /// Call it before take() or take_free().
+    void want(holding mine);
     /// Returns false if another object has the name. It may raise the version.
-    awaitable<bool> take(holding mine, bool only_renews = false);
+    awaitable<bool> take(std::uint64_t least_version, bool only_renews = false);
     std::uint64_t version() const { return mine_.version; }
     /// Returns false if the holding was revoked.
     awaitable<bool> confirm(std::string token);
     /// For a caller that has not written, and never will.
     awaitable<void> withdraw();
-    /// Returns true if the record has holdings, and all are over and of the object with this key.
-    awaitable<bool> is_left_by(std::string key);
-    /// Deletes the record, unless it has changed since that call. Every node must have what this one had then.
-    awaitable<void> release();
+    /// True if the holding counts only once the next entry is on disk (deciding::timing::early).
+    bool is_early() const { return is_early_; }
+    /// For a node without peers.
+    void confirm_later(std::string const& token) const;
+
+    // ---- several claims of one space, in one decision
+
+    using group = std::vector<name_claim*>;
+    /// Takes the names up to the first that has a record. So nobody waits for a name while it holds a later one.
+    static awaitable<void> take_free(group all, deciding::timing when);
+    /// Leaves to confirm() what has not worked at once.
+    static awaitable<void> try_to_confirm(group all, std::string token);
+    static awaitable<void> read(group all);
+    /// After read(): true if the record has holdings, and all are over and of the object with this key.
+    awaitable<bool> is_left_by(std::string key, std::vector<std::uint64_t> ended_lives);
+    /// Deletes the records that have not changed since that call. Every node must have what this one had then, and this
+    /// one must have saved it.
+    static awaitable<void> release(group all);
 
 private:
     space in_;
@@ -68,9 +87,16 @@ private:
     holding mine_;
     std::string record_;     // as it was last seen
     bool is_unsure_ = false; // a decision was begun, and its answer has not come
+    bool is_early_ = false;
 
-    awaitable<void> read();
-    awaitable<bool> replace(std::vector<holding> all);
+    /// Returns true if all answers are yes.
+    static awaitable<bool> ask(group all, std::function<deciding::request(name_claim const&)> make);
+    deciding::request replacing(std::vector<holding> const& all) const;
+    std::vector<holding> confirmed(std::string const& token) const;
+    bool has_own_holding() const;
+    awaitable<void> step_back();
+    awaitable<void> read() { return read({this}); }
+    awaitable<bool> replace(std::vector<holding> const& all);
     awaitable<void> void_write(holding dead);
     instant now() const { return in_.body()->context().now(); }
 };

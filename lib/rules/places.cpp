@@ -61,10 +61,26 @@ awaitable<bool> is_declared_in(space in, std::string type) {
     co_return found && found->known;
 }
 
-awaitable<deciding::result> ask_decider(space in, deciding::request what, instant deadline) {
+awaitable<std::vector<deciding::result>> ask_decider(space in, std::vector<deciding::request> all, instant deadline) {
+    struct answers {
+        std::vector<deciding::result> results;
+        std::size_t count = 0;
+        owned_error failure;
+    };
     auto const body = living_node(in)->decisions.body();
-    auto const ask = [&](auto done) { body->ask(what, deadline, posted_to(body->context().setup.executor, done)); };
-    co_return co_await awaited<deciding::result>(ask);
+    auto const got = std::make_shared<answers>();
+    got->results.resize(all.size());
+    auto const ask = [&](auto done) {
+        auto const end = posted_to(body->context().setup.executor, done);
+        for (std::size_t k = 0; k < all.size(); ++k)
+            body->ask(std::move(all[k]), deadline, [got, k, end](boost::system::error_code ec, deciding::result one) {
+                got->results[k] = std::move(one);
+                if (ec) got->failure = ec;
+                if (++got->count == got->results.size()) end(got->failure.code());
+            });
+    };
+    if (!all.empty()) co_await awaited(ask);
+    co_return std::move(got->results);
 }
 
 bool has_all_nodes(space_context const& context, std::set<node_id> const& some) {
@@ -87,6 +103,10 @@ awaitable<held_object> held_object::open(space in, std::string type, std::string
     held_object made;
     made.body_ = in.body();
     made.type_ = &made.body_->types().registry.named(type);
+    if (auto* const o = made.body_->objects().open_at_once(*made.type_, key)) {
+        made.ref_ = any_ref(made.body_, *o);
+        co_return made;
+    }
     auto const load = [&](auto done) {
         made.body_->open(*made.type_, key, [body = made.body_, done](boost::system::error_code ec, object* o) {
             done(ec, o ? any_ref(body, *o) : any_ref());
@@ -180,6 +200,13 @@ awaitable<followers> followers_of(space in, std::string target) {
     co_return co_await run_at(in, beside.executor(), add_fields_in(beside, target, std::move(sharded)));
 }
 
+awaitable<index_page> read_exactly(query_body of) {
+    if (auto page = of.answer_now(); page && page->exact) co_return std::move(*page);
+    auto reading =
+        wait_for<void(boost::system::error_code, index_page)>(boost::asio::use_awaitable, of.reading_exactly());
+    co_return co_await std::move(reading);
+}
+
 awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string value, std::size_t limit,
                                               std::string after) {
     auto const sortable = sortable_value(where.member->type->kind()[1], std::move(value));
@@ -189,10 +216,8 @@ awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string va
     plan.range.limit = limit;
     plan.range.wants_total = false;
     if (!after.empty()) plan.set_after(std::move(after), sortable);
-    query_body const asked(where.in, *where.type, std::move(plan));
-    auto reading =
-        wait_for<void(boost::system::error_code, index_page)>(boost::asio::use_awaitable, asked.reading_exactly());
-    auto page = co_await std::move(reading);
+    query_body asked(where.in, *where.type, std::move(plan));
+    auto page = co_await read_exactly(std::move(asked));
     std::vector<std::string> keys;
     keys.reserve(page.rows.size());
     for (auto& row : page.rows) keys.push_back(std::move(row.key));
@@ -200,7 +225,24 @@ awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string va
 }
 
 awaitable<deciding::result> decide(space in, deciding::request what, instant deadline) {
-    return run_at(in, living_node(in)->context.executor, ask_decider(in, std::move(what), deadline));
+    std::vector<deciding::request> const one(1, what);
+    auto answers = co_await decide_all(in, one, deadline);
+    co_return std::move(answers.front());
+}
+
+awaitable<std::vector<deciding::result>> decide_all(space const& in, std::vector<deciding::request> all,
+                                                    instant deadline) {
+    return run_at(in, living_node(in)->context.executor, ask_decider(in, std::move(all), deadline));
+}
+
+void decide_later(space const& in, deciding::request what) {
+    what.timing = deciding::timing::late;
+    auto const ask = [weak = insider::node_of(in), what = std::move(what)] {
+        if (auto const node = weak.lock(); node && !node->context.state.has_ended())
+            node->decisions.body()->ask_until_answered(what, [](deciding::result const&) {});
+    };
+    auto const there = living_node(in)->context.executor;
+    there == in.executor() ? ask() : boost::asio::post(there, ask);
 }
 
 awaitable<void> require_first_data(space in) {

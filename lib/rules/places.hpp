@@ -19,6 +19,10 @@ namespace dunlin::rules {
 struct insider {
     static std::weak_ptr<node_body> const& node_of(space const& in) { return in.node_; }
     static awaitable<pinned> open(space const& in, struct_ops const& type, std::string key);
+    static awaitable<std::vector<pinned>> open_all(space const& in, struct_ops const& type,
+                                                   std::vector<std::string> keys) {
+        return space::open_all(in, type, std::move(keys));
+    }
     static pinned open_now(space const& in, struct_ops const& type, std::string const& key) {
         return in.load_now(type, key);
     }
@@ -72,10 +76,16 @@ struct followers {
 };
 awaitable<followers> followers_of(space in, std::string target);
 
+awaitable<index_page> read_exactly(query_body of);
 /// A page of the keys of the objects whose field has this value. Await it on the executor of `where`.
 awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string value, std::size_t limit,
                                               std::string after = "");
 awaitable<deciding::result> decide(space in, deciding::request what, instant deadline);
+/// Sends the requests together, so that they usually share one proposal. Each has its own result.
+awaitable<std::vector<deciding::result>> decide_all(space const& in, std::vector<deciding::request> all,
+                                                    instant deadline);
+/// Nobody learns the result.
+void decide_later(space const& in, deciding::request what);
 
 /// Throws timed_out if this node has never had the data of a space that other members hold. It cannot tell then that an
 /// object does not exist.

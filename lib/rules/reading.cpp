@@ -1,8 +1,10 @@
 // Reading: get() and load(), in one space and across shards.
+#include "../../crdt/type/index_values.hpp"
 #include "../../net/explain.hpp"
 #include "../service/shard_queries.hpp"
 #include "../space/core/object/snapshots.hpp"
 #include "../space/features/cleanups.hpp"
+#include "../space/features/indexes.hpp"
 #include "steps.hpp"
 
 namespace dunlin::rules {
@@ -19,7 +21,7 @@ awaitable<std::string> send_snapshot(space here, std::string arguments) {
                                           "'" + printable(o->type->name) + "' at a holder; declare it on every node");
     o->prepare();
     if (o->in_turn) here.body()->seal();
-    co_return sharding::encoded(o->shows(), o->shows() ? snapshot_bytes(*o, true) : std::string(), o->now_ms());
+    co_return sharding::encoded(o->shows(), o->shows() ? snapshot_bytes(*o) : std::string(), o->now_ms());
 }
 
 /// Empty if the object does not exist. From a shard, it is a snapshot.
@@ -54,27 +56,72 @@ awaitable<void> load_some(query_scope in, struct_ops const& type, std::shared_pt
     }
 }
 
-/// Takes the objects that are in memory. Returns true if that were all.
-bool load_warm(space const& in, struct_ops const& type, loading& all) {
-    auto& body = *in.body();
-    if (!in.synced() || body.context().ended() || !body.context().state.is(start_stage::done)) return false;
-    auto& known = body.type_of(type);
-    for (; all.next < all.keys.size(); ++all.next) {
-        auto* const o = body.find(known, all.keys[all.next]);
-        if (!o) return false;
-        body.objects().pin(*o);
-        if (pinned const object(in.body(), o); object.exists()) all.found[all.next] = object.frozen();
-    }
-    return true;
+pinned in_memory(space const& in, object_type& type, std::string_view key) {
+    auto* const o = in.body()->find(type, key);
+    if (!o) return {};
+    in.body()->objects().pin(*o);
+    return {in.body(), o};
 }
 
-bool has_value(pinned const& object, struct_ops::member const& m, std::string const& value) {
-    auto const& o = object_in(object);
-    return m.type->live(field_in(o.value(), m)) && hash_of_name(m, value_in(o.value(), m)) == hash_of_name(m, value);
+/// The cold objects are read together, but only a few at a time are pinned.
+awaitable<std::vector<pinned>> load_in_space(space in, struct_ops const& type, std::vector<std::string> keys) {
+    auto const at_once = std::min<std::size_t>(32, in.body()->context().setup.thresholds.opened_together);
+    std::vector<pinned> found(keys.size());
+    auto& known = in.body()->type_of(type);
+    for (std::size_t next = 0; next < keys.size();) {
+        std::vector<std::size_t> places;
+        std::vector<std::string> cold;
+        for (bool const serves = serves_at_once(in); next < keys.size() && cold.size() < at_once; ++next) {
+            if (auto const object = serves ? in_memory(in, known, keys[next]) : pinned(); !object.is_empty()) {
+                if (object.exists()) found[next] = object.frozen();
+            } else if (can_be_key(keys[next])) {
+                places.push_back(next);
+                cold.push_back(keys[next]);
+            }
+        }
+        if (cold.empty()) break;
+        auto const objects = co_await insider::open_all(in, type, std::move(cold));
+        for (std::size_t k = 0; k < objects.size(); ++k)
+            if (objects[k].exists()) found[places[k]] = objects[k].frozen();
+    }
+    co_return found;
+}
+
+awaitable<std::vector<pinned>> load_from_shards(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
+    constexpr std::size_t at_once = 32;
+    auto const all = std::make_shared<loading>();
+    all->found.resize(keys.size());
+    all->keys = std::move(keys);
+    std::vector<awaitable<void>> loads;
+    while (loads.size() < std::min(at_once, all->keys.size())) loads.push_back(load_some(in, type, all));
+    co_await sharding::run_together(in.executor(), std::move(loads));
+    co_return std::move(all->found);
+}
+
+bool has_value(pinned const& object, struct_ops::member const& m, bytes_view value) {
+    auto const* const fields = object_in(object).value();
+    auto const kind = m.type->kind()[1];
+    return m.type->live(field_in(fields, m)) &&
+           sortable_value(kind, value_in(fields, m)) == sortable_value(kind, std::string(value));
 }
 } // namespace
 
 step const snapshot_step{"dunlin.snapshot", send_snapshot};
+
+bool serves_at_once(space const& in) {
+    auto const& context = in.body()->context();
+    return in.synced() && !context.ended() && context.state.is(start_stage::done) && !context.state.is_rebuilding();
+}
+
+pinned get_at_once(space const& in, struct_ops const& type, std::string_view key) {
+    auto object = serves_at_once(in) ? in_memory(in, in.body()->type_of(type), key) : pinned();
+    return !object.is_empty() && object.exists() ? std::move(object).tied() : pinned();
+}
+
+pinned get_at_once(space const& in, struct_ops const& type, std::size_t offset, bytes_view value) {
+    auto object = get_at_once(in, type, indexes::last_holder(in.body()->type_of(type), offset, value));
+    return !object.is_empty() && has_value(object, type.at_offset(offset), value) ? std::move(object) : pinned();
+}
 
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key) {
     auto object = co_await find(in, type, key);
@@ -88,12 +135,19 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
     if (m == type.members().end() || !m->rules || !m->rules->is_unique)
         throw_bad_call("the field " + printable(field) + " of " + printable(type.name()) +
                        " is not unique, so several objects may have a value; use a query");
+    if (!in.shards())
+        if (auto object = get_at_once(in.in(), type, m->offset, value);
+            !object.is_empty() && in.in().body()->objects().may_go_on())
+            co_return object;
     scoped_field const where{in, &type, &*m};
     if (!hash_of_name(*m, value).empty()) {
         auto const keys = co_await keys_with(where, value, 2);
         for (auto const& key : keys) { // the object may have changed since its row was read
             auto object = co_await find(in, type, key);
-            if (object && has_value(*object, *m, value)) co_return std::move(*object);
+            if (!object || !has_value(*object, *m, value)) continue;
+            if (!in.shards() && keys.size() == 1)
+                in.in().body()->features().indexes.note_holder(object_in(*object), m->offset, value);
+            co_return std::move(*object);
         }
     }
     if (!in.shards()) co_await require_first_data(in.in());
@@ -102,17 +156,8 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
 }
 
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
-    constexpr std::size_t at_once = 32;
-    auto const all = std::make_shared<loading>();
-    all->found.resize(keys.size());
-    all->keys = std::move(keys);
-    if (in.shards() || !load_warm(in.in(), type, *all)) {
-        std::vector<awaitable<void>> loads;
-        while (loads.size() < std::min(at_once, all->keys.size() - all->next))
-            loads.push_back(load_some(in, type, all));
-        co_await sharding::run_together(in.executor(), std::move(loads));
-    }
-    co_return std::move(all->found);
+    return in.shards() ? load_from_shards(std::move(in), type, std::move(keys))
+                       : load_in_space(in.in(), type, std::move(keys));
 }
 
 } // namespace dunlin::rules

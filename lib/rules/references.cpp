@@ -37,6 +37,7 @@ awaitable<std::string> tell_life(space here, std::string arguments) {
 
 struct child_name {
     std::string type, key, field;
+    bool is_leaf = false; // no type is known whose objects are erased with it
 };
 
 /// Without `is_level`, it first catches up.
@@ -58,7 +59,7 @@ awaitable<remaining_children> erase_if_orphan(space here, child_name child, ende
     auto const wait_for_room = [&](auto done) { here.body()->waits().for_room(done); };
     if (here.body()->overloaded()) co_await awaited(wait_for_room);
     if (!is_level || !is_orphan()) co_return left;
-    here.body()->features().cleanups.erase_child(*o, target.away);
+    here.body()->features().cleanups.erase_child(*o, target.away, child.is_leaf);
     if (here.body()->context().setup.is_shard) co_await save_all(here);
     co_return left;
 }
@@ -83,12 +84,23 @@ awaitable<std::string> erase_for_older(space here, std::string arguments) {
     co_return std::string();
 }
 
+/// The children are read from the file together.
+awaitable<remaining_children> erase_orphans(scoped_field children, std::vector<std::string> keys, ended_target of) {
+    auto const& here = children.in.in();
+    auto const in_memory = co_await insider::open_all(here, *children.type, keys);
+    auto const below = co_await followers_of(here, children.type->name());
+    child_name child{children.type->name(), {}, children.member->name, below.known.empty() && below.undeclared.empty()};
+    remaining_children left;
+    for (auto const& key : keys) {
+        child.key = key;
+        auto found = co_await erase_if_orphan(here, child, of, true);
+        left.lives.merge(found.lives);
+    }
+    co_return left;
+}
+
 awaitable<void> erase_child(space in, query_scope there, child_name child, ended_target of,
                             std::shared_ptr<remaining_children> left) {
-    if (!there.shards()) {
-        auto found = co_await run_at(in, there.executor(), erase_if_orphan(there.in(), child, of, true));
-        co_return left->lives.merge(found.lives);
-    }
     auto const arguments = sharding::encoded(child.type, child.key, child.field, of.key, of.lives, of.exists, of.space);
     auto const answer = co_await sharding::unless_older(
         run_step(in, there, orphan_erase_step, child.key, arguments + sharding::encoded(of.away)));
@@ -197,12 +209,17 @@ awaitable<remaining_children> erase_children(space in, scoped_field children, en
         bool is_level = true;
         if (after.empty() && !keys.empty()) is_level = co_await catch_up_with_children(in, children.in, target);
         if (!is_level) co_return remaining_children{true, {}};
-        std::vector<awaitable<void>> erases;
-        erases.reserve(keys.size());
-        for (auto const& key : keys)
-            erases.push_back(
-                erase_child(in, children.in, {children.type->name(), key, children.member->name}, target, left));
-        co_await sharding::run_together(in.executor(), std::move(erases));
+        if (children.in.shards()) {
+            std::vector<awaitable<void>> erases;
+            erases.reserve(keys.size());
+            for (auto const& key : keys)
+                erases.push_back(
+                    erase_child(in, children.in, {children.type->name(), key, children.member->name}, target, left));
+            co_await sharding::run_together(in.executor(), std::move(erases));
+        } else if (!keys.empty()) {
+            auto found = co_await run_at(in, children.in.executor(), erase_orphans(children, keys, target));
+            left->lives.merge(found.lives);
+        }
         if (keys.size() < at_once) co_return std::move(*left);
         after = keys.back();
     }

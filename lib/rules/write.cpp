@@ -1,12 +1,13 @@
 // Write: the steps of create() and update().
 //
 //   1. Make the change in an atomic. If it sets no guarded field, that is all. Otherwise undo it.
-//   2. Find the targets of its references, and take its names, in the order of the fields.
+//   2. Find the targets of its references, and take its names. It waits for them in the order of the fields.
 //   3. Make the change again (first_run.hpp). If it needs other names now, withdraw these and begin anew.
 //   4. Save it, and confirm the names. If a target has ended meanwhile, erase the object.
 #include "../../crdt/erase_wins.hpp"
 #include "../../crdt/flag.hpp"
 #include "../../crdt/type/description.hpp"
+#include "../../crdt/type/index_values.hpp"
 #include "../../crdt/type/register_ops.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
@@ -53,6 +54,16 @@ void begin(space_body& in, object& o, std::uint64_t life) {
     o.has_lives() ? in.turns().begin_life(o, life) : o.begin_anew();
 }
 
+awaitable<bool> has_any(scoped_field where, std::vector<std::string> sortable) {
+    conditions among;
+    among.add_one_of(indexed_field_named(*where.type, where.member->name), std::move(sortable));
+    query_body asked(where.in, *where.type, among.plan());
+    asked.range().limit = 1;
+    asked.range().wants_total = false;
+    auto const page = co_await read_exactly(std::move(asked));
+    co_return !page.rows.empty();
+}
+
 struct guarded_value {
     struct_ops::member const* member;
     std::string value;
@@ -94,7 +105,9 @@ private:
     guarded_values make_change();
     awaitable<void> find_target(guarded_value wanted);
     awaitable<void> catch_up_on(query_scope scope, std::string key);
-    awaitable<void> take_name(guarded_value wanted);
+    awaitable<void> prepare_name(guarded_value wanted);
+    awaitable<void> take_names();
+    name_claim::group claims();
     bool is_as_before() const;
     receipt commit(guarded_values const& wanted);
     awaitable<void> withdraw_names();
@@ -163,7 +176,7 @@ awaitable<void> writing::catch_up_on(query_scope scope, std::string key) {
 }
 
 /// The index knows the objects from before the rule, which have no holdings.
-awaitable<void> writing::take_name(guarded_value wanted) {
+awaitable<void> writing::prepare_name(guarded_value wanted) {
     auto const& m = *wanted.member;
     auto const version =
         what_.creates ? 0 : next_version(body_.context(), register_ops::stamp(field_in(o_->value(), m)));
@@ -171,10 +184,10 @@ awaitable<void> writing::take_name(guarded_value wanted) {
     auto const hashes = hashes_of_name(m, wanted.value);
     if (hashes.empty()) co_return;
     auto const* const life = o_->made_by->life_in(o_->value());
-    holding mine{.key = what_.key,
-                 .life = life_,
-                 .version = version,
-                 .token = token_of(body_, what_.creates ? dot() : life->beginning())};
+    holding const mine{.key = what_.key,
+                       .life = life_,
+                       .version = version,
+                       .token = token_of(body_, what_.creates ? dot() : life->beginning())};
     auto const scope = co_await scope_of(in_);
     scoped_field const where{scope, o_->made_by, &m};
     for (bool is_sure = !scope.shards() || what_.is_import;; is_sure = true) {
@@ -184,12 +197,26 @@ awaitable<void> writing::take_name(guarded_value wanted) {
         if (is_sure) throw_taken(wanted);
         co_await catch_up_on(scope, keys.front());
     }
-    for (auto const& hash : hashes) {
-        auto& claim = own.claims.emplace_back(in_, scope, what_.type, m.name, hash, deadline_);
-        bool const is_ours = co_await claim.take(mine);
-        if (!is_ours) throw_taken(wanted);
-        if (!what_.creates) own.version = mine.version = claim.version();
-    }
+    for (auto const& hash : hashes) own.claims.emplace_back(in_, scope, what_.type, m.name, hash, deadline_).want(mine);
+}
+
+name_claim::group writing::claims() {
+    name_claim::group all;
+    for (auto& one : names_)
+        for (auto& claim : one.claims) all.push_back(&claim);
+    return all;
+}
+
+awaitable<void> writing::take_names() {
+    auto const when =
+        what_.creates && body_.features().cleanups.is_alone() ? deciding::timing::early : deciding::timing::usual;
+    co_await name_claim::take_free(claims(), when);
+    for (auto& one : names_)
+        for (auto& claim : one.claims) {
+            bool const is_ours = co_await claim.take(one.version);
+            if (!is_ours) throw_taken(one.of);
+            if (!what_.creates) one.version = std::max(one.version, claim.version());
+        }
 }
 
 bool writing::is_as_before() const {
@@ -201,6 +228,10 @@ bool writing::is_as_before() const {
 }
 
 receipt writing::commit(guarded_values const& wanted) {
+    // A node that joins now must not get an object whose holding a crash can still undo.
+    body_.turns().hold_entries(std::ranges::any_of(claims(), &name_claim::is_early));
+    auto const end = [](space_turns* turns) { turns->hold_entries(false); };
+    std::unique_ptr<space_turns, decltype(end)> const held_back(&body_.turns(), end);
     return in_.atomic([&] {
         if (!is_as_before()) return false;
         auto& o = *o_;
@@ -230,10 +261,17 @@ void writing::erase_own_life() {
 }
 
 awaitable<void> writing::confirm_names(receipt made) {
-    if (std::ranges::all_of(names_, [](name const& one) { return one.claims.empty(); })) co_return;
+    auto const all = claims();
+    if (all.empty()) co_return;
     auto const token = made.token();
     unsigned const copies = !made.durable() && body_.gossip().contact().has_members() ? 1 : 0;
     co_await made.copies(copies, usual_decision_deadline, boost::asio::use_awaitable);
+    bool const is_sure = body_.features().cleanups.is_alone() && std::ranges::all_of(all, &name_claim::is_early);
+    if (rare_path<"names: a lone node confirms later">(is_sure)) {
+        for (auto const* const claim : all) claim->confirm_later(token);
+        co_return;
+    }
+    co_await name_claim::try_to_confirm(all, token);
     for (auto& one : names_)
         for (auto& claim : one.claims) {
             bool const is_ours = co_await claim.confirm(token);
@@ -303,7 +341,8 @@ awaitable<receipt> writing::attempt() {
         for (auto const& one : wanted)
             if (!one.member->rules->cascade_from.empty()) co_await find_target(one);
         for (auto const& one : wanted)
-            if (one.member->rules->is_unique) co_await take_name(one);
+            if (one.member->rules->is_unique) co_await prepare_name(one);
+        if (!names_.empty()) co_await take_names();
         made = commit(wanted);
     } catch (std::exception const&) { failure = std::current_exception(); }
     try {
@@ -370,6 +409,16 @@ void add_names(std::size_t row, struct_ops const& type, void const* fields, std:
 awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& type, std::vector<wanted_name> all) {
     if (all.empty()) co_return std::nullopt;
     auto const scope = co_await scope_of(in);
+    for (auto const& m : type.members()) { // usually none is taken, and one query for each field shows that
+        auto const is_of_field = [&](wanted_name const& one) { return one.field == m.name; };
+        std::vector<std::string> values;
+        for (auto const& one : all)
+            if (is_of_field(one)) values.push_back(sortable_value(m.type->kind()[1], one.value));
+        if (values.empty()) continue;
+        scoped_field const where{scope, &type, &m};
+        bool const is_any_taken = co_await run_at(in, scope.executor(), has_any(where, std::move(values)));
+        if (!is_any_taken) std::erase_if(all, is_of_field);
+    }
     for (auto const& one : all) {
         scoped_field const where{scope, &type,
                                  &*std::ranges::find(type.members(), one.field, &struct_ops::member::name)};

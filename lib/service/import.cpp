@@ -273,29 +273,34 @@ awaitable<std::string> import_rows(space in, import_request r) {
         throw std::runtime_error(
             "this node has not caught up with the cluster, so it does not know which objects exist");
     bool const writes = r.writes();
-    auto const rows = read_rows(r.rows);
+    auto rows = read_rows(r.rows);
     auto opened = co_await open_rows(in, to.type, rows, writes);
     bool const has_rules = writes && to.type.has_lives;
     if (has_rules) {
-        constexpr std::size_t at_once = 64;
-        auto const all = std::make_shared<ruled_import>(ruled_import{to, rows, opened});
+        constexpr std::size_t at_once = 256;
+        auto const all =
+            std::make_shared<ruled_import>(ruled_import{to, std::exchange(rows, {}), std::exchange(opened, {})});
         std::vector<awaitable<void>> writers;
-        while (writers.size() < std::min(at_once, rows.size())) writers.push_back(ruled_import::write_some(all));
+        while (writers.size() < std::min(at_once, all->rows.size())) writers.push_back(ruled_import::write_some(all));
         co_await sharding::run_together(in.executor(), std::move(writers));
         if (!all->problems.empty())
             co_return wrong_row(all->problems.begin()->first, "", all->problems.begin()->second);
         to.created = all->to.created;
         to.skipped = all->to.skipped;
     }
-    for (std::size_t k = 0; k < rows.size() && !has_rules;) {
+    constexpr std::size_t rows_in_a_step = 64;
+    for (std::size_t k = 0; k < rows.size();) {
         try {
-            for (; k < rows.size(); ++k) writes ? to.write(rows[k], opened[k]) : to.check(k, rows[k], opened[k]);
+            for (auto const end = std::min(k + rows_in_a_step, rows.size()); k < end; ++k)
+                writes ? to.write(rows[k], opened[k]) : to.check(k, rows[k], opened[k]);
         } catch (std::runtime_error const& e) {
             auto const* const coded = dynamic_cast<boost::system::system_error const*>(&e);
             if (!writes || !coded || coded->code() != node_errc::overloaded)
                 co_return wrong_row(k, to.field, text_of(e));
         }
-        if (k < rows.size()) co_await awaited([&](auto done) { to.body.waits().for_room(done); });
+        if (k == rows.size()) break;
+        co_await boost::asio::post(in.executor(), boost::asio::use_awaitable);
+        if (writes && to.body.overloaded()) co_await awaited([&](auto done) { to.body.waits().for_room(done); });
     }
     opened.clear();
     auto const taken = co_await rules::first_taken(in, *to.type.ops, to.names);

@@ -3,6 +3,34 @@
 
 namespace dunlin {
 
+object_terms const& index_patches::patch::whole() const {
+    if (edits.empty()) return terms;
+    auto& values = terms.values;
+    std::erase_if(values, [&](std::string const& value) { return edits.contains(value); });
+    auto const kept = std::ssize(values);
+    for (auto const& [value, is_there] : std::exchange(edits, {}))
+        if (is_there) values.push_back(value);
+    std::inplace_merge(values.begin(), values.begin() + kept, values.end());
+    return terms;
+}
+
+bool index_patches::change(name const& of, std::uint64_t version, term_changes const& changes) {
+    auto const it = all_.find(of);
+    if (it == all_.end()) return false;
+    auto& one = it->second;
+    one.version = version;
+    for (bool const is_there : {false, true})
+        for (auto const& value : (is_there ? changes.added : changes.removed).values) {
+            one.edits[value] = is_there;
+            note_term(of, one, value, is_there);
+        }
+    growth_ += std::ssize(changes.added.values) - std::ssize(changes.removed.values);
+    if (one.stored.is_doubtful())
+        doubtful_bytes_ += 2 * (changes.added.bytes() - changes.added.filtered.size() - changes.removed.bytes() +
+                                changes.removed.filtered.size());
+    return true;
+}
+
 void index_patches::put(index_patch made, stored_terms stored) {
     name const of{made.hash, std::move(made.key)};
     take(of);
@@ -35,20 +63,26 @@ std::optional<index_patches::patch> index_patches::take(name const& of) {
     return std::move(found.mapped());
 }
 
+void index_patches::note_term(name const& of, patch const& one, std::string const& value, bool is_present) {
+    auto const& stored = one.stored.terms;
+    bool const is_stored = std::ranges::binary_search(stored.values, value);
+    if (is_stored == is_present && (!is_stored || one.terms.ends_ms == stored.ends_ms))
+        terms_.erase({of.second, value});
+    else
+        terms_[{of.second, value}] = {is_stored, is_present ? std::optional(one.terms.ends_ms) : std::nullopt};
+}
+
 void index_patches::account(name const& of, patch const& one, bool is_added) {
     constexpr std::size_t overhead = 300;
-    auto const &now = one.terms, &stored = one.stored.terms;
-    auto const note = [&](std::string const& value) {
-        bool const is_stored = std::ranges::binary_search(stored.values, value);
-        bool const is_present = std::ranges::binary_search(now.values, value);
-        if (is_stored && is_present && now.ends_ms == stored.ends_ms) return;
-        if (is_added)
-            terms_[{of.second, value}] = {is_stored, is_present ? std::optional(now.ends_ms) : std::nullopt};
-        else
-            terms_.erase({of.second, value});
-    };
-    std::ranges::for_each(now.values, note);
-    std::ranges::for_each(stored.values, note);
+    auto const &now = one.whole(), &stored = one.stored.terms;
+    std::vector<std::string> differing;
+    if (now.ends_ms == stored.ends_ms)
+        std::ranges::set_symmetric_difference(now.values, stored.values, std::back_inserter(differing));
+    else
+        std::ranges::set_union(now.values, stored.values, std::back_inserter(differing));
+    for (auto const& value : differing)
+        is_added ? note_term(of, one, value, std::ranges::binary_search(now.values, value))
+                 : void(terms_.erase({of.second, value}));
     auto const grown = std::ssize(now.values) - std::ssize(stored.values);
     growth_ += is_added ? grown : -grown;
     if (one.stored.is_doubtful()) doubtful_bytes_ += (is_added ? 1 : SIZE_MAX) * (overhead + 2 * now.bytes());

@@ -27,8 +27,12 @@ public:
     using name = std::pair<std::uint64_t, std::string>; // the hash and the key
     struct patch {
         std::uint64_t version;
-        object_terms terms;
+        mutable object_terms terms;
         stored_terms stored;
+        mutable std::map<std::string, bool> edits{}; // what `terms.values` lacks: a value, and whether it is there now
+
+        /// `terms` with the edits.
+        object_terms const& whole() const;
     };
     /// A term that the file and the patches do not have alike.
     struct difference {
@@ -41,6 +45,8 @@ public:
     using differences = std::map<index_row, difference, term_less>;
 
     void put(index_patch made, stored_terms stored);
+    /// Returns false if the object has no patch.
+    bool change(name const& of, std::uint64_t version, term_changes const& changes);
     /// A commit has changed the stored terms.
     void saved(name const& of, stored_terms stored, std::uint64_t version);
 
@@ -64,6 +70,7 @@ private:
 
     void add(name const& of, patch made);
     std::optional<patch> take(name const& of);
+    void note_term(name const& of, patch const& one, std::string const& value, bool is_present);
     void account(name const& of, patch const& one, bool is_added);
 };
 

@@ -76,6 +76,7 @@ struct index_patch {
     std::string key;
     std::uint64_t version; // 0: the row has these terms, or gets them by the one write that is queued
     object_terms terms;
+    std::optional<term_changes> changes{}; // in place of `terms`: how they differ from the last patch
 };
 
 } // namespace dunlin

@@ -100,6 +100,7 @@ void store::read_index(index_read request, std::function<void(error_code, index_
 constexpr std::chrono::seconds blocking_max{2};
 
 template <class Answer, class Read> std::optional<Answer> store::read_now(Read read) {
+    commit_leader::resign();
     auto const promise = std::make_shared<std::promise<std::optional<Answer>>>();
     auto answer = promise->get_future();
     core_->submit_before_writes(
@@ -114,6 +115,7 @@ template <class Answer, class Read> std::optional<Answer> store::read_now(Read r
 
 /// The future is ready when its promise is dropped.
 bool store::finish_writes_now() {
+    commit_leader::resign();
     if (state() != store_state::open) return false;
     auto promise = std::make_shared<std::promise<void>>();
     auto const final = promise->get_future();

@@ -72,7 +72,7 @@ public:
         index_patches::name const of{object_hash(asked_.type_name, key), key};
         auto const patch = in_.patches->all().find(of);
         auto terms =
-            patch == in_.patches->all().end() ? sound(all_.get(in_, of.first, key)).terms : patch->second.terms;
+            patch == in_.patches->all().end() ? sound(all_.get(in_, of.first, key)).terms : patch->second.whole();
         return terms.ends_ms <= asked_.now_ms ? object_terms() : terms;
     }
 
@@ -121,13 +121,17 @@ private:
 
     bool take_patches() {
         if (asked_.replaces_patches) in_.patches = std::make_unique<index_patches>();
-        if (!in_.patches) answer_.is = status::needs_patches;
-        if (!in_.patches) return false;
         for (auto& one : asked_.patches) {
-            auto stored = sound(all_.get(in_, one.hash, one.key));
-            in_.patches->put(std::move(one), std::move(stored));
+            if (!in_.patches) break;
+            if (!one.changes) {
+                auto stored = sound(all_.get(in_, one.hash, one.key));
+                in_.patches->put(std::move(one), std::move(stored));
+            } else if (!in_.patches->change({one.hash, one.key}, one.version, *one.changes)) {
+                in_.patches.reset();
+            }
         }
-        return true;
+        if (!in_.patches) answer_.is = status::needs_patches;
+        return bool(in_.patches);
     }
 
     /// Returns true if all doubtful objects have patches that still hold.
@@ -169,7 +173,7 @@ private:
         });
         for (auto const& [ends_ms, of] : patches.by_end()) {
             if (ends_ms > asked_.now_ms) break;
-            add(patches.all().at(of).terms);
+            add(patches.all().at(of).whole());
         }
         return *expired_;
     }
@@ -243,7 +247,7 @@ private:
         });
         for (auto it = patches.lower_bound({std::uint64_t(page.after + 1), {}});
              it != patches.end() && std::int64_t(it->first.first) <= answer_.last; ++it)
-            answer_.terms.push_back({it->first.first, it->first.second, 0, it->second.terms});
+            answer_.terms.push_back({it->first.first, it->first.second, 0, it->second.whole()});
     }
 
     void list_stale(index_read::stale_page const& page) {

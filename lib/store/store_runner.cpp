@@ -32,6 +32,9 @@ class store_thread final : public store_runner {
     bool const may_spin_ = std::thread::hardware_concurrency() > 1;
     static constexpr auto never = time_point::max();
     std::atomic<time_point> step_began_ = never, sleeps_until_ = never;
+    // A leader cannot be interrupted, so nobody leads while the disk is slow.
+    static constexpr std::chrono::milliseconds slow_step{250};
+    std::atomic<time_point> slow_until_ = time_point::min();
     // After wake_within(), the next sleep is that short. So a stream of such calls need not wake the thread.
     std::atomic<nanoseconds> next_sleep_max_ = rests_at_most;
     std::atomic<bool> spins_ = false; // in the next pause
@@ -54,7 +57,7 @@ class store_thread final : public store_runner {
     nanoseconds run_step() {
         step_began_ = now();
         auto const wait = work_();
-        step_began_ = never;
+        if (auto const end = now(); end - step_began_.exchange(never) > slow_step) slow_until_ = end + rests_at_most;
         return wait;
     }
     void run() {
@@ -81,6 +84,7 @@ class store_thread final : public store_runner {
 public:
     explicit store_thread(any_io_executor executor) : executor_(std::move(executor)) {}
     ~store_thread() override {
+        commit_leader::resign();
         ending_ = true;
         notify();
         if (thread_.joinable()) thread_.join();
@@ -89,18 +93,14 @@ public:
         work_ = std::move(work);
         thread_ = std::thread([this] { run(); });
     }
-    void wake() override {
-        if (would_lead && !woken_ && sleeps_until_.load() != never && stepping_.try_lock())
-            std::exchange(would_lead, nullptr)->of_ = this;
-        else
-            step_within({});
-    }
+    void wake() override { wake_within({}); }
     void wake_within(nanoseconds delay) override {
-        if (!delay.count()) return wake();
-        next_sleep_max_ = std::min(delay, rests_at_most);
-        step_within(delay);
+        if (delay.count()) next_sleep_max_ = std::min(delay, rests_at_most);
+        if (!would_lead || (would_lead->of_ && would_lead->of_ != this)) return step_within(delay);
+        would_lead->of_ = this;
+        would_lead->next_step_in_ = std::min(would_lead->next_step_in_, delay);
     }
-    void stay_awake() override { spins_ = may_spin_; }
+    void stay_awake() override { spins_ = may_spin_ && sleeps_until_.load() == never; }
     void deliver(std::function<void()> completion) override { boost::asio::post(executor_, std::move(completion)); }
     nanoseconds running_for() const override {
         auto const at = now();
@@ -110,21 +110,33 @@ public:
 
 commit_leader::commit_leader() { would_lead = this; }
 
-commit_leader::~commit_leader() {
+commit_leader::~commit_leader() { end(); }
+
+bool commit_leader::leads() {
     if (would_lead == this) would_lead = nullptr;
-    end();
+    is_stepping_ = is_stepping_ ||
+                   (of_ && !next_step_in_.count() && !of_->woken_ && store_thread::now() > of_->slow_until_.load() &&
+                    of_->sleeps_until_.load() != store_thread::never && of_->stepping_.try_lock());
+    if (!is_stepping_) end();
+    return is_stepping_;
+}
+
+void commit_leader::resign() {
+    if (would_lead) would_lead->end();
 }
 
 void commit_leader::run() noexcept {
     constexpr int steps_max = 2; // the commit, and the step that finds nothing more to do
-    for (int k = 0; of_ && k < steps_max && !next_step_in_.count() && !of_->ending_; ++k)
+    for (int k = 0; leads() && k < steps_max && !next_step_in_.count() && !of_->ending_; ++k)
         next_step_in_ = of_->run_step();
 }
 
 void commit_leader::end() {
+    if (would_lead == this) would_lead = nullptr;
     if (!of_) return;
     of_->step_within(next_step_in_);
-    std::exchange(of_, nullptr)->stepping_.unlock();
+    if (std::exchange(is_stepping_, false)) of_->stepping_.unlock();
+    of_ = nullptr;
 }
 
 namespace {

@@ -37,10 +37,10 @@ public:
 
 class store_thread;
 
-/// Lets a thread that is going to block for a commit make it itself, which saves the wake-up of the storage thread.
+/// Lets a thread that is going to block for the store run its step itself, which saves two wake-ups.
 ///
-/// While it exists, wake() on this thread leaves a sleeping storage thread asleep, and makes this thread the leader.
-/// No other step runs then until end(), so the leader must not wait for the owner of the store.
+/// From its making until leads(), wake() on this thread only takes a note. So all work of that time shares one step. If
+/// the thread then leads, no other step runs until end(), so it must not wait for the owner of the store.
 class commit_leader {
 public:
     commit_leader();
@@ -48,16 +48,20 @@ public:
     commit_leader(commit_leader const&) = delete;
     commit_leader& operator=(commit_leader const&) = delete;
 
-    bool leads() const { return of_; }
+    /// True if a step is due, and the storage thread sleeps. Call it while the store cannot be destroyed.
+    bool leads();
     /// Runs the steps that are due, but only a few.
     void run() noexcept;
     /// Leaves the rest to the storage thread.
     void end();
+    /// Passes on the note of this thread's leader, if there is one. Call it before waiting for the storage thread.
+    static void resign();
 
 private:
     friend class store_thread;
     store_thread* of_ = nullptr;
-    std::chrono::nanoseconds next_step_in_{};
+    std::chrono::nanoseconds next_step_in_ = store_runner::until_woken;
+    bool is_stepping_ = false;
 };
 
 /// Runs the steps on a new thread.

@@ -16,9 +16,10 @@ namespace dunlin {
 
 struct thresholds {
     // ---- opening objects
-    std::size_t slice_calls = 128;     // after so many calls of open() that have not waited, other work runs
-    std::size_t opened_together = 256; // open_many() loads so many objects at a time
-    std::size_t busy_deltas = 32;      // a cold object with so many pending deltas is loaded, if there is room
+    std::size_t slice_calls = 128;       // after so many calls of open() that have not waited, other work runs
+    std::size_t opened_together = 256;   // open_many() loads so many objects at a time
+    std::size_t busy_deltas = 32;        // a cold object with so many pending deltas is loaded, if there is room
+    std::size_t unread_list_bytes = 512; // a load leaves more markers of a list unread, until they are needed
 
     // ---- entries
     std::size_t entry_bytes = 512 << 10;    // a larger turn becomes several entries
@@ -44,9 +45,10 @@ struct thresholds {
 
     // ---- indexes
     std::size_t index_memory_rows = 1000; // a larger index is in memory only while its queries pay for that
-    std::size_t index_page_objects = 512; // so many objects are read at a time, to build or to load an index
+    std::size_t index_page_objects = 256; // so many objects are read at a time, to build or to load an index
     std::size_t index_run_objects = 4096; // the least number of objects whose terms are sorted and written together
     std::size_t index_unsaved_objects = 50'000; // more changed objects of indexed types begin a checkpoint
+    std::size_t index_set_elements = 32;        // from this size on, a change of a set touches only its own terms
     std::size_t index_loads = 64;               // so many changed objects are loaded at a time
     std::size_t index_waiting_loads = 65'536;   // if more objects wait for a load, their rows become stale instead
 

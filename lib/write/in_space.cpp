@@ -134,7 +134,7 @@ verdict space_writer::check_condition() const {
                (std::ranges::count(tags, "*") || std::ranges::count(tags, entity_tag(object_.json())));
     };
     if (wanted.if_match && !matches(*wanted.if_match)) return verdict::no_match;
-    if (wanted.version && *wanted.version != version_of(snapshot_bytes(found(), true))) return verdict::no_match;
+    if (wanted.version && *wanted.version != version_of(snapshot_bytes(found()))) return verdict::no_match;
     if (wanted.if_none_match && matches(*wanted.if_none_match)) return verdict::has_match;
     if (wanted.unwritten && found().made_by->has_value(found().value(), *wanted.unwritten)) return verdict::has_match;
     return kept_ && kept_->is_full() ? verdict::too_many_kept : verdict::made;
@@ -219,7 +219,7 @@ void space_writer::take_snapshot() {
     if (!result_.exists) return;
     o.prepare();
     body_.turns().try_seal();
-    result_.snapshot = snapshot_bytes(o, true);
+    result_.snapshot = snapshot_bytes(o);
     result_.now_ms = o.now_ms();
 }
 

@@ -1,5 +1,6 @@
 """Queries: lists, counts, selects and orders the objects of a type."""
 
+import dataclasses
 import json
 import sys
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
@@ -70,8 +71,22 @@ class Rows(list[Row]):
 class Page(list[T]):
     """Snapshots of the objects of some rows. One that is gone by now, or no longer meets the conditions, is left out."""
 
-    rows: Rows
-    """The rows that the objects come from."""
+    _read_rows: Callable[[], Rows]
+
+    @property
+    def rows(self) -> Rows:
+        """The rows that the objects come from."""
+        if "rows" not in vars(self):
+            self.rows = self._read_rows()
+        rows: Rows = vars(self)["rows"]
+        return rows
+
+    @rows.setter
+    def rows(self, rows: Rows) -> None:
+        vars(self)["rows"] = rows
+
+    def __getstate__(self) -> dict[str, object]:
+        return {"rows": self.rows}
 
     @property
     def total(self) -> int:
@@ -93,7 +108,8 @@ class Counted(NamedTuple):
     """How many objects have it."""
 
 
-class Source(NamedTuple, Generic[T]):
+@dataclasses.dataclass
+class Source(Generic[T]):
     """What a query knows besides its native part."""
 
     cls: type[T]
@@ -104,6 +120,12 @@ class Source(NamedTuple, Generic[T]):
     limit: int | None = None
     codec: Codec | None = None  # of the values of its rows
     has_order: bool = False  # a change can move an object to a later row
+
+    def changed(self, news: dict[str, Any]) -> "Source[T]":
+        """Like dataclasses.replace, which takes several times as long."""
+        made = object.__new__(Source)
+        made.__dict__ = self.__dict__ | news
+        return made
 
 
 class _Selection(Generic[T]):
@@ -205,7 +227,7 @@ class _Selection(Generic[T]):
     def _snapshots(self, keys: list[str]) -> Steps[list[T]]:
         scope = yield from self._source.scope()
         fields: list[_native.Field] = yield (yield from self._make()).load(list(dict.fromkeys(keys)))
-        return [_rules.object_of(self._source.cls, scope, field) for field in fields]
+        return _rules.objects_of(self._source.cls, scope, fields)
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         name = f"{field}__{how}" if how else field
@@ -287,7 +309,7 @@ class _Selection(Generic[T]):
         return made[1]
 
     def _then(self, change: _Change, **news: Any) -> "Query[T]":
-        return Query(self._source._replace(**news) if news else self._source, (*self._changes, change))
+        return Query(self._source.changed(news) if news else self._source, (*self._changes, change))
 
 
 class Condition(Generic[T, V]):
@@ -334,7 +356,7 @@ class Objects(_Selection[T]):
 
     def scan(self) -> "Objects[T]":
         """For a query that reads all objects for each page. Its fields need not be indexed, and it makes no index."""
-        return Objects(self._source._replace(scans=True), (_native.Query.scan,))
+        return Objects(self._source.changed({"scans": True}), (_native.Query.scan,))
 
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:
         """For a loop over each key and its object, as the gateway shows it."""
@@ -504,9 +526,13 @@ class Query(_Selection[T]):
         return read
 
     def _page(self) -> Steps[Page[T]]:
-        rows = yield from self._rows()
-        page = Page((yield from self._snapshots([row.key for row in rows])))
-        page.rows = rows
+        source = self._source
+        found, fields = yield (yield from self._make()).page()
+        page = Page(_rules.objects_of(source.cls, (yield from source.scope()), fields))
+        if source.limit is None:  # it may have to warn
+            page.rows = self._converted(found())
+        else:
+            page._read_rows = lambda: self._converted(found())
         return page
 
     def page(self) -> Page[T]:

@@ -26,6 +26,10 @@ def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
     return made
 
 
+def objects_of(cls: type[T], scope: Scope, fields: list[_native.Field]) -> list[T]:
+    return _native.instances(cls, fields, (scope if isinstance(scope, _native.Space) else None, 0))
+
+
 def _no_field(cls: type[Object], name: str) -> TypeError:
     if name == cls._dunlin_key:
         return TypeError(f"'{cls.__name__}.{name}' is the key of the object, which is given once, and cannot change")
@@ -181,11 +185,12 @@ def load(cls: type[T], scope: Scope, keys: Iterable[Any]) -> Steps[dict[Any, T]]
             text(name, "key")
         raise
     fields: list[_native.Field] = yield loading
-    return {typed_key(cls, one.key()) if is_typed else one.key(): object_of(cls, scope, one) for one in fields}
+    found = map(_native.Field.key, fields)
+    return dict(zip([typed_key(cls, one) for one in found] if is_typed else found, objects_of(cls, scope, fields), strict=True))
 
 
 def class_of(refs: list[Ref[T]]) -> type[T]:
-    targets: set[Any] = {one.target() if isinstance(one, Ref) else None for one in refs}
+    targets: set[Any] = {one.target() if issubclass(one, Ref) else None for one in set(map(type, refs))}
     if len(targets) != 1 or None in targets:
         raise TypeError("load() takes references to one class, or a class and keys, as in load(User, keys)")
     found: type[T] = targets.pop()

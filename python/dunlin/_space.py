@@ -16,7 +16,7 @@ from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import AnyKey, Ref, key_text
 from ._values import require
-from ._waiting import Lasting, Steps, await_, only, twins, wait
+from ._waiting import Lasting, Steps, await_, only, take_turns, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
@@ -108,11 +108,15 @@ class Space:
 
     def get(self, what: type[T] | Ref[T], key: AnyKey | None = None, /, **unique: object) -> T:
         """The object with this key, or with this value of a Unique field, or that a Ref names. Raises NotFound."""
-        return wait(self._find(what, key, unique))
+        found = self._existing(what, key, unique)
+        return wait(self._find(what, key, unique)) if found is None else found
 
     async def aget(self, what: type[T] | Ref[T], key: AnyKey | None = None, /, **unique: object) -> T:
         """`get` for asyncio."""
-        return await await_(self._find(what, key, unique))
+        if unique:
+            await take_turns()
+        found = self._existing(what, key, unique)
+        return await await_(self._find(what, key, unique)) if found is None else found
 
     def update(self, of: T, /, **fields: object) -> T:
         """Sets these fields in one atomic, also Unique ones, and returns the object. `of` may be a snapshot.
@@ -333,6 +337,27 @@ class Space:
         except (TypeError, AttributeError):
             name = key_text(cls, key)
             return None if name is key else self._local(cls, name)
+
+    def _existing(self, what: type[T] | Ref[T], key: object, unique: dict[str, object]) -> T | None:
+        """`get` for an object in memory. `_find` has the other cases, and reports what is wrong with the arguments."""
+        of, field = self._of, ""
+        cls: Any = what
+        try:
+            if isinstance(what, Ref):
+                cls, key = what.target(), str(what)
+            if unique:
+                [(field, value)] = unique.items()
+                if key is not None:
+                    return None
+                key = cls._forms[field].codec.sought(value)
+            elif type(key) is not str:
+                return None
+            if isinstance(of, Part) and of.life.node and not cls._dunlin_sharded:
+                found: T | None = of.native.existing(cls, cls._type, field, key)
+                return found
+        except (TypeError, AttributeError, KeyError, ValueError, OverflowError):
+            pass
+        return None
 
     def _local_many(self, cls: type[T], keys: Iterable[AnyKey]) -> tuple[list[Any], list[Any]]:
         """The keys, and what `_local` gives for each."""

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import enum
+import functools
 import json
 import math
 import numbers
@@ -593,6 +594,8 @@ class Watched(Codec):
 
     def shortest_from_native(self) -> Callable[[Any], Any] | None:
         """Does what `from_native` does for a native. None if that is nothing."""
+        if hasattr(self._of, "refs"):
+            return functools.lru_cache(256)(self.from_native)
         if type(self._of).from_native is not Codec.from_native:
             return self.from_native
         return self._read if self.native_type is int else None

@@ -53,6 +53,8 @@ class _LoopWaiters:
 
 
 _IDLE_MAX = 64
+_CALLS_IN_A_TURN = 32
+_calls = itertools.count(1)
 # Each wait borrows a mailbox, because greenlets and signal handlers share a thread. They are kept by process, because
 # uWSGI forks without telling Python.
 _idle: dict[int, list[_native.Mailbox]] = {}
@@ -80,6 +82,9 @@ def take_letters(mailbox: _native.Mailbox, timeout: float) -> list[Any]:
 def may_block_thread() -> bool:
     """False under gevent and eventlet, where that would stop other greenlets."""
     return isinstance(getattr(select, "poll", None), BuiltinFunctionType)
+
+
+_native.ask_before_blocking(lambda: asyncio._get_running_loop() is None and may_block_thread())
 
 
 def _timed_out(timeout: float | None) -> Exception:
@@ -116,6 +121,14 @@ async def _suspend(operation: _native.Operation, timeout: float | None = None) -
             raise _timed_out(timeout) from None
         finally:
             del waiters.futures[token]
+    else:
+        await take_turns()
+
+
+async def take_turns() -> None:
+    """A loop of calls that need not wait must let other tasks run."""
+    if next(_calls) % _CALLS_IN_A_TURN == 0:
+        await asyncio.sleep(0)
 
 
 def _give_up(steps: Steps[R], step: Step | None) -> None:
@@ -135,8 +148,10 @@ def wait(steps: Steps[R]) -> R:
             step = steps.send(result)
             if isinstance(step, Pause):
                 time.sleep(step.seconds)
-            else:
-                _block(*step) if isinstance(step, Lasting) else _block(step)
+            elif isinstance(step, Lasting):
+                _block(*step)
+            elif not step.is_done():
+                _block(step)
             result = step.result() if isinstance(step, _native.Operation) else None
     except StopIteration as end:
         return end.value  # type: ignore[no-any-return]

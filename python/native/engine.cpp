@@ -81,10 +81,17 @@ void engine::dispose(void* object, void (*destroy)(void*)) {
     boost::asio::post(executor(), [object, destroy] { destroy(object); });
 }
 
-void engine::lead(commit_leader& leader) {
-    if (!leader.leads()) return;
+void engine::call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk) {
+    uses_disk = uses_disk && may_block && nb::handle(may_block)().is(Py_True);
+    std::optional<access> locked(std::in_place, *this);
+    locked->require_no_atomic();
+    std::optional<locked_loop::helper> here(std::in_place, loop_, std::move(has_ended), uses_disk);
+    begin();
+    if (!here->run()) return;
+    locked.reset();
     auto* const state = PyEval_SaveThread();
-    loop_.lead(leader);
+    here->use_disk();
+    here.reset();
     without_unwinding([state] { PyEval_RestoreThread(state); });
 }
 

@@ -2,7 +2,7 @@
 //
 // These rules keep a Python program from crashing or blocking the process:
 //   - The engine's thread never takes the GIL, and touches no Python object. It answers through mailboxes.
-//   - A Python thread that blocks for a commit may stand in for it, under the lock and without the GIL (lead()).
+//   - A Python thread may stand in for it (call_here()). It gives up the GIL and the lock to use the disk.
 //   - No Python code runs under an `access`. So a thread may keep the GIL while it waits for the lock.
 //   - An open atomic keeps all other threads out, also between calls. They wait for its end without the GIL.
 //   - Python has C++ objects only as `held`, which any thread may drop at any time.
@@ -50,8 +50,11 @@ public:
     void require_own_process() const;
     /// Destroys the object under the lock, now or soon. In a forked child, it stays.
     void dispose(void* object, void (*destroy)(void*));
-    /// Makes the commit on this thread, without the GIL. If the engine is idle, this thread also runs what follows.
-    void lead(commit_leader& leader);
+    /// Calls `begin` under the lock, and runs what follows on this thread, until the call has ended or must wait. With
+    /// `uses_disk`, it also reads and commits, unless the thread has an event loop.
+    void call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk);
+    /// A Python function that tells whether this thread may block.
+    static inline constinit PyObject* may_block = nullptr;
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
     void halt_python() { halts_python_ = true; }
     /// No handler runs after this, because the libraries of the process end next.

@@ -66,6 +66,16 @@ void operation::state::finish(for_python result) {
     if (auto const who = std::exchange(waiter, std::nullopt)) who->first.put(later(who->second));
 }
 
+void operation::begin(run_by who, std::function<void()> const& start) const {
+    auto& e = state_.its_engine();
+    if (who != run_by::engine)
+        return e.call_here(
+            start, [this] { return state_.get()->has_ended; }, who == run_by::caller_with_disk);
+    engine::access const locked(e);
+    locked.require_no_atomic();
+    start();
+}
+
 bool operation::has_ended(mailbox const& box, std::uint64_t token) const {
     engine::access const locked(state_.its_engine());
     auto& s = *state_.get();
@@ -76,12 +86,11 @@ bool operation::has_ended(mailbox const& box, std::uint64_t token) const {
 }
 
 nb::object operation::result() const {
-    auto const value = state_.read([](auto const& s) {
+    state_.read([](auto const& s) {
         if (!s->has_ended) throw_bad_call("this operation has not ended");
         if (s->failure) std::rethrow_exception(s->failure);
-        return s->value;
     });
-    return value();
+    return state_.get()->value();
 }
 
 void operation::cancel() const {

@@ -42,26 +42,31 @@ private:
     std::shared_ptr<inside> inside_;
 };
 
+/// Which thread works for an operation, see engine::call_here().
+enum class run_by : std::uint8_t { engine, caller, caller_with_disk };
+
 class operation {
 public:
     /// Calls `start` under the lock, with the object and a completion handler. `convert` gets the values of a
     /// successful answer on the engine's thread, and returns a for_python.
-    template <class T, class Start, class Convert> operation(held<T> const& of, Start start, Convert convert)
+    template <class T, class Start, class Convert>
+    operation(held<T> const& of, Start start, Convert convert, run_by who = run_by::engine)
         : state_(of.with(std::make_unique<state>(of.its_engine().executor()))) {
-        engine::access const locked(of.its_engine());
-        locked.require_no_atomic();
         auto done = [kept = state_, convert](auto failure, auto... value) {
             auto& s = *kept.get();
             s.fail(failure);
             s.finish(s.failure ? for_python() : convert(std::move(value)...));
         };
-        start(of.get(), boost::asio::bind_cancellation_slot(
-                            state_.get()->signal.slot(),
-                            boost::asio::bind_executor(of.its_engine().executor(), std::move(done))));
+        begin(who, [&] {
+            start(of.get(), boost::asio::bind_cancellation_slot(
+                                state_.get()->signal.slot(),
+                                boost::asio::bind_executor(of.its_engine().executor(), std::move(done))));
+        });
     }
     /// For values that nanobind converts.
-    template <class T, class Start> operation(held<T> const& of, Start start)
-        : operation(of, start, [](auto... value) { return later(std::move(value)...); }) {}
+    template <class T, class Start> operation(held<T> const& of, Start start, run_by who = run_by::engine)
+        : operation(
+              of, start, [](auto... value) { return later(std::move(value)...); }, who) {}
 
     /// If it has not ended, `token` is put into the mailbox when it does. That replaces an earlier wish.
     bool has_ended(mailbox const& box, std::uint64_t token) const;
@@ -76,7 +81,7 @@ private:
         stop_signal signal;
         bool has_ended = false;
         std::exception_ptr failure;
-        for_python value;
+        for_python value; // it does not change after the end
         std::optional<std::pair<mailbox, std::uint64_t>> waiter;
 
         explicit state(any_io_executor executor) : signal(std::move(executor)) {}
@@ -85,6 +90,8 @@ private:
         void finish(for_python result);
     };
     held<std::unique_ptr<state>> state_;
+
+    void begin(run_by who, std::function<void()> const& start) const;
 };
 
 class request {

@@ -44,18 +44,28 @@ nb::handle field_type() {
 
 constinit slot field_slot("_field"), from_native_slot("from_native");
 constinit slot origin_slot("_dunlin_read_from"); // see python/dunlin/_origins.py
-} // namespace
 
-nb::object make_instance(nb::handle cls, any_field field, nb::handle origin) {
+nb::object instance_around(nb::handle cls, nb::object wrapper, nb::handle origin) {
     static auto const new_object = reinterpret_cast<newfunc>(PyType_GetSlot(&PyBaseObject_Type, Py_tp_new));
     auto made = nb::steal(new_object(reinterpret_cast<PyTypeObject*>(cls.ptr()), nb::tuple().ptr(), nullptr));
     if (!made.is_valid()) throw nb::python_error();
-    auto wrapper = nb::inst_alloc(field_type());
-    new (nb::inst_ptr<any_field>(wrapper)) any_field(std::move(field));
-    nb::inst_mark_ready(wrapper);
     field_slot.fill(made, std::move(wrapper));
     origin_slot.fill(made, nb::borrow(origin));
     return made;
+}
+
+nb::list instances_around(nb::type_object const& cls, nb::list const& fields, nb::handle origin) {
+    nb::list all;
+    for (auto const one : fields) all.append(instance_around(cls, nb::borrow(one), origin));
+    return all;
+}
+} // namespace
+
+nb::object make_instance(nb::handle cls, any_field field, nb::handle origin) {
+    auto wrapper = nb::inst_alloc(field_type());
+    new (nb::inst_ptr<any_field>(wrapper)) any_field(std::move(field));
+    nb::inst_mark_ready(wrapper);
+    return instance_around(cls, std::move(wrapper), origin);
 }
 
 nb::object read_count(any_field const& f, field_form::member const* inside) {
@@ -147,6 +157,7 @@ template <class Descriptor> void make_descriptor(Descriptor* self, dynamic_type 
 } // namespace
 
 void bind_members(nb::module_& m) {
+    m.def("instances", instances_around);
     static PyType_Slot const of_counter[] = {{Py_tp_descr_get, reinterpret_cast<void*>(get_counter)},
                                              {Py_tp_descr_set, reinterpret_cast<void*>(set_counter)},
                                              {}};

@@ -37,7 +37,7 @@ template <class T, class Make, class Convert> operation spawning(held<T> const& 
         auto const scope = scope_in(all);
         boost::asio::co_spawn(scope.executor(), make(scope), std::move(done));
     };
-    return operation(of, start, convert);
+    return operation(of, start, convert, std::same_as<T, sharded> ? run_by::caller : run_by::caller_with_disk);
 }
 
 template <class T> auto as_object(held<T> const& of, dynamic_type type) {
@@ -67,7 +67,8 @@ template <class T> void bind_reads(nb::module_& m) {
     });
 }
 
-/// Python gets: the object or None, the token, whether all holders have it, whether it was made, and a method's outcome.
+/// Python gets: the object or None, the token, whether all holders have it, whether it was made, and a method's
+/// outcome.
 template <class T> operation writing(held<T> const& of, dynamic_type type, life_id life, service::write_request r) {
     r.declared = &static_cast<struct_ops const&>(type);
     r.condition.life = life;

@@ -61,6 +61,21 @@ nb::object instance_at_once(nb::pointer_and_handle<any_space> s, nb::type_object
     return found ? make_instance(cls, std::move(*found), nb::make_tuple(s.h, 0)) : nb::none();
 }
 
+/// For get(): None unless the object is in memory, and exists. An empty `field` stands for the key.
+nb::object existing_at_once(nb::pointer_and_handle<any_space> s, nb::type_object const& cls, dynamic_type type,
+                            std::string const& field, nb::handle value) {
+    auto const* const member = field.empty() ? nullptr : &type.form().at(field);
+    auto const sought = to_value(member ? member->form->value_kind : 's', value);
+    std::optional<any_field> found;
+    if (engine::access const locked(s.p->its_engine()); !locked.is_in_atomic()) {
+        auto const& in = s.p->get().space();
+        auto object = member ? rules::get_at_once(in, type, member->offset, sought.bytes())
+                             : rules::get_at_once(in, type, sought.bytes());
+        if (!object.is_empty()) found = s.p->with(dynamic_field(std::move(object), type.form()));
+    }
+    return found ? make_instance(cls, std::move(*found), nb::make_tuple(s.h, 0)) : nb::none();
+}
+
 /// Like object_at_once() for each key.
 std::vector<std::optional<any_field>> objects_at_once(any_space const& s, dynamic_type type,
                                                       std::vector<std::string> const& keys) {
@@ -90,11 +105,7 @@ nb::list instances_at_once(nb::pointer_and_handle<any_space> s, nb::type_object 
 
 operation saving(held<receipt> const& r, bool may_block) {
     auto const start = [](receipt const& made, auto done) { made.saved(std::move(done)); };
-    if (!may_block) return {r, start};
-    commit_leader leader;
-    operation begun(r, start);
-    r.its_engine().lead(leader);
-    return begun;
+    return {r, start, may_block ? run_by::caller_with_disk : run_by::caller};
 }
 
 void bind_objects(nb::module_& m) {
@@ -103,6 +114,7 @@ void bind_objects(nb::module_& m) {
         .def("declare", [](any_space const& s, dynamic_type type) { s.read([&](auto& all) { all.declare(type); }); })
         .def("local", object_at_once)
         .def("instance", instance_at_once)
+        .def("existing", existing_at_once)
         .def("instances", instances_at_once)
         .def("is_synced", [](any_space const& s) { return s.read([](auto& all) { return all.space().synced(); }); })
         .def("lacks_data",
@@ -130,8 +142,9 @@ void bind_objects(nb::module_& m) {
         .def("reach",
              [](any_space const& s, std::string const& token, double timeout) {
                  auto const deadline = from_seconds(timeout);
-                 return operation(s,
-                                  [&](auto& all, auto done) { all.space().reach(token, deadline, std::move(done)); });
+                 return operation(
+                     s, [&](auto& all, auto done) { all.space().reach(token, deadline, std::move(done)); },
+                     run_by::caller);
              })
         .def("ready",
              [](any_space const& s) {
@@ -147,6 +160,7 @@ void bind_objects(nb::module_& m) {
         .def("commit", &python_atomic::commit)
         .def("undo", &python_atomic::undo)
         .def("interrupt", &python_atomic::interrupt);
+    m.def("ask_before_blocking", [](nb::callable may_block) { engine::may_block = may_block.release().ptr(); });
     m.def("undo_atomic", [] { engine::current().undo_atomic(0); });
     bind_class<held<receipt>>(m, "Receipt")
         .def("is_made", [](held<receipt> const& r) { return bool(r.get()); })
@@ -199,6 +213,32 @@ auto rows_for_python(char kind, bool are_counts = false) {
     };
 }
 
+/// Calls to shards have a deadline, so they must not block in the disk.
+run_by reader_of(any_query const& q) { return q.get().is_sharded() ? run_by::caller : run_by::caller_with_disk; }
+
+struct later_rows {
+    std::shared_ptr<for_python> make;
+};
+
+/// Gives a function that returns the rows, and snapshots of their objects.
+operation read_page(any_query const& q) {
+    auto const start = [](dynamic_query const& rows, auto done) {
+        boost::asio::co_spawn(rows.executor(), rows.page(), std::move(done));
+    };
+    auto const convert = [q](loaded_page found) -> for_python {
+        std::vector<any_field> all;
+        all.reserve(found.objects.size());
+        for (auto& one : found.objects) all.push_back(q.with(dynamic_field(std::move(one), q.get().type().form())));
+        bool const is_exact = found.rows.exact;
+        auto rows = rows_for_python(q.get().value_kind())(std::move(found.rows));
+        if (!is_exact) return rows; // it throws
+        return [rows = later_rows{std::make_shared<for_python>(std::move(rows))}, objects = later(std::move(all))] {
+            return nb::make_tuple(rows, objects());
+        };
+    };
+    return {q, start, convert, reader_of(q)};
+}
+
 struct iterated_query {
     dynamic_query objects;
     std::shared_ptr<iteration_place> place;
@@ -240,6 +280,7 @@ auto with_bound(dynamic_query (dynamic_query::*call)(dynamic_value const&) const
 }
 
 void bind_queries(nb::module_& m) {
+    bind_class<later_rows>(m, "LaterRows").def("__call__", [](later_rows const& rows) { return (*rows.make)(); });
     bind_class<any_query>(m, "Query")
         .def("where", [](any_query const& q, std::string const& field, char kind,
                          nb::handle value) { return q.with(q.get().where(field, to_value(kind, value))); })
@@ -257,21 +298,24 @@ void bind_queries(nb::module_& m) {
         .def("without_total", [](any_query const& q) { return q.with(q.get().without_total()); })
         .def("with_json", [](any_query const& q) { return q.with(q.get().with_json()); })
         .def("after_key", [](any_query const& q, std::string const& key) { return q.with(q.get().after(key)); })
-        .def(
-            "count_rows",
-            [](any_query const& q) { return operation(q, [](auto& rows, auto done) { rows.count(std::move(done)); }); })
+        .def("count_rows",
+             [](any_query const& q) {
+                 return operation(
+                     q, [](auto& rows, auto done) { rows.count(std::move(done)); }, reader_of(q));
+             })
         .def("count_by",
              [](any_query const& q, std::string const& field, std::size_t limit) {
                  auto const counts = q.get().count_by(field).skip(0).limit(limit);
                  return operation(
                      q, [&](auto&, auto done) { counts.read(std::move(done)); },
-                     rows_for_python(counts.value_kind(), true));
+                     rows_for_python(counts.value_kind(), true), reader_of(q));
              })
         .def("objects",
              [](any_query const& q) {
                  return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
              })
         .def("load", load_selected)
+        .def("page", read_page)
         .def("order_by",
              [](any_query const& q, std::string const& field, bool is_descending) {
                  return q.with(q.get().order_by(field, is_descending ? descending : ascending));
@@ -286,13 +330,14 @@ void bind_queries(nb::module_& m) {
         .def("limit", [](any_query const& q, std::size_t n) { return q.with(q.get().limit(n)); })
         .def("rank",
              [](any_query const& q, std::string const& key) {
-                 return operation(q, [&](auto& rows, auto done) { rows.read_rank(key, std::move(done)); });
+                 return operation(
+                     q, [&](auto& rows, auto done) { rows.read_rank(key, std::move(done)); }, reader_of(q));
              })
         .def("read",
              [](any_query const& q) {
                  return operation(
                      q, [](auto& rows, auto done) { rows.read(std::move(done)); },
-                     rows_for_python(q.get().value_kind()));
+                     rows_for_python(q.get().value_kind()), reader_of(q));
              })
         .def("watch", [](any_query const& q) { return q.with(followed_query{q.get()}); })
         .def("keys",

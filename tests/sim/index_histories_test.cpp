@@ -173,6 +173,7 @@ public:
         t.index_run_objects = 1 + draw_.below(60);
         t.index_unsaved_objects = 5 + draw_.below(200);
         t.index_loads = draw_.happens(0.5) ? 1 : 64;
+        t.index_set_elements = 1 + t.index_page_objects % 3;
         t.index_waiting_loads = draw_.happens(0.3) ? draw_.below(4) : 65'536;
         c_.set_thresholds(t);
         for (int k = 0; k < 5; ++k) shapes_.push_back(any_shape());

@@ -166,6 +166,7 @@ inline menu draw_menu(std::uint64_t seed, scenario const* only, std::size_t node
     if (c.happens(0.5)) m.thresholds.slice_calls = std::size_t(c.below(4));
     if (c.happens(0.4)) m.push_delay = std::chrono::milliseconds(c.happens(0.2) ? 0 : 1 + c.below(100));
     if (c.happens(0.5)) m.thresholds.busy_deltas = 1 + std::size_t(c.below(4));
+    if (m.thresholds.slice_calls < 4) m.thresholds.unread_list_bytes = m.thresholds.index_set_elements = 1;
     return m;
 }
 

@@ -55,6 +55,7 @@ cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_
                 auto const* const field = static_cast<char const*>(o.value()) + m.offset;
                 freed[m.name] = hashes_of_name(m, static_cast<register_ops const*>(m.type)->shown(field));
             }
+        if (away_of_parent_ && is_childless_ && freed.empty()) return;
         note(o, life ? life->all() : std::vector<std::uint64_t>{0}, freed);
     };
 }
@@ -86,7 +87,8 @@ cleanups::node_names cleanups::away() const {
     return all;
 }
 
-void cleanups::erase_child(object& o, node_names const& away) {
+void cleanups::erase_child(object& o, node_names const& away, bool is_leaf) {
+    is_childless_ = is_leaf && is_alone() && !has_cascade_in(space_.types.registry.kinds(), o.type->name);
     away_of_parent_ = &away;
     auto const end = [](cleanups* self) { self->away_of_parent_ = nullptr; };
     std::unique_ptr<cleanups, decltype(end)> const erasing(this, end);

@@ -56,8 +56,9 @@ public:
     void note(object const& o, std::vector<std::uint64_t> const& lives, names const& freed);
     /// The members to which this node has no link. None of them can be the caller of an erase here.
     node_names away() const;
-    /// Erases a child. Its own children then wait for the same members as it has.
-    void erase_child(object& o, node_names const& away);
+    /// Erases a child. Its own children then wait for the same members as it has. A leaf without unique values needs no
+    /// note if there are no peers, whose programs could give it children.
+    void erase_child(object& o, node_names const& away, bool is_leaf);
 
     /// Nothing if the work has ended. setup.clean_up is called when there is some again.
     std::optional<work> take();
@@ -97,6 +98,7 @@ private:
     std::vector<struct_ops const*> unchecked_;
     instant finish_at_ = instant::max(), begin_at_ = instant::max();
     node_names const* away_of_parent_ = nullptr; // inside of erase_child()
+    bool is_childless_ = false;                  // the same
     bool is_working_ = false, repeats_ = false;
 
     bool has_started() const { return space_.context.state.is(start_stage::done); }

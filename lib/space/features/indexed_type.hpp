@@ -32,6 +32,7 @@ struct field_index {
 
     // ---- in memory
     object_index rows;
+    set_follower sets; // for a whole copy, or for the watches if there is none
     enum { none, reading, whole } is = none;
     bool lacks = false;      // some objects are unknown, because their rows are damaged
     std::uint64_t round = 0; // counts the reads of the whole index; answers for an earlier round are ignored
@@ -43,7 +44,8 @@ struct field_index {
     std::size_t work = 0;                         // what its queries have cost in the file, or would have; in rows
     bool is_large = false;                        // it is not worth reading all objects for the memory
     bool stays = false;                           // a caller needs it there, because it cannot wait
-    std::size_t too_many_rows = SIZE_MAX;         // so many have not fitted
+    std::size_t unpaid_rows = 0;          // of the copy that it has outgrown; the file does not count unsaved terms
+    std::size_t too_many_rows = SIZE_MAX; // so many have not fitted
 
     // ---- queries
     struct change {
@@ -68,7 +70,8 @@ struct indexed_type {
     object_type& type;
     std::vector<std::unique_ptr<field_index>> all;
     load_queue loads;
-    std::uint64_t version = 1; // see row_terms
+    std::uint64_t version = 1;                                       // see row_terms
+    boost::unordered_flat_map<std::uint64_t, std::string> holders{}; // see indexes::last_holder()
 };
 
 } // namespace dunlin

@@ -10,7 +10,8 @@ namespace dunlin {
 field_index::field_index(space_parts const& parts, indexed_type& type, index_shape fields,
                          std::function<void()> progressed)
     : of(type), shape(std::move(fields)), builder(parts, type.type, shape, std::move(progressed)),
-      stored(parts, type.type, shape, builder, type.version) {
+      stored(parts, type.type, shape, builder, type.version),
+      sets(shape, parts.context.setup.thresholds.index_set_elements) {
     for (auto const* some : {&shape.fields, &shape.filters})
         for (auto const& field : *some) members |= struct_ops::bit(field.number);
 }
@@ -60,8 +61,9 @@ void indexes::changed(object const& o, std::uint64_t members) {
         x->stored.changed(o);
         if (x->newer) x->newer->emplace(o.key);
         if (x->is == field_index::none) {
-            if (x->is_watched) read_terms(x->shape, o, scratch_);
-            note_change(*x, o.key, scratch_);
+            auto const few = x->is_watched ? x->sets.follow(o) : std::nullopt;
+            if (x->is_watched && !few) read_terms(x->shape, o, scratch_);
+            note_change(*x, o.key, few ? few->added : scratch_);
         } else if (x->is == field_index::reading || (members & x->members) || o.type->may_end ||
                    !x->rows.is_held(o.key)) {
             take(*x, o);
@@ -70,15 +72,20 @@ void indexes::changed(object const& o, std::uint64_t members) {
 }
 
 void indexes::evicted(object const& o) {
-    for (auto& x : o.type->indexes->all) x->stored.evicted(o);
+    for (auto& x : o.type->indexes->all) {
+        x->stored.evicted(o);
+        x->sets.forget(o.key);
+    }
 }
 
 void indexes::add_terms(object const& o, row_terms& to) {
     if (o.made_by != o.type->ops) return;
     to.version = ++o.type->indexes->version;
-    for (auto& x : o.type->indexes->all)
+    for (auto& x : o.type->indexes->all) {
+        x->stored.saved(o);
         if (x->builder.is_kept())
             read_terms(x->shape, o, to.by_definition.emplace_back(x->builder.definition_hash(), object_terms()).second);
+    }
 }
 
 /// Watches look at the recent changes, and read their page again only if one of them may matter.
@@ -118,22 +125,35 @@ bool indexes::put(field_index& x, bytes_view key, object_terms const& terms, boo
     return change_rows(x, [&](object_index& rows) { return rows.put(key, terms, held); });
 }
 
-void indexes::take(field_index& x, object const& o) {
+void indexes::take_all_terms(field_index& x, object const& o) {
     read_terms(x.shape, o, scratch_);
     bool const held = std::ranges::any_of(x.shape.fields, [&](indexed_field const& one) {
         return one.type->live(static_cast<char const*>(o.value()) + one.offset);
     });
-    auto const size = x.rows.size();
     // While the copy is not whole, watches read the file, where any change may matter.
     if (put(x, o.key, scratch_, held) || x.is != field_index::whole) note_change(x, o.key, scratch_);
+}
+
+void indexes::take(field_index& x, object const& o) {
+    auto const size = x.rows.size();
+    auto const few = x.is == field_index::whole ? x.sets.follow(o) : std::nullopt;
+    if (!few || !x.rows.is_held(o.key)) {
+        take_all_terms(x, o);
+    } else if (!few->added.values.empty() || !few->removed.values.empty()) {
+        change_rows(x, [&](object_index& rows) { return rows.change(o.key, *few), true; });
+        note_change(x, o.key, few->added);
+    }
     if (bytes_ > bytes_max_) return give_up_memory(x);
     if (x.rows.size() <= size || x.stays || x.rows.size() / 2 <= rows_paid_for(x)) return;
-    if (rare_path<"index: it outgrows its copy in memory">(x.builder.is_built())) discard(x);
+    if (!rare_path<"index: it outgrows its copy in memory">(x.builder.is_built())) return;
+    x.unpaid_rows = x.rows.size();
+    discard(x);
 }
 
 void indexes::discard(field_index& x) {
     x.is = field_index::none;
     ++x.round;
+    x.sets.clear();
     x.newer.reset();
     change_rows(x, [](object_index& rows) {
         rows.clear();

@@ -57,6 +57,11 @@ public:
     /// Calls the handler when the index includes everything that is applied now, and the rows differ from `last`.
     void read(field_index& x, index_range const& range, std::optional<index_page> last, page_handler handler);
 
+    /// The key of the object that had this value of a unique field when it was last sought, or an empty one. It is only
+    /// a hint, which spares the index.
+    static std::string_view last_holder(object_type const& type, std::size_t offset, bytes_view value);
+    void note_holder(object const& o, std::size_t offset, bytes_view value);
+
     // ---- for operators (indexes_stored.cpp)
     /// Drops the indexes with this title (index_shape.hpp), and returns their number. A query makes one again.
     std::size_t drop(std::string const& type, std::string const& title);
@@ -96,7 +101,7 @@ public:
 
 private:
     using error_code = boost::system::error_code;
-    static constexpr std::size_t query_work = 300; // the way to the storage thread costs as much as so many rows
+    static constexpr std::size_t query_work = 800; // the way to the storage thread costs as much as so many rows
 
     space_parts const space_;
     space_context& context_;
@@ -117,6 +122,7 @@ private:
     void note_change(field_index& x, bytes_view key, object_terms const& terms);
     bool put(field_index& x, bytes_view key, object_terms const& terms, bool held);
     void take(field_index& x, object const& o);
+    void take_all_terms(field_index& x, object const& o);
     void discard(field_index& x);
     void give_up_memory(field_index& x);
     void look_at_ends(field_index& x);

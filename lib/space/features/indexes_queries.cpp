@@ -1,4 +1,5 @@
 // How the indexes answer queries, at once or when their rows have changed. indexes.cpp keeps the rows up to date.
+#include "../../../crdt/type/table.hpp"
 #include "../../../net/explain.hpp"
 #include "../../error.hpp"
 #include "../context/stuck_join.hpp"
@@ -70,6 +71,20 @@ void indexes::read(field_index& x, index_range const& range, std::optional<index
     x.of.loads.resume();
     load_more(x.of);
     answer(x);
+}
+
+std::string_view indexes::last_holder(object_type const& type, std::size_t offset, bytes_view value) {
+    if (!type.indexes) return {};
+    auto const it = type.indexes->holders.find(hash_bytes(value) + offset);
+    return it == type.indexes->holders.end() ? std::string_view() : it->second;
+}
+
+/// A hint is of use only while its object is in memory, which limits their number.
+void indexes::note_holder(object const& o, std::size_t offset, bytes_view value) {
+    if (!o.type->indexes) return;
+    auto& all = o.type->indexes->holders;
+    if (all.size() > 2 * objects_.cache().size()) all.clear();
+    all[hash_bytes(value) + offset] = o.key;
 }
 
 /// True if the rows of the question may differ from those that it has.

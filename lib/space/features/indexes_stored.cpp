@@ -151,7 +151,8 @@ bool indexes::is_answer(field_index& x, error_code ec, index_answer const& answe
 }
 
 void indexes::ask_file(field_index& x, std::shared_ptr<index_question> const& q) {
-    if (x.is == field_index::none && x.builder.terms() <= rows_paid_for(x) && fits(x)) {
+    if (x.is == field_index::none && std::max<std::size_t>(x.builder.terms(), x.unpaid_rows) <= rows_paid_for(x) &&
+        fits(x)) {
         rare_path<"index: it is copied from the file">();
         begin_reading(x);
         copy_after(x, -1);
@@ -197,6 +198,14 @@ void indexes::copy_after(field_index& x, std::int64_t after) {
         space_.turns.try_seal();
         if (x.round != round) return;
         if (!is_answer(x, ec, answer) || !x.stored.prepare()) return discard(x);
+        // The terms of one object cannot be copied in pieces, so a large set would hold the node for too long.
+        auto const is_large = [&](auto const& one) {
+            return one.terms.values.size() > 8 * context_.setup.thresholds.index_memory_rows;
+        };
+        if (!x.stays && std::ranges::any_of(answer.terms, is_large)) {
+            x.unpaid_rows = SIZE_MAX;
+            return discard(x);
+        }
         if (!take_terms(x, answer)) return;
         answer.last < std::int64_t(hash_max) ? copy_after(x, answer.last) : end_reading(x);
     });

@@ -8,6 +8,7 @@ void stored_index::begin_anew() {
     is_following_ = false;
     is_first_ = true;
     unsent_ = {};
+    sent_sets_.clear();
     patched_ms_ = std::numeric_limits<std::int64_t>::min();
 }
 
@@ -28,7 +29,9 @@ index_read stored_index::request(question wants) {
     for (auto const* const o : std::exchange(unsent_, {})) {
         bool const is_final = !o->saving.is_dirty() && o->saving.queued_writes() <= 1;
         made.patches.push_back({o->hash, o->key, is_final ? 0 : version_, {}});
-        read_terms(shape_, *o, made.patches.back().terms);
+        auto& patch = made.patches.back();
+        is_final ? sent_sets_.forget(o->key) : void(patch.changes = sent_sets_.follow(*o));
+        if (!patch.changes) read_terms(shape_, *o, patch.terms);
     }
     rare_path<"index: a request brings patches">(!made.patches.empty());
     // This is the order of the file. It also makes a simulation independent of addresses.
@@ -55,6 +58,7 @@ void stored_index::resolve(std::vector<std::string> const& keys, std::function<v
             *are_loaded = *are_loaded && !has_failed;
             space_.turns.try_seal();
             if (o) changed(*o);
+            sent_sets_.forget(key);
             if (!has_failed && builder_.may_read() && is_following_ && prepare()) {
                 auto patches = request({});
                 if (!o) patches.patches.push_back({object_hash(type_.name, key), key, 0, {}});

@@ -4,6 +4,7 @@
 // The caller sees to it that no cold object has pending deltas that matter.
 // Threads  Used only on the executor of the space.
 #pragma once
+#include "../core/index/set_follower.hpp"
 #include "index_builder.hpp"
 #include <boost/unordered/unordered_flat_set.hpp>
 
@@ -22,7 +23,12 @@ public:
     void changed(object const& o) {
         if (is_following_) unsent_.insert(&o);
     }
-    void evicted(object const& o) { unsent_.erase(&o); }
+    void evicted(object const& o) {
+        unsent_.erase(&o);
+        sent_sets_.forget(o.key);
+    }
+    /// The write of the row replaces its patch.
+    void saved(object const& o) { sent_sets_.forget(o.key); }
     /// The next request replaces all patches. Call it if objects may have changed unnoticed.
     void begin_anew();
     /// The latest time of the clock at which patches were made.
@@ -43,6 +49,7 @@ private:
     index_builder const& builder_;
     std::uint64_t& version_;
     boost::unordered_flat_set<object const*> unsent_;
+    set_follower sent_sets_{shape_, space_.context.setup.thresholds.index_set_elements};
     bool is_following_ = false, is_first_ = true;
     std::size_t loads_ = 0;
     std::int64_t patched_ms_ = std::numeric_limits<std::int64_t>::min();

@@ -1,4 +1,5 @@
 #include "object_saver.hpp"
+#include "../../../crdt/list.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../context/space_texts.hpp"
 #include "../core/object/deadlines.hpp"
@@ -57,12 +58,20 @@ void object_saver::save_cold(object const& o, std::string state) {
     rows_.write_cold({o.type, o.key}, std::move(write), ends_ms);
 }
 
+static bool is_mostly_markers(object const& o) {
+    std::size_t bytes = 0;
+    for (auto const& m : o.made_by->members())
+        bytes += marker_bytes(*m.type, static_cast<char const*>(o.value()) + m.offset);
+    return bytes > o.counted_bytes / 2;
+}
+
 /// The smallest write that brings the row of an object in memory up to date.
 object_saver::row_write object_saver::write_of(object& o, std::unique_ptr<std::string> deltas) {
     if (o.fields().vacant(o.value())) return replacing(o, {});
     // A watch finds a cold object by the deadline in its row, and appended deltas can only lower that deadline.
     if (o.type->may_end && o.type->watches) deltas.reset();
-    if (deltas && !o.live()) deltas.reset(); // the row would keep the erased content
+    if (deltas && !o.live()) deltas.reset();            // the row would keep the erased content
+    if (deltas && is_mostly_markers(o)) deltas.reset(); // a load would have to read them, to apply the deltas
     if (rare_path<"save: deltas are appended to a large object">(bool(deltas))) {
         auto ends_ms = first_deadline_ms(o);
         return {delta_write{codec_.name_of(o), std::move(*deltas), 0, ends_ms, terms_of(o)}, ends_ms};

@@ -83,6 +83,8 @@ public:
     void try_seal();
     /// Seals. The entry is sent only when it is on disk, so that no peer sees what a crash could undo.
     void seal_and_hold();
+    /// While this is set, all entries are held back in that way.
+    void hold_entries(bool holds) { holds_entry_ = holds; }
     /// Makes this node and its peers commit at once, because somebody waits for copies of the entry.
     void hurry_copies(dot change);
     /// Called after each commit of the store, and when the file fails. Ends a turn that was waiting for the disk.
@@ -119,8 +121,8 @@ private:
     std::size_t tombstones_ = 0;
     dot last_of_program_; // our last entry with an object that is not dunlin's own
     stall_watch stalls_;
-    bool holds_entry_ = false; // inside of seal_and_hold()
-    bool is_erase_ = false;    // erase() causes the next call of touched()
+    bool holds_entry_ = false;
+    bool is_erase_ = false; // erase() causes the next call of touched()
     bool is_favoured_ = false;
     enum class promise : std::uint8_t { none, given, used } promise_ = promise::none;
     std::int64_t atomic_began_ms_ = 0;

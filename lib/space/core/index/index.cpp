@@ -15,7 +15,8 @@ struct object_index::rows {
     struct placed_row {
         std::string value, key;
         std::int64_t ends_ms;
-        bool surely, held;
+        bool surely;
+        mutable bool held;
     };
     struct by_value {
         using is_transparent = void;
@@ -114,6 +115,16 @@ bool object_index::put(bytes_view key, object_terms const& terms, bool held) {
     if (bool moves = false; move_only_row(key, terms, held, moves)) return moves;
     auto const old = terms_of(key);
     if (old == terms && is_held(key) == held) return false;
+    if (old.values.size() > 1 && !terms.values.empty() &&
+        std::tie(old.filtered, old.ends_ms, old.is_certain) ==
+            std::tie(terms.filtered, terms.ends_ms, terms.is_certain)) {
+        term_changes few;
+        std::ranges::set_difference(terms.values, old.values, std::back_inserter(few.added.values));
+        std::ranges::set_difference(old.values, terms.values, std::back_inserter(few.removed.values));
+        change(key, few);
+        for (auto [it, end] = rows_->of(key); it != end; ++it) it->held = held;
+        return old.values != terms.values;
+    }
     erase(key);
     for (auto const& value : terms.values)
         bytes_ +=
@@ -124,6 +135,19 @@ bool object_index::put(bytes_view key, object_terms const& terms, bool held) {
         bytes_ += rows::bytes_of(key, terms.filtered);
     }
     return old.values != terms.values || old.filtered != terms.filtered;
+}
+
+void object_index::change(bytes_view key, term_changes const& changes) {
+    auto row = *rows_->find(key);
+    auto& order = rows_->all.get<1>();
+    for (auto const& value : changes.added.values) {
+        row.value = value;
+        bytes_ += order.insert(row).second ? rows::bytes_of(row) : 0;
+    }
+    for (auto const& value : changes.removed.values) {
+        row.value = value;
+        bytes_ -= order.erase(row) * rows::bytes_of(row);
+    }
 }
 
 bool object_index::erase(bytes_view key) {
@@ -214,13 +238,18 @@ std::optional<std::size_t> object_index::size_of(term_span const& span) {
 }
 
 object_terms object_index::terms_of(bytes_view key) {
-    object_terms found;
+    auto found = filtered_of(key);
     for (auto [it, end] = rows_->of(key); it != end; ++it) {
         found.values.push_back(it->value);
         found.ends_ms = it->ends_ms;
         found.is_certain = it->surely;
     }
     std::ranges::sort(found.values);
+    return found;
+}
+
+object_terms object_index::filtered_of(bytes_view key) {
+    object_terms found;
     if (auto const it = rows_->filtered.find(key); it != rows_->filtered.end()) found.filtered = it->second;
     return found;
 }

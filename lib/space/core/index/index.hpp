@@ -27,6 +27,8 @@ public:
     /// Replaces the rows of an object. `held` is true if an indexed field has a value. Returns true if a query may see
     /// a difference.
     bool put(bytes_view key, object_terms const& terms, bool held);
+    /// For an object that has rows, and keeps some.
+    void change(bytes_view key, term_changes const& changes);
     bool erase(bytes_view key);
     void clear();
     /// True if the object is in the index and an indexed field has a value. Changes to other fields then cannot make
@@ -48,6 +50,7 @@ public:
     void each_count(term_span const& span, count_visitor const& f) override;
     std::optional<std::size_t> size_of(term_span const& span) override;
     object_terms terms_of(bytes_view key) override;
+    object_terms filtered_of(bytes_view key) override;
 
 private:
     struct rows;

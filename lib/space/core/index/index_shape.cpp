@@ -20,12 +20,38 @@ template <class F> bool each_defined_field(bytes_view definition, F f) {
     return is_counted;
 }
 
-void add_values_of(indexed_field const& field, object const& o, std::vector<std::string>& to) {
+void add_values_of(indexed_field const& field, object const& o, std::vector<std::string>& to,
+                   std::vector<std::string> const* elements = nullptr) {
+    if (elements && has_elements(*field.type)) return void(to = *elements);
     auto const* const at = static_cast<char const*>(o.value()) + field.offset;
     if (!field.put) return add_index_values(*field.type, at, to);
     encoder out;
     field.put(at, out);
     to.push_back(out.take());
+}
+
+void sort_terms(std::vector<std::string>& values) {
+    auto const order = order_of_keys(std::vector<bytes_view>(values.begin(), values.end()));
+    std::vector<std::string> sorted;
+    sorted.reserve(values.size());
+    for (auto const at : order) sorted.push_back(std::move(values[at]));
+    values = std::move(sorted);
+}
+
+/// The elements of the indexed set that the range names, and the object has. Nothing if all must be tested.
+std::optional<std::vector<std::string>> named_elements(object const& o, index_shape const& shape,
+                                                       index_range const& range) {
+    auto const all = indexed_elements(shape, o, 64);
+    bool const is_last = all && has_elements(*shape.fields.back().type);
+    if (!all || (is_last && (!range.from || range.from != range.to))) return std::nullopt;
+    std::vector<std::string> found;
+    for (auto const& group : range.groups ? std::span(*range.groups) : std::span(&range.group, 1)) {
+        decoder in(group);
+        for (auto field = shape.fields.begin(); !has_elements(*field->type); ++field) in.bytes();
+        auto element = is_last ? std::string(in.raw(in.left())) + range.from.value_or("") : std::string(in.bytes());
+        if (all->find(element)) found.push_back(std::move(element));
+    }
+    return found;
 }
 
 /// Sets the end of the object. Returns false if it has no terms.
@@ -81,17 +107,18 @@ std::string index_title(bytes_view definition) {
     return names.empty() ? "count" : is_counted ? "count:" + names : names;
 }
 
-void read_terms(index_shape const& shape, object const& o, object_terms& into) {
+void read_terms(index_shape const& shape, object const& o, object_terms& into,
+                std::vector<std::string> const* elements) {
     auto& values = into.values;
     values.clear();
     into.filtered.clear();
     into.ends_ms = never_ms;
     into.is_certain = true;
     if (!read_life(o, into)) return;
-    shape.fields.empty() ? void(values.emplace_back()) : add_values_of(shape.fields.back(), o, values);
+    shape.fields.empty() ? void(values.emplace_back()) : add_values_of(shape.fields.back(), o, values, elements);
     for (auto k = shape.fields.size(); k > 1; --k) {
         std::vector<std::string> groups, longer;
-        add_values_of(shape.fields[k - 2], o, groups);
+        add_values_of(shape.fields[k - 2], o, groups, elements);
         for (auto const& group : groups)
             for (auto const& rest : values) {
                 encoder out;
@@ -101,7 +128,7 @@ void read_terms(index_shape const& shape, object const& o, object_terms& into) {
             }
         values = std::move(longer);
     }
-    if (values.size() > 1) std::ranges::sort(values);
+    if (!std::ranges::is_sorted(values)) sort_terms(values);
     if (values.empty()) return void(into = {});
     for (auto const& field : shape.filters) {
         std::vector<std::string> found;
@@ -114,15 +141,18 @@ void read_terms(index_shape const& shape, object const& o, object_terms& into) {
     }
 }
 
-bool is_selected(object const& o, index_shape const& shape, index_range range) {
+std::optional<frozen_rows> indexed_elements(index_shape const& shape, object const& o, std::size_t least) {
+    for (auto const& field : shape.fields)
+        if (has_elements(*field.type) && !field.put)
+            return shared_elements(*field.type, static_cast<char const*>(o.value()) + field.offset, least);
+    return std::nullopt;
+}
+
+std::optional<index_row> selected_row(object const& o, index_shape const& shape, index_range const& range) {
+    auto const named = named_elements(o, shape, range);
     object_terms terms;
-    read_terms(shape, o, terms);
-    object_index one;
-    one.put(o.key, terms, false);
-    range.after.reset();
-    range.skip = 0;
-    range.limit = 1;
-    return !one.page(range).rows.empty();
+    read_terms(shape, o, terms, named ? &*named : nullptr);
+    return selected_row(range, o.key, terms);
 }
 
 } // namespace dunlin

@@ -4,6 +4,7 @@
 //   definition := u8 is_counted, fields, fields        the second are the filters
 //   fields     := u n, n x {bytes name, bytes kind, bytes rounding}
 #pragma once
+#include "../../../../crdt/type/frozen_rows.hpp"
 #include "../../../index/object_terms.hpp"
 #include "../object/object.hpp"
 #include "index_page.hpp"
@@ -19,8 +20,15 @@ std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& typ
 std::string index_title(bytes_view definition);
 
 /// The terms of a certain object do not depend on the time, also if it has expired. Call it between turns.
-void read_terms(index_shape const& shape, object const& o, object_terms& into);
+/// With `elements`, these are the terms that it would have if its indexed set had just these.
+void read_terms(index_shape const& shape, object const& o, object_terms& into,
+                std::vector<std::string> const* elements = nullptr);
+/// The shared_elements() of the set among the fields, if there is one.
+std::optional<frozen_rows> indexed_elements(index_shape const& shape, object const& o, std::size_t least);
+std::optional<index_row> selected_row(object const& o, index_shape const& shape, index_range const& range);
 /// True if the object meets the conditions of a query. It may have changed since its row was read.
-bool is_selected(object const& o, index_shape const& shape, index_range range);
+inline bool is_selected(object const& o, index_shape const& shape, index_range const& range) {
+    return selected_row(o, shape, range).has_value();
+}
 
 } // namespace dunlin

@@ -63,7 +63,7 @@ std::shared_ptr<object> object_codec::read(object_type& type, std::string_view k
 }
 
 bool object_codec::decode(object& o, bytes_view state) const {
-    return decode_object(o, state, names(), self_, types_.kinds());
+    return decode_object(o, state, names(), self_, types_.kinds(), thresholds().unread_list_bytes);
 }
 
 bool object_codec::decode_from_peer(object& o, bytes_view state) const {

@@ -42,11 +42,12 @@ std::string encode_object(object const& o, writers const& table, writer_names co
 }
 
 bool decode_object(object& o, bytes_view state, writer_names const& names, std::uint32_t self,
-                   kind_registry const& kinds) {
+                   kind_registry const& kinds, std::size_t unread_bytes) {
     decoder in(state);
     std::vector<std::uint32_t> slots;
     if (!read_table(in, names, slots)) return false;
     state_reader l{in, slots, self, &kinds};
+    l.unread_bytes = unread_bytes;
     o.fields().decode(o.value(), l);
     return in.finished();
 }

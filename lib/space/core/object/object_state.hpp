@@ -28,7 +28,7 @@ writer_names full_names(writers& table);
 
 std::string encode_object(object const& o, writers const& table, writer_names const& names);
 [[nodiscard]] bool decode_object(object& o, bytes_view state, writer_names const& names, std::uint32_t self,
-                                 kind_registry const& kinds);
+                                 kind_registry const& kinds, std::size_t unread_bytes = 0);
 /// Copies an encoded state, and converts its list of writers from the encoding `from` to the encoding `to`.
 bool rename_writers(bytes_view state, writer_names const& from, writer_names const& to, std::string& out);
 

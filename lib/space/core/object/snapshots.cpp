@@ -107,7 +107,7 @@ object* take_snapshot(object const& of) {
     return o;
 }
 
-std::string snapshot_bytes(object const& o, bool travels) {
+std::string snapshot_bytes(object const& o) {
     encoder out, state;
     auto const add = [&](std::uint32_t id, type_ops const& type, void const* field) {
         if (type.ephemerals() == ephemerals_in::all || type.vacant(field)) return;
@@ -119,9 +119,7 @@ std::string snapshot_bytes(object const& o, bool travels) {
     for (auto const& m : o.made_by->members()) add(m.id, *m.type, static_cast<char const*>(o.value()) + m.offset);
     if (o.undeclared)
         for (auto const& one : *o.undeclared)
-            if (one.name->starts_with(seeds_line("")) ||
-                (travels ? !is_own_field(*one.name) : o.made_by->successor_of(one.id) != nullptr))
-                add(one.id, *one.type, one.value);
+            if (one.name->starts_with(seeds_line("")) || !is_own_field(*one.name)) add(one.id, *one.type, one.value);
     return out.take();
 }
 

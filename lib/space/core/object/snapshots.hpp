@@ -13,9 +13,8 @@ namespace dunlin {
 /// The result has one pin. It shares all unchanged collections with earlier snapshots. The running turn must not have
 /// changed the object.
 object* take_snapshot(object const& of);
-/// The same as bytes.
-/// `travels`: it also has the undeclared fields, which the program of its reader may have.
-std::string snapshot_bytes(object const& o, bool travels = false);
+/// The same as bytes. They also have the undeclared fields, which the program of its reader may have.
+std::string snapshot_bytes(object const& o);
 /// The result has one pin. Null if the bytes are malformed.
 object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms);
 /// Lets a new snapshot take changes, which go nowhere.
