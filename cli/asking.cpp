@@ -117,6 +117,7 @@ void connection::connect() {
     auto keys = key_.read();
     for (std::size_t k = 0;; ++k) {
         link_ = std::make_unique<link>();
+        link_->transport.folder = key_.folder;
         if (!keys.empty()) link_->key = keys[k];
         try {
             link_->tool = link_->await(dunlin::connect_tool(link_->world, address_, link_->own, link_->key));

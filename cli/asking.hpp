@@ -16,6 +16,7 @@ struct wrong_arguments {
 
 struct key_source {
     std::string option, file; // the option or variable that named the key file; `file` is empty if none did
+    std::string folder{};     // of the workers that have this key; they are reached through its sockets
 
     std::string text() const;
     std::vector<dunlin::cluster_key> read() const;

@@ -94,6 +94,7 @@ std::vector<key_source> possible_keys(std::string const& folder, key_source cons
     if (!named.file.empty()) all.push_back(named); // first, because a worker raises an alarm for each wrong key
     if (named.option != "--key-file" && files::exists(own)) all.push_back({"the key file", own});
     if (named.option != "--key-file" || named.file.empty()) all.push_back({named.option, ""});
+    for (auto& one : all) one.folder = folder;
     return all;
 }
 

@@ -301,9 +301,26 @@ public:
         elements::reading const locked(in(v));
         if (in(v)) in(v)->each_slot(s);
     }
+    /// As if a further author had inserted them, so that no cursor finds a wrong element.
+    void encode_values(elements const& of, state_writer& s) const {
+        list_body fresh;
+        for (std::size_t k = 0; k < of.size(); ++k) {
+            sequence::cell const one(of.value_at(k));
+            fresh.insert_cells(k, {&one, 1}, kind_, nullptr);
+        }
+        dot last;
+        for (auto const& one : of.order().authors())
+            if (one.first.number() > last.number()) last = one.first;
+        encoder unused;
+        entry_writers named;
+        named.begin(last.slot());
+        delta_writer sealing(unused, named, dot(last.slot(), last.number() + 1), 0);
+        if (!fresh.empty()) flush(&fresh, sealing);
+        encode(&fresh, s);
+    }
     void encode(void const* v, state_writer& s) const override {
         elements::reading const locked(in(v));
-        if (in(v)) return in(v)->encode(s);
+        if (in(v)) return in(v)->lacks_history ? encode_values(*in(v), s) : in(v)->encode(s);
         list_body nothing;
         elements(nothing, kind_, child_).encode(s);
     }

@@ -14,8 +14,7 @@
 // `place` and `value` only move to later versions, so the order in which changes arrive makes no difference.
 //
 // A list of "the latest 20 events" consists mostly of markers. When it is loaded, only its values are read. The order
-// and
-// the records stay bytes until a change or a cursor needs them.
+// and the records stay bytes until a change or a cursor needs them.
 //
 // Private to the sources of lists.
 #pragma once
@@ -117,6 +116,8 @@ public:
     bool decode_values(state_reader& l);
     /// Becomes a copy that can only be read. Returns false if the list must be copied as a whole.
     bool copy_for_reading(elements const& of);
+    /// True for such a copy if its markers were merged. It cannot be encoded.
+    bool lacks_history = false;
     /// See list.hpp.
     std::size_t marker_bytes() const;
 

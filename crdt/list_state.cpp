@@ -162,7 +162,9 @@ void list_body::elements::read_rest() {
 }
 
 bool list_body::elements::copy_for_reading(elements const& of) {
-    if (!kind || !of.records_.empty()) return false;
+    constexpr std::size_t markers_least = 4096; // bytes; fewer are quick to copy
+    if (!of.unread_ && of.marker_bytes() < markers_least) return false;
+    lacks_history = !of.unread_;
     if (of.unread_)
         std::tie(unread_, listed_, is_listed_) = std::tie(of.unread_, of.listed_, of.is_listed_);
     else

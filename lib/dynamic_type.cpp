@@ -352,6 +352,7 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
         for (auto const& m : members) {
             add_member(parts, "", m.stored_name.c_str(), m.offset, *m.form->ops, m.form->ops->size(), m.rules);
             parts.back().description = m.description;
+            parts.back().is_indexed = m.is_indexed;
         }
         auto size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
         if (has_lives)

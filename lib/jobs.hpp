@@ -28,6 +28,12 @@ public:
         concurrency_ = jobs;
         return *this;
     }
+    /// Divides the jobs among all nodes that work on the queue with this option. Each runs `concurrency` of them at
+    /// once. Default false: one node runs all.
+    job_options& spread(bool is) {
+        spread_ = is;
+        return *this;
+    }
     /// After so many failures or crashes, a job is set aside for failed() and retry(). 0: never. Default 20.
     job_options& attempts(std::size_t most) {
         attempts_ = most;
@@ -48,6 +54,7 @@ public:
     ///@{
     /// Each getter returns the value that was set, or the default.
     std::size_t concurrency() const { return concurrency_; }
+    bool spread() const { return spread_; }
     std::size_t attempts() const { return attempts_; }
     std::chrono::milliseconds first_pause() const { return first_pause_; }
     std::chrono::milliseconds longest_pause() const { return longest_pause_; }
@@ -56,6 +63,7 @@ public:
 
 private:
     std::size_t concurrency_ = 64, attempts_ = 20;
+    bool spread_ = false;
     std::chrono::milliseconds first_pause_ = std::chrono::seconds(1), longest_pause_ = std::chrono::minutes(10);
     std::chrono::nanoseconds time_limit_ = std::chrono::minutes(10);
 };
@@ -101,7 +109,7 @@ public:
                                                                   cancelling(std::move(id)));
     }
 
-    /// Offers this node for running the jobs, from its start until it stops. Of all nodes that do, one runs the queue.
+    /// Offers this node for running the jobs, from its start until it stops. Without spread(), one node runs the queue.
     /// A job is done when `run` returns, and has failed if it throws. Throws bad_call if it is called twice.
     void work(handler run, job_options const& o = job_options()) const;
 

@@ -50,6 +50,17 @@ public:
         disposable_ = is;
         return *this;
     }
+    /// A folder that several nodes of one machine share, as the workers in Python do. They then link through sockets in
+    /// it, and each builds the indexes that the others use, if they also name the same disk().
+    options& folder(std::string path) {
+        folder_ = std::move(path);
+        return *this;
+    }
+    /// For a node without a file: saved() waits up to 30 s for the disk of a member. Default false.
+    options& save_at_members(bool does) {
+        save_at_members_ = does;
+        return *this;
+    }
     /// The file with the cluster's key, made by `dunlin key new`. Needed to listen beyond loopback.
     options& key_file(std::string path) {
         key_file_ = std::move(path);
@@ -169,6 +180,8 @@ public:
     std::vector<std::string> const& founders() const { return founders_; }
     std::size_t expect() const { return expect_; }
     bool disposable() const { return disposable_; }
+    std::string const& folder() const { return folder_; }
+    bool save_at_members() const { return save_at_members_; }
     std::string const& key_file() const { return key_file_; }
     std::string const& name() const { return name_; }
     std::size_t memory() const { return memory_; }
@@ -190,7 +203,7 @@ public:
     ///@}
 
 private:
-    std::string data_, listen_, announce_, key_file_, name_, zone_, disk_;
+    std::string data_, listen_, announce_, key_file_, name_, zone_, disk_, folder_;
     std::vector<std::string> join_, founders_;
     std::size_t memory_ = std::size_t(256) << 20, log_budget_ = std::size_t(256) << 20;
     std::chrono::milliseconds sync_deadline_{3000};
@@ -199,7 +212,7 @@ private:
     std::chrono::milliseconds save_delay_{100}, push_delay_{5}, stop_grace_{1000};
     std::chrono::seconds presence_timeout_{90};
     bool detect_failures_ = false, release_after_crash_ = false, trust_clean_stop_ = false, all_spaces_ = false;
-    bool disposable_ = false;
+    bool disposable_ = false, save_at_members_ = false;
     std::size_t voters_ = 0, expect_ = 0;
 };
 

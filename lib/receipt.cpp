@@ -29,6 +29,10 @@ std::string receipt::token() const {
 call_start<nothing> receipt::wait_saved() const {
     auto& space = not_empty(space_, "receipt");
     if (!made_) return refused_wait(*space, nothing_to_wait_for());
+    if (auto const& context = space->context();
+        context.setup.saves_at_members &&
+        (!context.cluster.is_known || !context.cluster.members.empty() || context.setup.has_folder))
+        return wait_copies(1, std::chrono::seconds(30));
     return [s = space, at = at_](auto who) { s->waits().for_saving(at, handler_of(std::move(who), s->executor())); };
 }
 

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 import blog_load
+import many_workers
 from sides import HERE, Side, print_table, servers, side_of
 
 SIDES = ["dunlin", "SQLite", "PostgreSQL"]
@@ -107,7 +108,7 @@ def find_pauses(folder: str, options: argparse.Namespace) -> None:
     print_table(["Work in the background", "Longest hold of the node, ms"], rows)
 
 
-PARTS = {"calls": compare_calls, "sizes": compare_sizes, "pauses": find_pauses, "blog": blog_load.compare}
+PARTS = {"calls": compare_calls, "sizes": compare_sizes, "pauses": find_pauses, "blog": blog_load.compare, "workers": many_workers.compare}
 
 
 def main() -> int:

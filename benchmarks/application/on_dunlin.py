@@ -58,13 +58,15 @@ class Probe(threading.Thread):
     goes_on = True
 
     def run(self) -> None:
-                clocks = [~int(one) << 3 | 6 for one in os.listdir("/proc/self/task")[:2]]  # as pthread_getcpuclockid(3)
+        clocks = [~int(one) << 3 | 6 for one in os.listdir("/proc/self/task")[:2]]  # as pthread_getcpuclockid(3)
         sys.setswitchinterval(0.0005)
         while self.goes_on:
             before = {one: time.clock_gettime(one) for one in clocks}
             time.sleep(0.0005)
             _ = node.is_ready
             self.longest = max(self.longest, *(time.clock_gettime(one) - before[one] for one in clocks))
+
+
 class OnDunlin(Calls):
     def begin(self) -> None:
         gc.collect()  # the node of the run before
@@ -137,6 +139,21 @@ class OnDunlin(Calls):
         node.get(User, "u0").followers.add(fan := os.urandom(18).hex())
         node.receipt().saved()
         assert node.all(User).where(followers=fan).count() == 1
+
+    def grow(self, count: int) -> None:
+        for k in range(count):
+            node.ready()
+            node.create(Note, email=str(k), name=os.urandom(5000).hex())
+
+    def offer(self) -> None:
+        self._jobs: list[dunlin.Job] = []
+        node.queue("mails").work(spread=True)(lambda job: self._jobs.append(job))
+
+    def push(self, _: int) -> None:
+        node.queue("mails").push("")
+
+    def jobs(self) -> int:
+        return len(self._jobs)
 
     def begin_probe(self) -> None:
         self._probe = Probe(daemon=True)

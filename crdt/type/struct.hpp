@@ -35,6 +35,7 @@ public:
         unsigned number; // position in the declaration; selects the bit in `dirty`
         field_rules const* rules = nullptr;
         std::shared_ptr<field_description const> description{}; // may be null if the kind says all
+        bool is_indexed = false;
 
         bool is_guarded() const { return rules && rules->is_guarded(); }
     };

@@ -202,7 +202,7 @@ awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std
         made.is_disk_full = cannot_save(node);
         bool is_ready = co_await survey.look();
         if (is_ready && !made.is_disk_full) is_ready = co_await save_for_backup(node);
-        if (is_ready) break;
+        if (is_ready && node.file.lent.expired()) break;
         co_await node.context.tasks.sleep(backup_look_pause);
     }
     require_fit_for_backup(node);

@@ -219,19 +219,49 @@ void batch::put_owner(std::string const& key, ownership_record const& o) {
     put(key, out.take());
 }
 
+std::vector<std::uint64_t> sharers_in(bytes_view record, bytes_view leases) {
+    std::set<std::uint64_t> living;
+    for (decoder in(leases); !in.done(); read_node(in)) living.insert(in.u());
+    decoder in(record);
+    auto const owner = in.u();
+    std::vector<std::uint64_t> all;
+    for (in.u(); !in.done();)
+        if (auto const lease = in.u(); living.contains(lease)) all.push_back(lease);
+    if (living.contains(owner) && !std::ranges::count(all, owner)) all.clear(); // an older decider has given it away
+    return all;
+}
+
+std::vector<std::uint64_t> batch::sharers_of(std::string const& key) const {
+    return key.starts_with("queue/") ? sharers_in(get(key), get(leases_key)) : std::vector<std::uint64_t>();
+}
+
+void batch::put_sharers(std::string const& key, std::vector<std::uint64_t> const& all, std::uint64_t token) {
+    encoder list;
+    for (auto const lease : all) list.u(lease);
+    put_owner(key, {all.empty() ? 0 : all.back(), token, list.take()});
+}
+
 /// A node asks for a name only while it does not hold it. So a request of the present lease is a repeated one.
 result batch::own(request const& r) {
     if (!leases_.contains(r.lease)) return {outcome::invalid};
     auto o = owner_at(r.key);
-    if (o.lease != r.lease && leases_.contains(o.lease)) return {outcome::no};
+    auto sharers = sharers_of(r.key);
+    bool const is_taken = sharers.empty() ? o.lease != r.lease && leases_.contains(o.lease) : r.amount != shares;
+    if (is_taken) return {outcome::no};
     o.lease = r.lease;
     o.token = take_numbers(token_key, 1);
-    put_owner(r.key, o);
+    if (!std::ranges::count(sharers, r.lease)) sharers.push_back(r.lease);
+    r.amount == shares ? put_sharers(r.key, sharers, o.token) : put_owner(r.key, o);
     return {outcome::yes, o.token, std::move(o.value)};
 }
 
 result batch::change_owned(request const& r) {
     auto o = owner_at(r.key);
+    if (auto sharers = sharers_of(r.key); !sharers.empty()) {
+        bool const leaves = r.operation == operation::disown && std::erase(sharers, r.lease);
+        if (leaves) put_sharers(r.key, sharers, o.token);
+        return {yes_if(leaves)};
+    }
     if (o.token != r.amount || !leases_.contains(o.lease)) return {outcome::no};
     if (r.operation == operation::store)
         o.value = r.value;
@@ -243,7 +273,8 @@ result batch::change_owned(request const& r) {
 
 result batch::find_owner(request const& r) const {
     auto const o = owner_at(r.key);
-    auto const it = leases_.find(o.lease);
+    auto const sharers = sharers_of(r.key);
+    auto const it = leases_.find(sharers.empty() ? o.lease : sharers.back());
     if (it == leases_.end()) return {outcome::no};
     return {outcome::yes, o.token, std::string(view_of(it->second))};
 }

@@ -13,6 +13,9 @@
 //   owner/NAME      u lease, u token, value    own, disown, store, find_owner; also every/NAME and queue/NAME
 //
 // A run has one lease for all that it owns. A name is free if its lease is not in `leases`.
+//
+// Several runs can share a queue/NAME, if each asks with `shares` as its amount. The value then lists their leases. Its
+// own lease is one of them, so that a decider of release 0.4 takes the name for owned.
 #pragma once
 #include "request.hpp"
 #include <functional>
@@ -22,6 +25,10 @@ namespace dunlin::deciding {
 
 /// Each batch may need these two records.
 constexpr char const *leases_key = "leases", *token_key = "token";
+
+constexpr std::uint64_t shares = 1;
+/// The leases that share a name, from its record and that of the leases.
+std::vector<std::uint64_t> sharers_in(bytes_view record, bytes_view leases);
 
 class batch {
 public:
@@ -69,6 +76,8 @@ private:
     result give_back(request const& r);
     result begin_lease(request const& r);
     result own(request const& r);
+    std::vector<std::uint64_t> sharers_of(std::string const& key) const;
+    void put_sharers(std::string const& key, std::vector<std::uint64_t> const& all, std::uint64_t token);
     result change_owned(request const& r);
     result find_owner(request const& r) const;
 };

@@ -64,7 +64,7 @@ void decider::step(instant now) {
         return;
     for (auto& t : proposed_)
         t.result.is_early =
-            rare_path<"decisions: a lone voter answers early">(t.request.timing == timing::early && t.result.is_yes());
+            rare_path<"alone: a voter answers early">(t.request.timing == timing::early && t.result.is_yes());
     send_replies([](task const& t) { return t.result.is_early; });
 }
 

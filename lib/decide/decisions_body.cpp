@@ -81,9 +81,7 @@ awaitable<void> decisions_body::release_names(procedures& tasks) {
     // If a job still runs, the other nodes must wait until the lease is over.
     bool const may_release = std::ranges::none_of(duties_, &duty::is_busy);
     // The next owner of a queue should see which jobs are done.
-    main_->turns().try_seal();
-    if (main_->gossip().has_machine())
-        main_->gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
+    main_->push();
     takes_owners_ = false;
     request const behind_late{operation::read, token_key};
     if (calls_.usual.ends_with_late())
@@ -374,7 +372,7 @@ decision_stats decisions_body::stats() const {
     out.failed = failed_;
     out.waiting = calls_.usual.size();
     owned_.each([&](tenure const& t) {
-        if (++out.owned <= listed_max) out.owned_names.emplace_back(t.key, t.token);
+        if (!t.key.starts_with("lane/") && ++out.owned <= listed_max) out.owned_names.emplace_back(t.key, t.token);
     });
     for (auto const& d : duties_) d->add_to(out);
     if (refusal_) out.trouble = refusal_.message();

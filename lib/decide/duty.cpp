@@ -81,9 +81,7 @@ void duty::release() {
     context().post(while_owning([this] {
         thread_check::scope const inside(context().threads());
         // The next owner should see which jobs are done.
-        main_->turns().try_seal();
-        if (main_->gossip().has_machine())
-            main_->gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
+        main_->push();
         tenure_->release();
     }));
 }

@@ -101,8 +101,14 @@ void group::wake() {
     space_->context().post(while_alive(weak_from_this(), [this] { step(); }));
 }
 
+bool group::may_rest() const {
+    return votes_.is() == consensus::role::following && !votes_.has_round() && !rounds_.has_questions() &&
+           !latest().voters.empty() && !latest().names(self()) && !host_.calls.waits_since();
+}
+
 void group::keep_ticking() {
-    tick_->expires_after(tick_every, [this] { keep_ticking(); });
+    is_resting_ = may_rest();
+    tick_->expires_after(tick_every * (is_resting_ ? 10 : 1), [this] { keep_ticking(); });
     wake();
 }
 
@@ -110,6 +116,7 @@ void group::step() {
     thread_check::scope const inside(space_->context().threads());
     is_posted_ = false;
     check_own_past();
+    if (is_resting_ && !may_rest()) keep_ticking();
     if (!values_.is_sound() || values_.has_two_foundings()) return;
     try {
         step_consensus();

@@ -1,7 +1,8 @@
 // Group: runs the consensus in the space `dunlin.decisions`. It carries the rounds and the calls over the links of that
 // space, and has a decider while this node holds the office.
 //
-// Events only take notes. All work is done in step(), which is posted, and also runs every 100 ms.
+// Events only take notes. All work is done in step(), which is posted, and also runs every 100 ms. An idle node without
+// a vote runs it once a second.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../../net/gossip/rounds.hpp"
@@ -89,7 +90,7 @@ private:
     };
     std::map<peer_number, peer_clock> clocks_;
     instant clock_due_{};
-    bool is_posted_ = false;
+    bool is_posted_ = false, is_resting_ = false;
 
     term const& greatest_term() const override { return values_.greatest_term(); }
     proposal const& latest() const override { return values_.latest(); }
@@ -106,6 +107,7 @@ private:
     node_id const& self() const { return space_->context().setup.node; }
     std::optional<peer_number> peer_of(node_id const& n) const;
     void send(peer_number to, space_message content) const { space_->context().setup.send(to, std::move(content)); }
+    bool may_rest() const;
     void keep_ticking();
     void step();
     void check_own_past();

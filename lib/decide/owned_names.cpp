@@ -143,7 +143,8 @@ void owned_names::advance(std::string const& key) {
     if (n.at != stage::idle) return;
     if (!lease_) return ask_for_lease();
     n.at = stage::asking;
-    ask({operation::own, key}, [this, key](result&& r) { answered(key, std::move(r)); });
+    ask({.operation = operation::own, .key = key, .amount = shared_.contains(key) ? shares : 0},
+        [this, key](result&& r) { answered(key, std::move(r)); });
 }
 
 void owned_names::advance_all() {
@@ -179,6 +180,8 @@ void owned_names::release(tenure& t) {
 
 void owned_names::record_changed(std::string_view key) {
     bool const is_any = key.empty() || key == leases_key;
+    for (auto const& [name, changed] : shared_)
+        if (is_any || key == name) changed();
     auto [it, end] = is_any ? std::pair(names_.begin(), names_.end()) : names_.equal_range(key);
     for (; it != end; ++it) {
         auto& n = it->second;

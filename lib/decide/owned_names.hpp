@@ -45,6 +45,10 @@ public:
 
     /// Waits until this node owns the name. With nanoseconds::max(), it may wait for ever. The handler is posted.
     void own(std::string const& key, std::chrono::nanoseconds deadline, tenure_handler handler);
+    /// From now on, this node shares the name with others that do (batch.hpp). `changed` is called when they may have
+    /// changed.
+    void share(std::string const& key, std::function<void()> changed) { shared_[key] = std::move(changed); }
+    std::uint64_t lease() const { return lease_; }
     void release(tenure& t);
     /// Ends all tenures if the lease is no longer trusted.
     void check_lease();
@@ -79,6 +83,7 @@ private:
     };
     decisions_body& body_;
     std::map<std::string, name, std::less<>> names_;
+    std::map<std::string, std::function<void()>> shared_;
     std::size_t applicants_ = 0;
     std::uint64_t lease_ = 0;
     std::uint64_t generation_ = 0; // grows when a lease is given up, so that its replies are ignored

@@ -28,14 +28,38 @@ void job_worker::begin() {
         if (ec && !is_last) return begin();
         main()->features().attach(std::shared_ptr<space_observer>(shared_from_this(), this));
         if (main()->file().exists()) announce_worker(main());
+        if (options_.spread())
+            decisions->owned().share(key(), while_alive(weak_from_this(), [this] {
+                                         if (lanes_) lanes_->sharers_changed();
+                                     }));
         duty::begin();
     };
     main()->waits().for_sync(std::chrono::seconds(3), while_alive(weak_from_this(), go_on));
 }
 
 void job_worker::took_over() {
-    is_working_ = must_read_ = true;
-    wake();
+    is_working_ = true;
+    options_.spread() ? begin_lanes() : rows_replaced();
+}
+
+void job_worker::begin_lanes() {
+    auto const busy_for = [this](std::chrono::nanoseconds least) {
+        job_lanes::some found;
+        for (auto const& [key, a] : active_)
+            if (!least.count() || (a.began && *a.began + least < context().now())) found.set(job_lanes::of(key));
+        return found;
+    };
+    auto const changed = [this](bool has_gained) {
+        std::erase_if(set_aside_, [&](auto const& key) { return !is_ours(key); });
+        for (auto it = agenda_.begin(); it != agenda_.end();)
+            if (auto const& key = (it++)->first; !is_ours(key)) strike(key);
+        if (has_gained) rows_replaced();
+    };
+    if (auto const decisions = body())
+        lanes_ = std::make_shared<job_lanes>(
+            decisions, queue_,
+            job_lanes::worker{[this](std::int64_t ms) { return may_run() && catch_up_to(ms); }, busy_for,
+                              [this] { main()->push(); }, changed});
 }
 
 void job_worker::lost() {
@@ -48,6 +72,7 @@ void job_worker::lost() {
     put_back(marked_);
     for (auto& line : due_) put_back(line);
     for (auto const& [key, a] : active_) unmark(a.job, a.mark);
+    lanes_.reset();
 }
 
 void job_worker::caught_up() {
@@ -93,7 +118,7 @@ void job_worker::read_jobs() {
         // A job that is gone is struck when its turn comes.
         for (auto const& key : std::exchange(set_aside_, {})) notice(key);
         for (auto const& [key, at_ms] : found) {
-            if (!key.starts_with(prefix_)) continue;
+            if (!is_ours(key)) continue;
             auto const it = agenda_.find(key);
             if (active_.contains(key))
                 notice(key);
@@ -106,7 +131,7 @@ void job_worker::read_jobs() {
 }
 
 void job_worker::notice(std::string_view key) {
-    if (!is_working_ || !key.starts_with(prefix_)) return;
+    if (!is_working_ || !is_ours(key)) return;
     if (auto const it = active_.find(key); it != active_.end()) return void(it->second.has_changed = true);
     auto const it = agenda_.find(key);
     auto const now_ms = context().now_ms();
@@ -201,6 +226,11 @@ void job_worker::open_due() {
         auto const ahead = opening_ < opening_max && bytes_ < bytes_max ? ahead_ : 0;
         if (opening_ + due_.front().size() + marked_.size() + started_ >= options_.concurrency() + ahead) return;
         auto const [at_ms, key] = *by_time_.begin();
+        if (lanes_ && (!is_ours(key) || lanes_->is_closing(key))) {
+            std::string const kept(key);
+            is_ours(kept) ? put_down(kept, now_ms + job_retry.count()) : strike(kept);
+            continue;
+        }
         auto& a = active_.emplace(key, attempt{std::string(key), at_ms}).first->second;
         strike(a.key);
         open<job_entry>(a, a.key, [this, &a](ref<job_entry> const& job) {

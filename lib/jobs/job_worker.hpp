@@ -1,4 +1,4 @@
-// Job worker: runs the jobs of one queue, while this node owns it.
+// Job worker: runs the jobs of one queue, while this node owns it. Of a shared queue, it runs those of its lanes.
 //
 // It keeps an agenda with the key and the time of each job. A job that has changed is put down for now. When its time
 // comes, the worker opens it, and only then sees whether it is due. If so, it goes through these stages:
@@ -13,6 +13,7 @@
 #pragma once
 #include "../decide/duty.hpp"
 #include "job_ids.hpp"
+#include "job_lanes.hpp"
 #include "job_marks.hpp"
 
 namespace dunlin {
@@ -58,6 +59,7 @@ private:
     std::unique_ptr<timer> timer_, read_again_;
     bool is_working_ = false, is_posted_ = false, is_reading_ = false, must_read_ = false;
 
+    std::shared_ptr<job_lanes> lanes_; // null unless the queue is shared
     times agenda_;
     std::set<std::pair<std::int64_t, std::string_view>> by_time_; // points into agenda_
     std::set<std::string, std::less<>> set_aside_;
@@ -81,6 +83,8 @@ private:
     void lost() override;
     void caught_up() override;
     void resumed() override { wake(); }
+    bool is_ours(std::string_view key) const { return key.starts_with(prefix_) && (!lanes_ || lanes_->has(key)); }
+    void begin_lanes();
     void read_jobs();
     void notice(std::string_view key);
     void put_down(std::string_view key, std::int64_t at_ms);

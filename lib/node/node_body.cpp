@@ -5,6 +5,7 @@
 #include "../purge/node_purge.hpp"
 #include "../repair/repair.hpp"
 #include "../shards/sharded_spaces.hpp"
+#include "../space/features/rights.hpp"
 #include "../space/features/space_waits.hpp"
 #include "../tool/tool_server.hpp"
 #include "context/settings_check.hpp"
@@ -71,6 +72,21 @@ readiness node_body::probed_readiness() const {
         return readiness::awaiting_cluster;
     auto const among_peers = members.links() ? members.links()->health.standing() : own;
     return among_peers == readiness::ready && sharded_ ? sharded_->standing() : among_peers;
+}
+
+/// Otherwise the rights of a node without a file would end with it.
+static awaitable<void> bequeath_rights(node_parts node) {
+    std::vector<writer_id> heirs;
+    auto const& runs = node.spaces.at("dunlin")->table(); // every member has written there
+    for (auto const& [n, peer] : node.members.links()->roster.linked()) {
+        std::optional<writer_id> latest;
+        runs.each_run(n, [&](std::uint32_t slot) {
+            if (!latest || latest->run < runs.id(slot).run) latest = runs.id(slot);
+        });
+        if (latest && node.members.is_member(n)) heirs.push_back(*latest);
+    }
+    auto const give = [heirs](space_body& s) { return s.features().rights.bequeath(heirs), true; };
+    if (!heirs.empty()) co_await node.spaces.each(give);
 }
 
 // ---- starting
@@ -236,6 +252,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
     deadline->expires_after(std::chrono::minutes(2), give_up); // a disk that is only slow must be able to finish
     co_await leave.after_last_calls();
     co_await decisions.stop();
+    if (!context.has_file() && members.links()) co_await bequeath_rights(parts);
     co_await spaces.leave_silent();
     members.leave();
     boost::system::error_code unsaved;

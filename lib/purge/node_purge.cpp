@@ -245,6 +245,8 @@ awaitable<std::vector<std::string>> node_purge::unfinished_erases() {
 awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
     auto const stage = step % purge_round::stages;
     require_saving(node_);
+    if (node_.context.now() < node_.file.copied_until)
+        throw purge_obstacle{"a new worker is copying its file", std::chrono::milliseconds(500)};
     if (stage != purge_round::reported) {
         std::erase_if(all, [&](auto const& one) { return !node_.members.view().members.contains(one.first); });
         auto const has_all = [all](space_body& s) {

@@ -267,7 +267,7 @@ awaitable<void> writing::confirm_names(receipt made) {
     unsigned const copies = !made.durable() && body_.gossip().contact().has_members() ? 1 : 0;
     co_await made.copies(copies, usual_decision_deadline, boost::asio::use_awaitable);
     bool const is_sure = body_.features().cleanups.is_alone() && std::ranges::all_of(all, &name_claim::is_early);
-    if (rare_path<"names: a lone node confirms later">(is_sure)) {
+    if (rare_path<"alone: a name is confirmed later">(is_sure)) {
         for (auto const* const claim : all) claim->confirm_later(token);
         co_return;
     }

@@ -235,4 +235,10 @@ void space_body::show_undeclared_ephemerals(object const& o, boost::json::object
     features_.ephemerals.show_undeclared(o, out);
 }
 
+void space_body::push() {
+    thread_check::scope const inside(context_.threads());
+    turns_.try_seal();
+    if (gossip().has_machine()) gossip().run([](auto& machine, auto& out) { machine.push_gathered(out); });
+}
+
 } // namespace dunlin

@@ -75,6 +75,8 @@ public:
     bool overloaded() const { return turns_.overloaded(); }
     replication& machine() { return gossip_.machine(); }
     space_waits& waits() { return features_.waits; }
+    /// Ends the turn if that is possible, and sends the entries that wait for push_delay.
+    void push();
     std::uint64_t seal() { return turns_.seal(); }
     /// Null if this run has made none.
     dot last_own_entry() const {

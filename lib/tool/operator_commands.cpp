@@ -5,6 +5,7 @@
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
 #include "../leave/leave.hpp"
+#include "../metrics.hpp"
 #include "../node/node_status.hpp"
 #include "../node/withheld_rights.hpp"
 #include "../purge/node_purge.hpp"
@@ -50,6 +51,14 @@ awaitable<std::string> quick_status(request const& r) {
 }
 
 awaitable<std::string> schema(request const& r) { return schema_of(r.node()); }
+
+awaitable<std::string> metrics(request const& r) { co_return metrics_text(stats_of(r.node())); }
+
+awaitable<std::string> lend_file(request const& r) {
+    auto& server = r.server();
+    if (r.words.size() > 1) return server.loan().check(r.words[1]);
+    return server.loan().begin([&server, tool = r.from] { return server.is_linked(tool); });
+}
 
 awaitable<std::string> begin_backup(request const& r) {
     auto& server = r.server();

@@ -20,7 +20,10 @@ constexpr table_row command_table[] = {
     {"schema", 0, schema},
     {"backup", 0, begin_backup},
     {"backup", 2, read_backup}, // id, offset
-    {"purge", 1, purge},        // "begin" or "report"
+    {"lend", 0, lend_file},
+    {"lend", 1, lend_file}, // id
+    {"metrics", 0, metrics},
+    {"purge", 1, purge}, // "begin" or "report"
     {"release", 0, release},
     {"repair", 0, repair_status},
     {"repair", 1, begin_repair},  // the id of the source

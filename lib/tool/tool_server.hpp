@@ -8,6 +8,7 @@
 #include "../../net/system/task_group.hpp"
 #include "../node/node_body.hpp"
 #include "commands.hpp"
+#include "file_loan.hpp"
 #include "tool_backup.hpp"
 
 namespace dunlin {
@@ -20,6 +21,7 @@ public:
 
     node_body& node() { return node_; }
     tool_backup& backup() { return backup_; }
+    file_loan& loan() { return loan_; }
     bool is_linked(link_number tool) const;
     /// Each command that waits for a change holds a copy, so use_count() counts them.
     std::shared_ptr<void> const watchers = std::make_shared<char>();
@@ -31,6 +33,7 @@ private:
     node_body& node_;
     mesh& mesh_;
     tool_backup backup_{node_.parts};
+    file_loan loan_{node_};
     std::map<link_number, tool_reply> pages_;   // answers that tools fetch page by page
     std::map<link_number, std::string> pieces_; // of questions that tools send piece by piece
     std::unique_ptr<timer> forget_;

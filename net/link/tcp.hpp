@@ -14,6 +14,8 @@ namespace dunlin {
 class tcp_transport final : public transport {
 public:
     static constexpr std::size_t addresses_max = 64; // for one host name; further addresses are left out
+    /// If it is set, loopback addresses also have sockets there (folder_sockets.hpp).
+    std::string folder;
 
     awaitable<std::unique_ptr<stream>> connect(any_io_executor executor, std::string address) override;
     std::unique_ptr<acceptor> listen(any_io_executor executor, std::string const& address) override;

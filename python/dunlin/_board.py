@@ -4,14 +4,19 @@ It has one line of fixed length for each slot: the time, and the token. It is ne
 """
 
 import contextlib
+import hashlib
 import os
 import threading
 import weakref
 from pathlib import Path
 
-from ._waiting import steady_time
+from . import _native
+from ._dispatcher import log
+from ._errors import Error, TimedOut
+from ._waiting import Lasting, Steps, steady_time
 
 TOKEN_LIFE = 60  # seconds. By then a change has arrived, or a crash has lost it
+USUAL_WAIT = 2
 _LINE = 80
 _SLOTS_MAX = 1024
 _READS_MAX = 3
@@ -25,17 +30,17 @@ class Board:
         weakref.finalize(self, os.close, self._file)
         self._slot = slot
         self._lock = threading.Lock()
-        self._last_order = -1
         self._done: dict[int, bytes] = {}
         self._without_news = b""
 
-    def post(self, token: str, order: int) -> None:
-        """Requests may end in any order, so `order` says which of two tokens is the later one."""
-        line = f"{steady_time():.0f} {token}".ljust(_LINE - 1).encode() + b"\n"
-        with self._lock:
-            if self._slot is not None and order > self._last_order:
+    def post(self, space: _native.Space) -> None:
+        """Sends the last change first, so that nobody waits for the push_delay."""
+        with self._lock:  # so a line never replaces a later one
+            line = f"{steady_time():.0f} {space.seal().token()}".ljust(_LINE - 1).encode() + b"\n"
+            space.push()
+            if self._slot is not None:
                 os.pwrite(self._file, line, self._slot * _LINE)
-                self._last_order, self._done[self._slot] = order, line
+                self._done[self._slot] = line
 
     def news(self) -> list[tuple[int, bytes, str]]:
         """The slot, the line and the token of each change for which `done` was not called."""
@@ -65,3 +70,30 @@ class Board:
             if text == before:
                 break
         return text
+
+
+def suffix_of(space: str) -> str:
+    """Of its board, and of its cookie."""
+    return "" if space == "main" else "-" + hashlib.sha256(space.encode()).hexdigest()[:8]
+
+
+def missing_after_wait(space: _native.Space, board: Board | None, tokens: set[str], timeout: float) -> Steps[set[str]]:
+    """Waits for these changes, and for those on the board. Returns the tokens of those that have not arrived."""
+    news, missing = board.news() if board else [], set()
+    waits = {token: space.reach(token, timeout) for token in tokens | {token for _, _, token in news}}
+    for token, reaching in waits.items():
+        yield Lasting(reaching, None)
+        try:
+            reaching.result()
+        except Error as failure:  # also a bad token, or a fault that the application will meet too
+            missing.add(token)
+            if isinstance(failure, TimedOut):
+                log.warning(
+                    "a change of another node has not arrived in %g s, so a request goes on without it; "
+                    "that node has crashed, or cannot be reached",
+                    timeout,
+                )
+    if board:
+        for slot, line, _ in news:
+            board.done(slot, line)
+    return missing

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import BadCall
-from ._waiting import steady_time, take_letters
+from ._waiting import Steps, await_, steady_time, take_letters, wait
 from ._wording import in_python
 
 log = logging.getLogger("dunlin")
@@ -39,6 +39,7 @@ class Handler(NamedTuple):
     result: Callable[[Any], bytes] = lambda _: b""
     threads: int = 64
     time_limit: float = math.inf
+    first: Callable[[], Steps[None]] | None = None  # a wait before each call
 
     def limit_for_node(self) -> float:
         """The dispatcher times coroutines, because the node cannot see who blocks a loop."""
@@ -135,11 +136,18 @@ class _Call:
             self.task.cancel()
 
 
+def _call_after(first: Callable[[], Steps[None]], call: Callable[[], object]) -> object:
+    wait(first())
+    return call()
+
+
 async def _run_coroutine(running: _Call, call: Callable[[], Any]) -> None:
     future = running.outcome
     running.task_on_loop = asyncio.current_task()
     if future.set_running_or_notify_cancel():
         try:
+            if running.handler.first:
+                await await_(running.handler.first())
             future.set_result(await call())
         except (SystemExit, KeyboardInterrupt) as ending:  # these would end the loop
             future.set_exception(RuntimeError(repr(ending)))
@@ -180,6 +188,7 @@ class Dispatcher:
 
     def __init__(self, program_loop: asyncio.AbstractEventLoop | None) -> None:
         self.mailbox = _native.Mailbox()
+        self.on_links: Callable[[], object] = lambda: None  # see _native.watch_links
         self._program_loop = program_loop
         self._handlers: list[tuple[Handler, _Pool]] = []
         self._running: dict[int, _Call] = {}
@@ -197,7 +206,8 @@ class Dispatcher:
 
     def call_later(self, seconds: float, call: Callable[[], object]) -> None:
         self._timers.append((steady_time() + seconds, call))
-        self.mailbox.wake()
+        if self._thread is not threading.current_thread():
+            self.mailbox.wake()
 
     def close(self) -> None:
         self._is_closed = True
@@ -212,7 +222,7 @@ class Dispatcher:
         try:
             while not self._is_closed:
                 next_due = min((due for due, _ in self._timers), default=math.inf)
-                self._read_all(take_letters(self.mailbox, next_due - steady_time()))
+                self._read_all(take_letters(self.mailbox, next_due - steady_time(), longest=60))
                 self._run_timers()
             self._read_all(self.mailbox.take())
         except BadCall:  # unlike a thread, a greenlet lives on in a forked child
@@ -237,6 +247,8 @@ class Dispatcher:
     def _read(self, number: int, *rest: Any) -> None:
         if not number:
             _write_log(*rest)
+        elif number < 0:
+            self.on_links()
         elif rest[1] is not None:
             handler, pool = self._handlers[number - 1]
             self._begin(handler, pool, *rest)
@@ -314,7 +326,7 @@ class Dispatcher:
                 if running.deadline < math.inf and loop not in self._timed_loops:
                     self._time(loop, running.began, None)
             else:
-                pool.submit(future, call)
+                pool.submit(future, functools.partial(_call_after, handler.first, call) if handler.first else call)
         except Exception as failure:  # noqa: BLE001
             future.set_exception(failure)
         future.add_done_callback(functools.partial(self._end, handler, serial, request))

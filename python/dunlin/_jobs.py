@@ -86,6 +86,7 @@ class Queue:
         attempts: int = 20,
         pauses: tuple[Duration, Duration] = (1, 600),
         time_limit: Duration = 600,
+        spread: bool = False,
     ) -> Callable[[F], F]:
         """Decorates the function that runs a job. If it raises, the job runs again after a growing pause.
 
@@ -94,10 +95,12 @@ class Queue:
             attempts: After so many failures the job stops, and `failed` lists it. With 0, it never stops.
             pauses: The first and the longest pause, in seconds. The pause doubles after each failure.
             time_limit: A job that takes more seconds than this has failed.
+            spread: Divides the jobs among all workers, on all machines. Each then runs `concurrency` of them at once.
         """
         if misplaced:
             raise TypeError("work takes only named options; write @queue.work() or @queue.work(attempts=5)")
         concurrency, attempts = count_of(concurrency, "concurrency"), count_of(attempts, "attempts")
+        require_argument("spread", spread, bool, "True or False")
         limit = seconds(time_limit, "time_limit")
         try:
             between = (seconds(pauses[0], "pauses"), seconds(pauses[1], "pauses"))
@@ -108,10 +111,10 @@ class Queue:
             require_function(function)
 
             def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
-                handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit)
+                handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit, first=self._part.life.caught_up)
                 number = dispatcher.add(handler)
                 self._part.native.work(
-                    dispatcher.mailbox, number, concurrency, attempts, between, handler.limit_for_node()
+                    dispatcher.mailbox, number, concurrency, attempts, between, handler.limit_for_node(), spread
                 )
 
             self._part.life.set_up(setup)

@@ -13,6 +13,8 @@ from pathlib import Path
 from typing import Generic, TypeVar
 
 from . import _native
+from ._board import USUAL_WAIT, Board, missing_after_wait, suffix_of
+from ._copies import SlotFreed, fill_new_slot
 from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
 from ._gathering import gather
@@ -71,17 +73,19 @@ def _meet_workers(node: _native.Node, slot: Slot, seconds: float) -> Steps[None]
         if steady_time() > until:
             raise error(
                 "timed_out",
-                f"other processes have the data of '{slot.file().parent}', and none of them answers; if they run in "
-                "another container, let both containers share one network, or give each its own folder and use `join`",
+                f"other processes have the data of '{slot.file().parent}', and none of them answers; if they run on "
+                "another machine, or an older release in another container, give each its own folder and use `join`",
             )
         yield Pause(0.01)
 
 
-def _unmark_when_synced(node: _native.Node, slot: Slot, dispatcher: Dispatcher) -> None:
+def _unmark_when_synced(node: _native.Node, slot: Slot, dispatcher: Dispatcher, lender: _native.Sibling | None) -> None:
     if node.space("main").is_synced():
         slot.path("new").unlink(missing_ok=True)
+        if lender:
+            lender.close()
     else:
-        dispatcher.call_later(1, lambda: _unmark_when_synced(node, slot, dispatcher))
+        dispatcher.call_later(1, lambda: _unmark_when_synced(node, slot, dispatcher, lender))
 
 
 def _let_others_leave(node: _native.Node, folder: Folder, stand_ins: StandIns, until: float) -> Steps[None]:
@@ -115,6 +119,7 @@ class Life:
         self._shard_setups: list[Setup] = []
         self._stand_ins: StandIns | None = None
         self._locks: dict[object, threading.RLock] = {}
+        self._boards: dict[str, Board] = {}
         self._was_stopped = False
         self._is_busy = False  # the node is starting or stopping
         _described.add(self)
@@ -127,6 +132,23 @@ class Life:
     def _lock(self) -> "threading.RLock":
         """A lock from before a fork may stay taken. One from before gevent's patches lets all greenlets in."""
         return self._locks.setdefault((os.getpid(), threading.get_ident), threading.RLock())
+
+    def board(self, space: str) -> Board | None:
+        """None without a folder, and while the node does not run."""
+        boards, folder = self._boards, self._folder
+        if space not in boards and self.node and folder:
+            try:
+                boards.setdefault(space, Board(folder.file(f"written{suffix_of(space)}"), folder.slot.number if folder.slot else None))
+            except OSError as failure:  # reads must work on a full disk
+                log.warning("clients without cookies may not read their own writes: %s", failure)
+        return boards.get(space)
+
+    def caught_up(self) -> Steps[None]:
+        """Before a job: waits for the answered changes in all spaces, as a request does."""
+        for name in self.spaces.copy():
+            has_board = name in self._boards or (self._folder and self._folder.file(f"written{suffix_of(name)}").exists())
+            if has_board and (node := self.node):
+                yield from missing_after_wait(node.space(name), self.board(name), set(), USUAL_WAIT)
 
     def set_up(self, setup: Setup) -> None:
         """Calls `setup` before each start, and now if the node runs."""
@@ -160,7 +182,8 @@ class Life:
             if not self.node:
                 self._is_busy = True
                 try:
-                    self._start(waited)
+                    with contextlib.suppress(SlotFreed):
+                        self._start(waited)
                 finally:
                     self._is_busy = False
                     if not self.node:
@@ -264,13 +287,14 @@ class Life:
             return
         _hosts.hook()
         self._dispatcher = Dispatcher(running_loop())
-        node = _native.make_node(texts, self._numbers, self._dispatcher.mailbox)
+        node = _native.make_node(texts, self._numbers | {"save_at_members": self._is_script and "join" in texts}, self._dispatcher.mailbox)
         for setup in self._setups:
             setup(node, self._dispatcher)
         try:
+            lender = fill_new_slot(node, self._folder) if self._folder else None
             wait(only(node.start()))
             if self._folder:
-                self._settle_in(self._folder, node, self._dispatcher)
+                self._settle_in(self._folder, node, self._dispatcher, lender)
             if self._is_script and (join := texts.get("join", "").strip()):
                 wait(_meet_server(node, join, max(_WAIT_FOR_SERVER, self._numbers.get("sync_deadline", 0))))
             self.after_start(node)
@@ -280,7 +304,7 @@ class Life:
         self.node = node
         _running_here().append(self)
 
-    def _settle_in(self, folder: Folder, node: _native.Node, dispatcher: Dispatcher) -> None:
+    def _settle_in(self, folder: Folder, node: _native.Node, dispatcher: Dispatcher, lender: _native.Sibling | None) -> None:
         stand_ins = self._stand_ins = StandIns(folder, node, functools.partial(self._make_stand_in, running_loop()))
         if slot := folder.slot:
             slot.publish(node.address())
@@ -293,7 +317,7 @@ class Life:
         if slot and slot.path("new").exists():
             if not folder.is_first:
                 wait(_meet_workers(node, slot, self._numbers.get("sync_deadline", _WAIT_FOR_DATA)))
-            _unmark_when_synced(node, slot, dispatcher)
+            _unmark_when_synced(node, slot, dispatcher, lender)
 
     def _make_stand_in(
         self, loop: asyncio.AbstractEventLoop | None, texts: dict[str, str]
@@ -319,6 +343,7 @@ class Life:
         if self in _running_here():
             _running_here().remove(self)
         self.node = self._dispatcher = self._stand_ins = None
+        self._boards = {}
         self.shard_changes = ShardChanges()
 
 

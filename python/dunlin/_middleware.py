@@ -1,17 +1,15 @@
 """Middleware: lets each client of a web application read its own writes, at any worker and on any node."""
 
-import hashlib
-import itertools
+import contextlib
 import re
-import threading
 from collections.abc import Awaitable, Callable, Iterable, MutableMapping
+from contextvars import ContextVar
 from typing import Any, NamedTuple, TypeAlias
 
 from . import _native
 from ._arguments import Duration, require_argument, seconds, text
-from ._board import TOKEN_LIFE, Board
+from ._board import TOKEN_LIFE, USUAL_WAIT, missing_after_wait, suffix_of
 from ._dispatcher import log
-from ._errors import Error, TimedOut
 from ._node import Node
 from ._shard_changes import begin_request
 from ._waiting import Lasting, Steps, await_, wait
@@ -19,6 +17,11 @@ from ._waiting import Lasting, Steps, await_, wait
 _SAVE_WITHIN = 30
 _TOKEN = "[A-Za-z0-9_-]{1,64}"
 
+_PUBLIC = re.compile(r"(?:^|,)\s*(?:public\s*(?:$|,)|s-maxage=0*[1-9])", re.IGNORECASE)
+# Other requests may hand their writes to a task of another request, as a batching loader does.
+_SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
+# Each change sets the byte of its request (python/native/engine.cpp). Without one, its origin is unknown.
+_mark: ContextVar[bytearray] = ContextVar("dunlin.request")
 _Headers: TypeAlias = list[tuple[str, str]]
 _Message: TypeAlias = MutableMapping[str, Any]
 _Receive: TypeAlias = Callable[[], Awaitable[_Message]]
@@ -30,11 +33,34 @@ class _Begun(NamedTuple):
     drops_cookie: bool
 
 
+class _Request:
+    """Tells whether a request may have changed something. Several middlewares of one request share its mark."""
+
+    def __init__(self, method: str) -> None:
+        self._is_safe = method in _SAFE_METHODS
+        self._unmarked = _native.unmarked_changes()
+        self._mark = _mark.get(bytearray()) or bytearray(1)
+        self._before = _mark.set(self._mark)
+
+    def may_have_written(self) -> bool:
+        return not self._is_safe or self._mark != b"\0" or _native.unmarked_changes() != self._unmarked
+
+    def close(self) -> None:
+        """A task that it has begun may live on, and work for other requests."""
+        if self._before.old_value is not self._mark:
+            self._mark.clear()
+
+
+def _cache_control_in(headers: Iterable[tuple[Any, Any]]) -> str:
+    texts = ([one if isinstance(one, str) else one.decode("latin-1") for one in pair] for pair in headers)
+    return ",".join(value for name, value in texts if name.lower() == "cache-control")
+
+
 class _Middleware:
     """What does not depend on the server's interface."""
 
     def __init__(
-        self, app: Any, node: Node, *, saved: bool = False, timeout: Duration = 2, space: str = "main"
+        self, app: Any, node: Node, *, saved: bool = False, timeout: Duration = USUAL_WAIT, space: str = "main"
     ) -> None:
         """With `saved`, an answer waits until the changes are on the disk.
 
@@ -46,12 +72,10 @@ class _Middleware:
         self._space = node.space(text(space, "space"))
         self._is_saved = saved
         self._timeout = seconds(timeout)
-        self._suffix = "" if space == "main" else "-" + hashlib.sha256(space.encode()).hexdigest()[:8]
-        self._header = f"dunlin-token{self._suffix}"
+        self._name = space
+        self._header = f"dunlin-token{suffix_of(space)}"
         self._cookie = re.compile(rf"(?:^|[;,] *){self._header}=({_TOKEN})(?:$|[;,])")
-        self._lock = threading.Lock()
-        self._orders = itertools.count()
-        self._board_of_run: tuple[_native.Node, Board] | None = None
+        _native.mark_changes_in(_mark)
 
     def _begin(self, header: str, cookies: str) -> Steps[_Begun]:
         """Without a token, it does not start the node: a probe must get its answer, and a start catches up anyway."""
@@ -61,69 +85,31 @@ class _Middleware:
         if not (tokens or self._life.node):
             return _Begun("", drops_cookie=False)
         space = yield from self._space._get()
-        board = self._board()
-        news = board.news() if board else []
-        waits = {token: space.reach(token, self._timeout) for token in tokens | {token for _, _, token in news}}
-        missing = set()
-        for token, reaching in waits.items():
-            yield Lasting(reaching, None)
-            if not self._has_arrived(reaching):
-                missing.add(token)
-        if board:
-            for slot, line, _ in news:
-                board.done(slot, line)
+        missing = yield from missing_after_wait(space, self._life.board(self._name), tokens, self._timeout)
         return _Begun(space.seal().token(), drops_cookie=bool(cookie and cookie[1] in missing))
 
-    def _has_arrived(self, reaching: _native.Operation) -> bool:
-        try:
-            reaching.result()
-        except TimedOut:
-            log.warning(
-                "a change of another node has not arrived in %g s, so a request goes on without it; "
-                "that node has crashed, or cannot be reached",
-                self._timeout,
-            )
-            return False
-        except Error:  # a bad token, or a fault that the application will meet too
-            return False
-        return True
-
-    def _end(self, begun: _Begun) -> Steps[_Headers]:
-        """The headers for the answer."""
-        token, order = begun.token, 0
-        if self._life.node:
-            with self._lock:
-                receipt, order = self._space._now().seal(), next(self._orders)
-            token = receipt.token()
+    def _end(self, begun: _Begun, request: _Request, cache_control: Callable[[], str]) -> Steps[_Headers]:
+        """The headers for the answer. A shared cache would not keep a public one with a cookie."""
+        token = begun.token
+        if self._life.node and request.may_have_written():
+            space = self._space._now()
+            token = (receipt := space.seal()).token()
         if token in ("", begun.token):
-            return [self._set_cookie("", 0)] if begun.drops_cookie else []
+            return [self._set_cookie("", 0)] if begun.drops_cookie and not _PUBLIC.search(cache_control()) else []
+        space.push()
         if self._is_saved:
             saving = receipt.saved()
             yield Lasting(saving, _SAVE_WITHIN)
             saving.result()
-        if board := self._board():
+        if board := self._life.board(self._name):
             try:
-                board.post(token, order)
+                board.post(space)
             except OSError as failure:  # the change is made, so its answer must not fail
                 log.warning("the other workers may not show a change at once: %s", failure)
-        return [(self._header, token), self._set_cookie(token, TOKEN_LIFE)]
+        return [(self._header, token)] + ([] if _PUBLIC.search(cache_control()) else [self._set_cookie(token, TOKEN_LIFE)])
 
     def _set_cookie(self, token: str, life: int) -> tuple[str, str]:
         return "set-cookie", f"{self._header}={token}; Max-Age={life}; Path=/; HttpOnly; SameSite=Lax"
-
-    def _board(self) -> Board | None:
-        node, folder = self._life.node, self._life.folder
-        if not (node and folder):
-            return None
-        with self._lock:
-            if not self._board_of_run or self._board_of_run[0] is not node:
-                slot = folder.slot.number if folder.slot else None
-                try:
-                    self._board_of_run = node, Board(folder.file(f"written{self._suffix}"), slot)
-                except OSError as failure:  # reads must work on a full disk
-                    log.warning("clients without cookies may not read their own writes: %s", failure)
-                    return None
-            return self._board_of_run[1]
 
 
 class AsgiMiddleware(_Middleware):
@@ -141,11 +127,15 @@ class AsgiMiddleware(_Middleware):
 
         async def send_with_token(message: _Message) -> None:
             if message["type"] == "http.response.start":
-                more = [(name.encode(), value.encode()) for name, value in await await_(self._end(begun))]
-                message = {**message, "headers": [*message.get("headers", ()), *more]}
+                headers = list(message.get("headers", ()))
+                more = await await_(self._end(begun, request, lambda: _cache_control_in(headers)))
+                message = {**message, "headers": headers + [(name.encode(), value.encode()) for name, value in more]}
             await send(message)
 
-        await self._app(scope, receive, send_with_token)
+        with contextlib.closing(_Request(scope.get("method", ""))) as request:
+            if scope["type"] == "websocket":
+                request.close()
+            await self._app(scope, receive, send_with_token)
 
 
 class WsgiMiddleware(_Middleware):
@@ -156,7 +146,8 @@ class WsgiMiddleware(_Middleware):
         begun = wait(self._begin(header, environ.get("HTTP_COOKIE", "")))
 
         def start_with_token(status: str, headers: _Headers, *failure: object) -> object:
-            return start_response(status, [*headers, *wait(self._end(begun))], *failure)
+            return start_response(status, [*headers, *wait(self._end(begun, request, lambda: _cache_control_in(headers)))], *failure)
 
-        answer: Iterable[bytes] = self._app(environ, start_with_token)
+        with contextlib.closing(_Request(environ.get("REQUEST_METHOD", ""))) as request:
+            answer: Iterable[bytes] = self._app(environ, start_with_token)
         return answer

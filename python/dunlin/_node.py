@@ -19,6 +19,7 @@ from ._errors import Error, error
 from ._jobs import Queue
 from ._life import Life, Part
 from ._sharded import Sharded
+from ._siblings import metrics_of_folder
 from ._space import Space
 from ._waiting import Steps, await_, twins, wait
 
@@ -210,7 +211,7 @@ class Node(Space, Decisions):
             require_function(function)
 
             def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
-                node.every(name, each, dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: ())))
+                node.every(name, each, dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: (), first=self._life.caught_up)))
 
             self._life.set_up(setup)
             return function
@@ -245,8 +246,11 @@ class Node(Space, Decisions):
         return json.loads(wait(self._life.started()).status())
 
     def metrics(self) -> str:
-        """In the text format of Prometheus."""
-        return wait(self._life.started()).metrics()
+        """In the text format of Prometheus. In a folder with several slots, it covers all, with the label `worker`."""
+        node, folder = wait(self._life.started()), self._life.folder
+        if folder and folder.slot and folder.file("1.slot").exists():
+            return metrics_of_folder(node, folder.slot, folder.survey()[1])
+        return node.metrics()
 
 
 def _text_of(option: str, value: str | os.PathLike[str] | None) -> str:

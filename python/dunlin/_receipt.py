@@ -44,7 +44,7 @@ class Receipt:
 
     def saved(self, timeout: Duration | None = None) -> None:
         """Waits until the changes are on the disk of this node. After `timeout` seconds it raises TimedOut, and they
-        stay.
+        stay. With workers=0, it waits for the disk of a member, for at most 30 s.
         """
         if timeout is None:
             wait_for(self._made().saved(may_block_thread()))

@@ -4,6 +4,7 @@
     1.slot      locked while a process has the slot; it says who that is, and where it listens
     1.home      the folder in which its member began. A copy of that folder cannot know whether the member runs
     1.new       its member may not have got the data of the others
+    1.copy      the pages of a sibling, while they are being copied (_copies.py); then 1.db.copied marks the result
     1.spare     a reload has added it, so its port may be another program's, and it uses a free one
     1.wanted    a new worker waits for the stand-in to end (_stand_ins.py)
     1.leaving   its member may have removed itself, so it is of no use to a worker
@@ -114,7 +115,7 @@ class Slot:
         self._lock: IO[str] | None = None
         self._opened: os.stat_result | None = None  # the data file of its node
 
-    def path(self, kind: Literal["db", "slot", "home", "new", "spare", "wanted", "leaving", "stopping"]) -> Path:
+    def path(self, kind: Literal["db", "copy", "slot", "home", "new", "spare", "wanted", "leaving", "stopping"]) -> Path:
         return self._folder / f"{self.number}.{kind}"
 
     # ---- its data
@@ -181,6 +182,7 @@ class Slot:
         fcntl.flock(self._lock, fcntl.LOCK_EX)
         self.path("wanted").unlink(missing_ok=True)
         self.path("stopping").unlink(missing_ok=True)
+        self.path("copy").unlink(missing_ok=True)
         if not self.identity():
             self.path("home").unlink(missing_ok=True)
         self.note_home()

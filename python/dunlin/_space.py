@@ -8,6 +8,7 @@ from typing import Any, TypeVar, overload
 
 from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed
+from ._board import USUAL_WAIT
 from ._errors import Error, error
 from ._life import Part
 from ._object import Object, require_object, type_of
@@ -216,6 +217,17 @@ class Space:
         for one in of_shards:
             yield from self._reach_in_shard(one, seconds(timeout))
 
+    def _catch_up(self, timeout: Duration = USUAL_WAIT) -> Steps[None]:
+        """Waits until this process has all changes for which a worker of its folder has answered a request.
+
+        The middleware and jobs do that by themselves. Raises TimedOut after `timeout` seconds.
+        """
+        space, limit = (yield from self._get()), seconds(timeout)
+        if board := self._of.life.board(space.name()) if isinstance(self._of, Part) else None:
+            for slot, line, reaching in [(slot, line, space.reach(token, limit)) for slot, line, token in board.news()]:
+                yield reaching
+                board.done(slot, line)
+
     def _reach_in_shard(self, token: str, timeout: float) -> Steps[None]:
         for part in list(self._of.life.sharded.values()) if isinstance(self._of, Part) else ():
             reaching = (yield from part.get()).reach(token, timeout)
@@ -250,6 +262,7 @@ class Space:
 
     backfill, abackfill = twins(_backfill)
     reach, areach = twins(_reach)
+    catch_up, acatch_up = twins(_catch_up)
     ready, aready = twins(_ready)
 
     def _get(self) -> Steps[_native.Space]:

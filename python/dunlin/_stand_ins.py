@@ -22,6 +22,7 @@ from ._wording import in_python
 from ._workers import Folder
 
 _LOOK_EVERY = 0.2
+_QUIET_LOOK_EVERY = 5  # while all slots with data are linked, the end of a link shows any change
 _NOTE_COMPANY_EVERY = 5
 _ADVANCE_EVERY = 0.02
 _OPEN_AFTER = 0.3  # a server replaces a worker, or ends all of them
@@ -147,6 +148,7 @@ class StandIns:
         self._open_at: dict[int, float] = {}  # by the number of an idle slot
         self._met: set[Holder] = set()
         self._next_look = self._next_note = 0.0
+        self._plan = object()  # stands for the timer that counts
         self._is_closed = False
         self._lock = threading.RLock()
 
@@ -169,13 +171,25 @@ class StandIns:
                     self._open(slot, held)
 
     def follow(self, dispatcher: Dispatcher) -> None:
-        try:
-            with self._lock, contextlib.suppress(OSError, Error):  # the next look tries again
-                self.advance()
-                if steady_time() >= self._next_look:
-                    self._look(_OPEN_AFTER)
-        finally:
-            dispatcher.call_later(_ADVANCE_EVERY if self._all else _LOOK_EVERY, lambda: self.follow(dispatcher))
+        def step(plan: object) -> None:
+            if plan is not self._plan:
+                return
+            try:
+                with self._lock, contextlib.suppress(OSError, Error):  # the next look tries again
+                    self.advance()
+                    if steady_time() >= self._next_look:
+                        self._look(_OPEN_AFTER)
+            finally:
+                dispatcher.call_later(_ADVANCE_EVERY if self._all else max(self._next_look - steady_time(), _ADVANCE_EVERY), lambda: step(plan))
+
+        def look_soon() -> None:
+            self._next_look = min(self._next_look, steady_time() + _LOOK_EVERY)
+            self._plan = object()
+            step(self._plan)
+
+        dispatcher.on_links = look_soon
+        self._links = _native.watch_links(self._node, dispatcher.mailbox)
+        look_soon()
 
     def advance(self) -> None:
         with self._lock:
@@ -256,6 +270,10 @@ class StandIns:
             if (not delay or now >= self._open_at[slot.number]) and self._folder.take_idle(slot):
                 del self._open_at[slot.number]
                 self._open(slot, held)
+        for slot in free:
+            slot.path("copy").unlink(missing_ok=True)  # its worker was killed
+        if not (idle or self._all) and {slot.node() for slot in held} <= {self._node.id(), *_native.linked(self._node)}:
+            self._next_look = now + _QUIET_LOOK_EVERY
         if now >= self._next_note:
             self._next_note = now + _NOTE_COMPANY_EVERY
             with contextlib.suppress(OSError):  # the disk may be full

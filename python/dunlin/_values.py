@@ -594,7 +594,7 @@ class Watched(Codec):
 
     def shortest_from_native(self) -> Callable[[Any], Any] | None:
         """Does what `from_native` does for a native. None if that is nothing."""
-        if hasattr(self._of, "refs"):
+        if isinstance(self._of, Reference):
             return functools.lru_cache(256)(self.from_native)
         if type(self._of).from_native is not Codec.from_native:
             return self.from_native

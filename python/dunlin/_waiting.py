@@ -67,9 +67,9 @@ def steady_time() -> float:
     return time.clock_gettime(time.CLOCK_MONOTONIC)
 
 
-def take_letters(mailbox: _native.Mailbox, timeout: float) -> list[Any]:
+def take_letters(mailbox: _native.Mailbox, timeout: float, longest: float = 1) -> list[Any]:
     """Waits for letters, but may return early. Under gevent, other greenlets run meanwhile."""
-    timeout = min(max(timeout, 0), 1)  # Python runs the handler of a signal that another thread got only after this
+    timeout = min(max(timeout, 0), longest)  # Python runs the handler of a signal that another thread got only after this
     if hasattr(select, "poll"):
         poll = select.poll()
         poll.register(mailbox, select.POLLIN)

@@ -2,6 +2,7 @@
 
     folder        locked while a worker starts, so that the next one finds its address; it has the disk's name
     cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
+    *.socket      by these the workers reach each other, also from another container (net/link/folder_sockets.hpp)
     written       the last change for which each worker has answered a request (_board.py)
     last          locked by the worker that stops last, while it lets the members of a disposable folder leave
     alone         the workers have a port that other machines could use, but know only each other
@@ -9,6 +10,7 @@
 
 import itertools
 import json
+import math
 import os
 import re
 import secrets
@@ -27,6 +29,7 @@ from ._slots import (
     text_made_once,
     try_lock,
 )
+from ._waiting import steady_time
 
 _SAME_START = 2  # seconds between the starts of workers that a server has started together
 # A new slot must fetch all data, so a worker first waits for one that is about to be free.
@@ -34,6 +37,7 @@ _WAIT_FOR_OLD_WORKERS = 0.5
 _WAIT_FOR_OLD_PORTS = 10  # a firewall may keep other machines from the port of a new slot
 _WAIT_FOR_STAND_IN = 10
 _WAIT_FOR_SLOT = 30
+_WAIT_FOR_COPIES = 600  # workers that start together make theirs in turn
 _OF_A_SLOT = re.compile(r"\d+\.db|.*\.removed-\d+")
 
 
@@ -64,6 +68,8 @@ class Folder:
         self._last: IO[str] | None = None
         self._wanted: int | None = None
         self._has_warned_of_copy = False
+        self._copy_seen = -math.inf
+        self._passed_over: set[int] = set()  # free slots that did not suit
 
     def file(self, name: str) -> Path:
         return self._path / name
@@ -84,10 +90,14 @@ class Folder:
                 if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
                     log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
                     (self._path / "cluster.key").unlink(missing_ok=True)
+                self._passed_over = {one.number for one in free}
                 self._choose_port(slot, _workers_in(held))
                 self._take(slot, is_first=not held)
                 return self.options(slot, held)
         self.leave()
+        if any(self._path.glob("*.copy")) and waited < _WAIT_FOR_COPIES:
+            self._copy_seen = steady_time()
+        waited = min(waited, steady_time() - self._copy_seen)
         if waited > _WAIT_FOR_SLOT and self._workers == 0:
             raise error(
                 "timed_out",
@@ -119,6 +129,20 @@ class Folder:
         used = itertools.takewhile(lambda s: s.path("slot").exists() or s.has_data(), slots)
         found = {slot: slot.holder() for slot in used}
         return [s for s, holder in found.items() if not holder], {s: holder for s, holder in found.items() if holder}
+
+    def lenders(self) -> list[tuple[Slot, Holder]]:
+        """Those whose files can be copied. A process would drop the lock of its own node by closing its file."""
+        return [
+            (slot, holder)
+            for slot, holder in reversed(self.survey()[1].items())
+            if holder.address
+            and (holder.process, holder.start) != (os.getpid(), process_start())
+            and not any(slot.path(mark).exists() for mark in ("new", "leaving", "stopping"))
+        ]
+
+    def has_freed_slot(self) -> bool:
+        """True if one has become free since `enter`."""
+        return any(slot.has_data() and slot.number not in self._passed_over for slot in self.survey()[0])
 
     def require_member(self) -> None:
         """Otherwise a leave would make a new member, and report that it has left."""
@@ -160,7 +184,7 @@ class Folder:
 
     def options(self, slot: Slot | None, held: dict[Slot, Holder]) -> dict[str, str]:
         texts = self._texts
-        own = {"disk": self._disk, "zone": self._disk, **texts}
+        own = {"disk": self._disk, "zone": self._disk, "folder": str(self._path), **texts}
         server_has_no_key = slot is None and not (self._path / "cluster.key").exists()
         if self._is_private() and not server_has_no_key:
             own["key_file"] = str(self._path / "cluster.key")

@@ -95,6 +95,17 @@ void engine::call_here(std::function<void()> const& begin, std::function<bool()>
     without_unwinding([state] { PyEval_RestoreThread(state); });
 }
 
+/// The mark is a bytearray, which is empty once its request is answered.
+void engine::mark_request() {
+    PyObject* found = nullptr;
+    if (PyContextVar_Get(request_mark, nullptr, &found) < 0) throw nb::python_error();
+    auto const mark = nb::steal(found);
+    if (found && PyByteArray_Check(found) && PyByteArray_Size(found))
+        *PyByteArray_AsString(found) = 1;
+    else
+        ++unmarked_changes;
+}
+
 // ---- the lock
 
 void engine::lock() {

@@ -55,6 +55,12 @@ public:
     void call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk);
     /// A Python function that tells whether this thread may block.
     static inline constinit PyObject* may_block = nullptr;
+    /// Notes that the running request may change something (python/dunlin/_middleware.py). It needs the GIL.
+    static void mark_change() {
+        if (request_mark) mark_request();
+    }
+    static inline constinit PyObject* request_mark = nullptr; // a ContextVar
+    static inline constinit std::uint64_t unmarked_changes = 0;
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
     void halt_python() { halts_python_ = true; }
     /// No handler runs after this, because the libraries of the process end next.
@@ -78,7 +84,10 @@ public:
     /// An access that changes fields. Their turn ends at once, but at most once in a millisecond.
     class change : access {
     public:
-        explicit change(engine& e) : access(e) { locked_loop::is_changing = true; }
+        explicit change(engine& e) : access(e) {
+            mark_change();
+            locked_loop::is_changing = true;
+        }
         ~change() { locked_loop::is_changing = false; }
         change(change const&) = delete;
         change& operator=(change const&) = delete;
@@ -116,6 +125,7 @@ private:
     void lock();
     void wait_for_atomic();
     void check_task();
+    static void mark_request();
     bool is_open(std::uint64_t id) const;
     void end_atomic();
 };

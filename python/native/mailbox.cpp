@@ -71,6 +71,7 @@ void operation::begin(run_by who, std::function<void()> const& start) const {
     if (who != run_by::engine)
         return e.call_here(
             start, [this] { return state_.get()->has_ended; }, who == run_by::caller_with_disk);
+    engine::mark_change(); // some of these calls do
     engine::access const locked(e);
     locked.require_no_atomic();
     start();

@@ -29,7 +29,7 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
     std::map<std::string, options& (options::*)(std::string)> const of_text{
         {"data", &options::data}, {"listen", &options::listen},     {"announce", &options::announce},
         {"name", &options::name}, {"key_file", &options::key_file}, {"zone", &options::zone},
-        {"disk", &options::disk}};
+        {"disk", &options::disk}, {"folder", &options::folder}};
     std::map<std::string, options& (options::*)(std::size_t)> const of_count{{"memory", &options::memory},
                                                                              {"node_memory", &options::node_memory},
                                                                              {"log_budget", &options::log_budget},
@@ -50,6 +50,8 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
             o.push_delay(in_ms(number));
         else if (name == "trust_clean_stop")
             o.trust_clean_stop(number != 0);
+        else if (name == "save_at_members")
+            o.save_at_members(number != 0);
         else if (name == "disposable")
             o.disposable(number != 0);
         else if (name == "release_after_crash")
@@ -241,10 +243,11 @@ for_python job_for_python(queued_job job) {
 }
 
 void work_on(any_queue const& q, mailbox const& box, std::uint64_t handler, std::size_t concurrency,
-             std::size_t attempts, std::pair<double, double> pauses, double time_limit) {
+             std::size_t attempts, std::pair<double, double> pauses, double time_limit, bool spread) {
     auto const o = job_options()
                        .concurrency(concurrency)
                        .attempts(attempts)
+                       .spread(spread)
                        .pauses(in_ms(pauses.first), in_ms(pauses.second))
                        .time_limit(from_seconds(time_limit));
     auto const run = [&e = q.its_engine(), box, handler](queued_job job) {

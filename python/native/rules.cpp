@@ -72,6 +72,7 @@ template <class T> void bind_reads(nb::module_& m) {
 template <class T> operation writing(held<T> const& of, dynamic_type type, life_id life, service::write_request r) {
     r.declared = &static_cast<struct_ops const&>(type);
     r.condition.life = life;
+    engine::mark_change();
     auto const make = [&](query_scope const& in) { return service::write(in, std::move(r)); };
     return spawning(of, make, [of, type](service::write_result done) -> for_python {
         return [object = done.object.is_empty() ? later() : as_object(of, type)(std::move(done.object)),

@@ -136,9 +136,11 @@ void bind_objects(nb::module_& m) {
         .def("open",
              [](any_space const& s, dynamic_type type, std::string const& key) {
                  return operation(
-                     s, [&](auto& all, auto done) { all.open(type, key, std::move(done)); }, holding(s));
+                     s, [&](auto& all, auto done) { all.open(type, key, std::move(done)); }, holding(s),
+                     run_by::caller);
              })
         .def("seal", [](any_space const& s) { return outside_atomic(s, std::mem_fn(&dynamic_objects::seal_all)); })
+        .def("push", [](any_space const& s) { s.read([](auto& all) { all.space().body()->push(); }); })
         .def("reach",
              [](any_space const& s, std::string const& token, double timeout) {
                  auto const deadline = from_seconds(timeout);
@@ -161,6 +163,8 @@ void bind_objects(nb::module_& m) {
         .def("undo", &python_atomic::undo)
         .def("interrupt", &python_atomic::interrupt);
     m.def("ask_before_blocking", [](nb::callable may_block) { engine::may_block = may_block.release().ptr(); });
+    m.def("mark_changes_in", [](nb::object variable) { engine::request_mark = variable.release().ptr(); });
+    m.def("unmarked_changes", [] { return engine::unmarked_changes; });
     m.def("undo_atomic", [] { engine::current().undo_atomic(0); });
     bind_class<held<receipt>>(m, "Receipt")
         .def("is_made", [](held<receipt> const& r) { return bool(r.get()); })
@@ -357,7 +361,8 @@ void bind_queries(nb::module_& m) {
                  });
              })
         .def("count", [](any_query const& q, std::string const& prefix) {
-            return operation(q, [&](auto& all, auto done) { all.keys().prefix(prefix).count(std::move(done)); });
+            return operation(
+                q, [&](auto& all, auto done) { all.keys().prefix(prefix).count(std::move(done)); }, run_by::caller);
         });
     bind_class<held<iterated_query>>(m, "Iteration").def("next", next_objects);
     bind_class<held<followed_query>>(m, "QueryWatch").def("next", [](held<followed_query> const& w) {

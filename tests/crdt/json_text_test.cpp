@@ -14,6 +14,15 @@ namespace json_text_test {
 using dunlin::json_text;
 using dunlin::number_text;
 
+TEST(json_text, each_byte_at_each_place_is_escaped_as_by_boost) {
+    for (int byte = 0; byte < 256; ++byte)
+        for (std::size_t at = 0; at < 30; ++at) {
+            boost::json::value text("a long \"text\" with a \\ inside of it");
+            text.as_string()[at] = char(byte);
+            ASSERT_EQ(json_text(text), boost::json::serialize(text));
+        }
+}
+
 TEST(json_text, numbers_look_the_way_people_write_them) {
     for (auto [number, text] : {std::pair(0.25, "0.25"),
                                 {0.0, "0"},

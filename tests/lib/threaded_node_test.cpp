@@ -28,6 +28,38 @@ template <class F> void on_four_threads(F f) {
     for (auto& one : all) one.join();
 }
 
+struct journal {
+    dunlin::list<int> latest;
+};
+DUNLIN_OBJECT(journal, latest)
+
+TEST(threaded_node, a_list_of_mostly_markers_keeps_its_values_and_cursors_in_files_and_snapshots) {
+    dunlin::test::temporary_folder const folder;
+    int next = 0;
+    for (int run = 0; run < 3; ++run) {
+        threaded_node const db(dunlin::options().data(folder.file()));
+        auto const check = [&](dunlin::ref<journal> const& seen, int end) {
+            on_four_threads([&](unsigned) {
+                std::array const wanted{end - 1, end - 2, end - 3};
+                EXPECT_TRUE(std::ranges::equal(seen->latest, wanted));
+                EXPECT_EQ(seen->latest.position(seen->latest.cursor(1)), 1U);
+                auto const copy = seen.snapshot();
+                EXPECT_TRUE(std::ranges::equal(copy.latest, wanted));
+            });
+        };
+        auto const loaded = db.find<journal>("a");
+        for (int k = 0; k < 400; ++k) {
+            db.change<journal>("a", [&](journal& j) {
+                j.latest.insert(0, next++);
+                if (j.latest.size() > 3) j.latest.erase(3);
+            });
+            db.run([](auto& n) { n.seal(); });
+        }
+        if (run) check(loaded, next - 400);
+        check(db.find<journal>("a"), next);
+    }
+}
+
 TEST(threaded_node, takes_the_calls_of_many_threads_and_saves_at_its_end) {
     dunlin::test::temporary_folder const folder;
     dunlin::ref<satchel> last;

@@ -24,7 +24,7 @@ from dunlin import Indexed, Ref, Unique
 FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
-FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule"]
+FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -75,7 +75,7 @@ class Shop:
             user: Ref[User] = dunlin.field(cascade=True)
 
         class Cart(dunlin.Object):
-            things: dunlin.Set[str]
+            things: Indexed[dunlin.Set[str]]
             days: int | None = 30
             active: bool = True
             title: str = "none"
@@ -89,7 +89,7 @@ class Shop:
         self.tenant, self.gifts = node.space("tenant"), node.queue("gifts")
         self.tenant.declare(Cart)
 
-        @self.gifts.work()
+        @self.gifts.work(spread=True)
         def give(job):
             node.get(Cart, job.payload).things.add("gift")
 
@@ -122,6 +122,8 @@ class History:
         assert (shop.read(shop.Cart), shop.read(shop.Wish)) == (self.carts, self.wishes)
         eventually(lambda: node.all(shop.Order).count() <= len(self.orders))
         assert {key: one["user"] for key, one in shop.read(shop.Order).items()} == self.orders
+        for thing in "0", "59":
+            assert node.all(shop.Cart).where(things=thing).count() == sum(thing in one["things"] for one in self.carts.values())
         active = node.all(shop.User).where(active=True).page()
         assert set(map(dunlin.key, active)) == {key for key, user in self.users.items() if user["active"]}
         for key, user in self.users.items():
@@ -231,6 +233,17 @@ class History:
             for name, value in values.items():
                 setattr(cart, name, value)
         self.carts[key], self.wishes[key] = {"things": {"tea"}, **DEFAULTS, **values}, {"things": set()}
+
+    def fill_cart(self):
+        """The index of a large set follows single elements, and a snapshot does not."""
+        key = self.dice.choice(sorted(self.carts))
+        cart = self.node.get(self.shop.Cart, key)
+        for thing in map(str, range(60)):
+            cart.things.add(thing)
+            before = dunlin.snapshot(cart)
+        cart.things.discard("0")
+        assert "0" in before.things
+        self.carts[key]["things"] |= set(map(str, range(1, 60)))
 
     def claim(self):
         seat, holder = str(self.dice.randrange(2)), next(self.names)
@@ -412,6 +425,7 @@ def play(seed, steps):
         "method jsonl, recreate csv, recreate verify",
         "method worker, create jsonl, recreate shard",
         "stock leave, job backup, tenant csv, erase_by_tool purge",
+        "fill_cart worker, job worker, fill_cart kill, erase purge",
         "swap shard, recreate restart, erase kill",
         "claim worker, stock replace, job shard, tenant worker, erase replace",
         "create worker, create shard, erase verify, erase purge",  # shards move during the purge

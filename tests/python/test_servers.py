@@ -9,6 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import dunlin
 import pytest
 from conftest import PROGRAMS, TOP, ask, eventually, free_port, listens
 from dunlin._slots import Holder
@@ -98,3 +99,42 @@ def test_django_under_gunicorn(server):
     survive_a_kill_and_a_reload(
         process, lambda: ask("POST", f"{cart}?sku=nail"), lambda: ask("GET", cart)["items"]["nail"]
     )
+
+
+SLOW_SITE = """
+import os, time, dunlin
+node = dunlin.Node(data="state")
+class Parcel(dunlin.Object):
+    content: bytes
+def answer(environ, start_response):
+    time.sleep(int(environ["QUERY_STRING"]))
+    assert len(node.get(Parcel, "7").content) == 100_000
+    start_response("200 OK", [])
+    return [b"%d" % os.getpid()]
+application = dunlin.WsgiMiddleware(answer, node)
+"""
+MEGABYTES = int(os.environ.get("DUNLIN_RELOAD_MB", "10"))
+
+
+def test_a_reload_during_slow_requests_fails_none_and_kills_no_worker(server):
+    class Parcel(dunlin.Object):
+        content: bytes
+
+    with dunlin.Node(data="state") as node:
+        for k in range(MEGABYTES * 10):
+            node.ready()
+            node.create(Parcel, str(k), content=os.urandom(100_000))
+    Path("slow.py").write_text(SLOW_SITE)
+    Path("hooks.py").write_text("def post_worker_init(_):\n    __import__('slow').node.start()\n")
+    process, url = server("gunicorn", "slow:application", "--workers", "4", "--config", "hooks.py", "--error-logfile", "log")
+    eventually(lambda: len(workers()) == 4 and not any(Path("state").glob("*.new")), 120)
+    old, answered = set(workers()), set()
+    with ThreadPoolExecutor(8) as pool:
+        slow = [pool.submit(ask, "GET", f"{url}/?8") for _ in range(3)]
+        ask("GET", f"{url}/?1")
+        process.send_signal(signal.SIGHUP)
+        eventually(lambda: answered.update(pool.map(ask, ["GET"] * 4, [f"{url}/?1"] * 4)) or len(answered - old) == 4, 120)
+        assert {one.result() for one in slow} <= old
+    eventually(lambda: not any(Path(f"/proc/{one}").exists() for one in old))
+    log = Path("log").read_text()
+    assert (log.count("Booting worker"), "TIMEOUT" in log, "SIGKILL" in log) == (8, False, False), log

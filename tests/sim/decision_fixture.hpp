@@ -6,6 +6,7 @@
 #include <dunlin/lib/decide/decisions_body.hpp>
 #include <dunlin/lib/decide/node_decisions.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/net/system/rare_path.hpp>
 
 namespace decided {
 
@@ -80,6 +81,11 @@ inline void make_lone(std::size_t, dunlin::options& o) { o.listen(""); }
 
 inline bool has_alarm(cluster& c, std::size_t i, std::string const& part) {
     return std::ranges::any_of(c.alarms(i), [&](auto const& text) { return text.find(part) != std::string::npos; });
+}
+
+inline void expect_paths_reached(std::string_view prefix) {
+    for (auto const* m = dunlin::path_mark::first; m; m = m->next)
+        EXPECT_TRUE(m->count || !std::string_view(m->name).starts_with(prefix)) << m->name;
 }
 
 #define EXPECT_SAYS(ec, part) EXPECT_NE((ec).message().find(part), std::string::npos) << (ec).message()

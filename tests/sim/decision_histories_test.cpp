@@ -108,6 +108,7 @@ class decision_history {
         auto const [failed] = co_await n.seal().copies(c_.size(), 5s, as_values);
         if (!failed) seen_.confirmed_jobs.insert(id);
     }
+    std::size_t spreading_ = 0; // so many nodes share the queue, and each other one wants all of it
     awaitable<void> run_job(std::size_t i, std::string id) {
         auto const [other, is_first] = seen_.running_at.try_emplace(id, i);
         EXPECT_TRUE(is_first || was_paused_[i] || was_paused_[other->second]) << "a job runs twice at once";
@@ -243,7 +244,9 @@ class decision_history {
 
 public:
     decision_history(std::uint64_t of_seed, history_counts& counts)
-        : chance_(of_seed, "decisions"), counts_(counts), theme_(history_theme(of_seed % 3)), c_(0, of_seed) {}
+        : chance_(of_seed, "decisions"), counts_(counts), theme_(history_theme(of_seed % 3)), c_(0, of_seed) {
+        spreading_ = std::array{0U, 2U, 99U, 99U}.at(of_seed % 4);
+    }
 
     void run() {
         auto const nodes = chance_.happens(0.6) ? 3 : 2 + chance_.below(4);
@@ -263,7 +266,7 @@ public:
         was_paused_.resize(nodes);
         c_.before_start([this](std::size_t i, dunlin::node& n) {
             n.queue("mails").work([this, i](dunlin::queued_job job) { return run_job(i, std::move(job.payload)); },
-                                  dunlin::job_options().attempts(0).pauses(100ms, 2s));
+                                  dunlin::job_options().attempts(0).pauses(100ms, 2s).spread(i < spreading_));
         });
         for (std::size_t i = 0; i < nodes; ++i) {
             start(i);

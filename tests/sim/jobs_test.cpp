@@ -91,6 +91,42 @@ TEST(jobs, run_once_without_faults_and_leave_nothing) {
     EXPECT_SETTLES(c);
 }
 
+TEST(spread_jobs, use_all_nodes_and_run_once_while_nodes_stop_and_come) {
+    mailers c(3, seed(91), dunlin::job_options().spread(true).concurrency(2));
+    c.takes = 50ms;
+    std::multiset<std::string> pushed;
+    auto const push = [&] {
+        for (int k = 0; k < 600; ++k) c.mails(0).push(*pushed.insert(std::to_string(pushed.size())));
+    };
+    push();
+    c.advance(20s);
+    for (std::size_t i = 0; i < 3; ++i) EXPECT_NEAR(double(std::ranges::count(c.runs, i, &run_of_job::node)), 200, 70);
+    EXPECT_EQ(c.most_running, 6);
+    push();
+    c.advance(1s);
+    c.stop(2);
+    c.advance(1s);
+    c.restart(2);
+    c.advance(30s);
+    EXPECT_EQ(c.payloads(), pushed);
+    EXPECT_GT(std::ranges::count(c.runs.end() - 300, c.runs.end(), 2U, &run_of_job::node), 0);
+    expect_paths_reached("jobs:");
+}
+
+TEST(spread_jobs, outlast_a_crash_and_can_be_cancelled_anywhere) {
+    mailers c(3, seed(92), dunlin::job_options().spread(true));
+    std::multiset<std::string> kept;
+    for (int k = 0; k < 40; ++k) {
+        auto const id = std::to_string(k);
+        c.remind(0, id, 5s, id);
+        c.advance(50ms);
+        EXPECT_TRUE(k % 2 ? c.cancel(1, id) : kept.insert(id) != kept.end());
+    }
+    c.crash(2);
+    c.advance(30s);
+    EXPECT_EQ(c.payloads(), kept);
+}
+
 TEST(jobs, go_on_when_their_worker_leaves) {
     mailers c(3, seed(90), dunlin::job_options().concurrency(1));
     c.takes = 100ms;

@@ -7,7 +7,6 @@
 #include <dunlin/lib/decide/names.hpp>
 #include <dunlin/lib/rules/names.hpp>
 #include <dunlin/lib/space/features/cleanups.hpp>
-#include <dunlin/net/system/rare_path.hpp>
 #include <random>
 
 namespace ruled {
@@ -61,8 +60,8 @@ struct blog : cluster {
     std::shared_ptr<boost::asio::cancellation_signal> last_call;
     std::map<std::size_t, std::pair<dunlin::sharded, dunlin::shard_function<void, text, text>>> shards;
 
-    explicit blog(std::uint64_t of_seed, bool sharded = false, adjuster const& adjust = {})
-        : cluster(3, of_seed, adjust, false), is_sharded(sharded) {
+    explicit blog(std::uint64_t of_seed, bool sharded = false, adjuster const& adjust = {}, std::size_t nodes = 3)
+        : cluster(nodes, of_seed, adjust, false), is_sharded(sharded) {
         before_start([this](std::size_t i, dunlin::node& n) {
             n.declare<comment>();
             if (!is_sharded) return n.declare<article>();
@@ -237,10 +236,39 @@ TEST(rules, a_call_that_is_struck_at_any_step_neither_keeps_nor_doubles_its_name
                 EXPECT_GT(steps, 3);
             }
     for (auto const how : {strike::pause, strike::cut}) EXPECT_TRUE(strike_at(at_its_write, "create", how, false));
-    for (auto const* m = dunlin::path_mark::first; m; m = m->next) {
-        text const name = m->name;
-        EXPECT_TRUE(m->count || !(name.starts_with("names:") || name.starts_with("cleanup:"))) << name;
-    }
+    expect_paths_reached("names:");
+    expect_paths_reached("cleanup:");
+}
+
+TEST(rules, a_lone_node_does_not_wait_for_the_confirmation_of_a_name) {
+    blog c(seed(20), false, {}, 1);
+    EXPECT_EQ(c.make(0, "create", "first", "first"), works);
+    c.advance(1s);
+    auto const before = c.disk(0).counts.syncs;
+    for (int k = 0; k < 50; ++k) EXPECT_EQ(c.make(0, "create", std::to_string(k), std::to_string(k)), works);
+    EXPECT_LE(c.disk(0).counts.syncs - before, 105U); // a caller that commits by itself needs half as many
+    expect_paths_reached("alone:");
+}
+
+TEST(rules, a_power_cut_at_a_lone_node_neither_keeps_nor_doubles_a_name) {
+    for (bool const erases : {false, true})
+        for (int steps = 0, ended = 0; ended < 3 && !HasFailure(); ++steps) {
+            SCOPED_TRACE(steps);
+            blog c(seed(21) + unsigned(steps), false, {}, 1);
+            auto const first = c.begin(0, "create", "x", "wanted");
+            c.advance(steps * 300us);
+            bool const was_made = *first == works;
+            ended += first->has_value();
+            c.crash(0);
+            c.restart(0);
+            bool const exists = c.slugs(0).contains("x");
+            EXPECT_TRUE(exists || !was_made);
+            auto const began = c.time().now();
+            EXPECT_EQ(exists && erases ? c.make(0, "erase", "x") : works, works);
+            EXPECT_EQ(c.make(0, "create", "y", "wanted"), exists && !erases ? error_code(node_errc::taken) : works);
+            EXPECT_TRUE(!was_made || c.time().now() < began + 3s);
+            EXPECT_EQ(c.slugs(0).size(), 1U);
+        }
 }
 
 TEST(rules, a_cascade_ends_although_its_node_is_stopped_or_destroyed_at_any_step) {

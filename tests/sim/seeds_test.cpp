@@ -42,10 +42,11 @@ TEST(heavy_seeds, reach_every_rare_path) {
     auto missed = [] {
         std::string names;
         for (auto m = path_mark::first; m; m = m->next)
-            // index_histories_test.cpp, open_now_test.cpp and rules_test.cpp reach these
+            // index_histories_test.cpp, jobs_test.cpp, open_now_test.cpp and rules_test.cpp reach these
             if (std::string const name = m->name; !m->count && !name.starts_with("index:") &&
                                                   !name.starts_with("open_now:") && !name.starts_with("names:") &&
-                                                  !name.starts_with("cleanup:"))
+                                                  !name.starts_with("cleanup:") && !name.starts_with("alone:") &&
+                                                  !name.starts_with("jobs:"))
                 names += name + "\n";
         return names;
     };

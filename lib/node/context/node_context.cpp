@@ -15,6 +15,7 @@ node_context::node_context(any_io_executor on, options o, std::optional<surround
     : executor(std::move(on)), settings(std::move(o)), outside(std::move(simulated)),
       machine(outside ? nullptr : std::make_shared<real_seams>()),
       seams(outside ? outside->seams : dunlin::seams{machine->clock, machine->chance, machine->transport}) {
+    if (machine) machine->transport.folder = settings.folder();
     if (!outside) alarms.write_line = write_to_standard_error;
     for (auto const& name : {settings.name(), settings.data(), settings.listen()})
         if (!name.empty()) alarms.own_place = name;

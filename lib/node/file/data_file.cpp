@@ -9,7 +9,7 @@
 namespace dunlin {
 
 namespace {
-constexpr char order_note[] = "repair", peers_note[] = "peers";
+constexpr char order_note[] = "repair", peers_note[] = "peers", copy_note[] = "copied";
 
 /// A note may have any content after a power loss.
 std::vector<std::string> addresses_in(std::string const& note) {
@@ -200,6 +200,7 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (order_) take_order(found->run);
     enter(stage::open);
     began_empty_ = !found->run;
+    is_copy_ = !is_simulated() && !note(copy_note).empty();
     used_seeds_ = addresses_in(found->used_seeds);
     auto const own = hex_of(id());
     if (node_id n; found->leaving.starts_with(own) && read_hex(found->leaving.substr(own.size()), n)) heir_ = n;
@@ -211,6 +212,12 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     write_number(meta_run, run);
     trust_.opened(*found, id(), is_simulated() ? std::string() : path_);
     co_return found;
+}
+
+awaitable<void> data_file::adopt_copy() {
+    auto failed = co_await written(std::chrono::seconds(30));
+    if (!failed && !erase_note(file_options(), copy_note)) failed = store_errc::unwritable;
+    if (failed) throw boost::system::system_error(about(failed));
 }
 
 /// The shards and rights of a restored file belong to the identity that the restore has made. A node without links says

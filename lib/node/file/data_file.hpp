@@ -45,6 +45,14 @@ public:
     /// True if this join address has led to a member, in any run since it was set.
     bool has_used_seed(std::string const& seed) const { return std::ranges::count(used_seeds_, seed) > 0; }
     bool began_empty() const { return began_empty_; }
+    /// True if the file is a copy of that of a sibling, and this is its first run (lib/tool/file_loan.hpp).
+    bool is_copy() const { return is_copy_; }
+    /// Call it when all marks of a copy are queued. Throws if they cannot be saved.
+    awaitable<void> adopt_copy();
+    /// A sibling is copying this snapshot.
+    std::weak_ptr<store_snapshot const> lent;
+    /// Until then, there may be a copy whose node is no member yet.
+    std::chrono::nanoseconds copied_until = std::chrono::nanoseconds::min();
     /// True if the node expects no peer that fills its file.
     bool is_alone() const;
     /// False while the disk is full or hangs, or the file has failed. True without a file.
@@ -100,6 +108,7 @@ private:
     std::optional<node_id> heir_;
     std::vector<std::string> former_peers_, used_seeds_;
     bool began_empty_ = true; // no earlier run has used the file
+    bool is_copy_ = false;
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};
     std::function<void()> after_reopening_, give_up_writing_; // they end the waits of mend() and written()

@@ -118,6 +118,8 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     setup.is_shard = is_shard(name);
     setup.has_own_members = name != "main" && name != "dunlin";
     setup.expects_cluster = node_.settings.expect() != 0;
+    setup.has_folder = !node_.settings.folder().empty();
+    setup.saves_at_members = node_.settings.save_at_members() && !node_.has_file();
     setup.presence_timeout = node_.settings.presence_timeout();
     setup.release_after_crash = node_.settings.release_after_crash();
     setup.push_delay = node_.settings.push_delay();
@@ -313,7 +315,24 @@ void space_set::begin() {
     has_begun_ = true;
 }
 
+/// The copy keeps only the spaces that this node would have taken anyway. These are old, so they must catch up.
+awaitable<void> space_set::adopt_copy(file_content& found) {
+    auto& store = *file_.store();
+    for (auto const& [number, name] : std::map(found.names)) {
+        if (name.starts_with("dunlin")) continue;
+        if (open_.contains(name) && !is_shard(name)) {
+            store.write(meta_write{meta_never_synced + number, std::string(1, '\1')});
+            found.never_synced.push_back(number);
+        } else {
+            store.rename_space(number, dropped_space_name(number, name));
+            found.dropped.insert(found.names.extract(number));
+        }
+    }
+    return file_.adopt_copy();
+}
+
 awaitable<void> space_set::start(file_content& found) {
+    if (file_.is_copy()) co_await adopt_copy(found);
     if (auto const& order = file_.order())
         for (auto const& name : order->spaces) make_space(name, usual_executor(name));
     for (auto const& [number, name] : found.names)

@@ -149,6 +149,7 @@ private:
     body make_space(std::string const& name, any_io_executor executor);
     body stopped_space(std::string const& name, any_io_executor executor, error_code why);
     body open_while_running(std::string const& name, any_io_executor executor);
+    awaitable<void> adopt_copy(file_content& found);
     void start_space(body const& s, stored_space stored, bool needs_filling, std::function<void()> done);
     writer_id writer_for(std::string const& name);
     bool is_alone_in(std::string const& name) const { return file_.is_alone() && !links->has_other_holders(name); }

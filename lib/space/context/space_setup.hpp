@@ -29,10 +29,11 @@ struct space_setup {
     std::chrono::milliseconds push_delay{5};
     std::chrono::milliseconds presence_timeout{90'000};
     bool release_after_crash = false;
-    bool trusts_clean_stop = false;    // the option is set, and the run before has stopped cleanly
-    bool expects_cluster = false;      // options::expect is set
-    bool is_shard = false;             // it moves between nodes
-    std::size_t copies_max = SIZE_MAX; // no wait for more copies can end
+    bool trusts_clean_stop = false;                    // the option is set, and the run before has stopped cleanly
+    bool expects_cluster = false;                      // options::expect is set
+    bool has_folder = false, saves_at_members = false; // see options
+    bool is_shard = false;                             // it moves between nodes
+    std::size_t copies_max = SIZE_MAX;                 // no wait for more copies can end
     /// False for the spaces that every node holds. The others may sleep, and their holders come and go.
     bool has_own_members = false;
     /// Tells the node whether this space needs the failure detector.

@@ -63,6 +63,10 @@ public:
     void note_holder(object const& o, std::size_t offset, bytes_view value);
 
     // ---- for operators (indexes_stored.cpp)
+    /// Puts the index into the file, although no query has asked for it.
+    void prepare(object_type& type, index_shape const& shape);
+    /// Called when a query first uses an index that was not prepared, and when one is dropped.
+    std::function<void(std::string const& type, std::string const& definition, bool is_used)> on_use;
     /// Drops the indexes with this title (index_shape.hpp), and returns their number. A query makes one again.
     std::size_t drop(std::string const& type, std::string const& title);
     /// Begins to compare the indexes in the file with the rows. Damaged ones are built again.

@@ -65,7 +65,8 @@ void indexes::read(field_index& x, index_range const& range, std::optional<index
                 });
             }));
     x.waiting.push_back(std::move(q));
-    x.wanted = true;
+    if (!std::exchange(x.wanted, true) && on_use && !x.builder.definition().empty())
+        on_use(x.of.type.name, x.builder.definition(), true);
     if (auto why = context_.ended()) return refuse(x, why, true);
     x.is_stalled = false;
     x.of.loads.resume();

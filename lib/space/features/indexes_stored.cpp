@@ -28,6 +28,15 @@ void indexes::store(field_index& x) {
     load_pending(x.of);
 }
 
+/// Half of the indexes that a type may have are left to the queries.
+void indexes::prepare(object_type& type, index_shape const& shape) {
+    auto& x = of(type, shape);
+    auto const count = std::ranges::count_if(x.of.all, [](auto const& one) { return exists(*one); });
+    if (!exists(x) && std::size_t(count) >= stored_max / 2) return;
+    x.wanted = true;
+    if (may_use_file(x)) store(x);
+}
+
 void indexes::look_at_file() {
     for (auto& t : all_)
         for (auto& x : t->all)
@@ -75,6 +84,8 @@ std::size_t indexes::drop(std::string const& type, std::string const& title) {
             if (space_.types.codec.type_name(info.id.type) == type && index_title(info.definition) == title &&
                 gone.insert(info.definition).second)
                 drop_stored(info.id);
+    if (on_use)
+        for (auto const& definition : gone) on_use(type, definition, false);
     return gone.size();
 }
 

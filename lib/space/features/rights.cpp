@@ -416,4 +416,24 @@ void rights::type_moving(object_type& type) {
     }
 }
 
+void rights::bequeath(std::vector<writer_id> const& heirs) {
+    auto const heir =
+        std::ranges::find_if(heirs, [&](auto const& w) { return context_.cluster.members.contains(w.node); });
+    if (has_file_ || heir == heirs.end() || !turns_.may_housekeep()) return;
+    auto const give_all = [&](bounded_counter& c, std::uint64_t) {
+        if (auto const kept = saturated(c.reserve([this](std::uint32_t slot) { return is_ours(slot); })); kept > 0) {
+            turns_.seal();
+            auto const moved = c.pocket(kept);
+            turns_.seal();
+            c.confirm(moved);
+        }
+        if (c.available() > 0) c.give(context_.table.intern(*heir), c.available());
+    };
+    turns_.seal();
+    for (auto& [name, type] : types_)
+        if (type->holds_rights)
+            for (auto* const o : type->by_hash->all()) each_counter(*o, give_all);
+    turns_.seal();
+}
+
 } // namespace dunlin

@@ -103,6 +103,9 @@ public:
     /// Releases the safe pockets in the running turn, and with `withheld_too` all others. Returns their rights.
     wide_int release(object& o, bool withheld_too);
 
+    /// For a node without a file that stops: gives all its rights to the first of these runs that holds the space.
+    void bequeath(std::vector<writer_id> const& heirs);
+
     // ---- events
     void object_changed(object& o, object_change const& change) override {
         if (o.type->holds_rights && change.remote && change.cause == change_cause::entry)

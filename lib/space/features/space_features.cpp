@@ -5,6 +5,7 @@
 #include "ended_pockets.hpp"
 #include "ephemeral_exchange.hpp"
 #include "expiry_sweeper.hpp"
+#include "folder_indexes.hpp"
 #include "indexes.hpp"
 #include "row_cleaner.hpp"
 #include "run_closer.hpp"
@@ -31,6 +32,7 @@ struct space_features::all_features {
     row_cleaner cleaner;            // takes erased objects out of the file
     comparison_runner comparisons;  // checks that peers have the same objects
     dunlin::cleanups cleanups;      // notes what must follow an erase or a rename
+    folder_indexes ahead;           // builds indexes before a query needs them
     seed_mender seeds;              // keeps one copy of a string that became a text
     watch_notifier watches;         // tells the program of changes
 
@@ -38,7 +40,8 @@ struct space_features::all_features {
         : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
           silence(parts, leases, sweeper), ephemerals(parts), witnesses(parts), rights(parts, witnesses),
           pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts),
-          cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }), seeds(parts),
+          cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }),
+          ahead(parts, indexes, [declare]() -> object_type& { return declare(struct_of<index_list>()); }), seeds(parts),
           watches(parts, sweeper) {}
 };
 
@@ -71,6 +74,7 @@ template <class F> void space_features::each(F f) {
     f(all.cleaner);
     f(all.comparisons);
     f(all.cleanups);
+    f(all.ahead);
     f(all.seeds);
     f(all.watches);
     for (auto& weak : attached_)

@@ -35,6 +35,7 @@ public:
     bool has_many_new() const;
     /// The same for objects of types with indexes. After a crash, the first query must load all of them.
     bool has_many_indexed() const { return indexed_ > context_.setup.thresholds.index_unsaved_objects; }
+    std::size_t indexed() const { return indexed_; }
     void checkpoint_begins() { new_bytes_ = indexed_ = 0; }
 
     // ---- writes

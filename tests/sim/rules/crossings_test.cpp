@@ -20,7 +20,7 @@ struct fellow {
     dunlin::with_rules<dunlin::unique<text>, "required, max_length 9"> email;
     dunlin::with_default<bool, true> is_active;
     dunlin::indexed<dunlin::counter> visits;
-    dunlin::set<text> tags;
+    dunlin::indexed<dunlin::set<text>> tags;
     dunlin::map<text, dunlin::counter> bag;
     dunlin::list<text> notes;
     dunlin::text story;
@@ -216,6 +216,10 @@ public:
             });
             EXPECT_EQ(found.key(), one.first);
             compare_fields(*found, one.second.words);
+            auto const all = shards_members_ ? shards_.at(i).first.all<fellow>() : node(i).all<fellow>();
+            auto const tagged = all.where(&fellow::tags, one.second.words.back());
+            auto const page = run(i, [&](dunlin::node&) { return tagged.page(); });
+            EXPECT_EQ(std::ranges::count_if(page, [&](auto const& f) { return f.key() == one.first; }), 1);
         }
     }
 
