@@ -236,6 +236,8 @@ void job_queue::work(handler run, job_options const& o) const {
                        "limit must be above 0");
     auto const node = node_.lock();
     if (!node) throw boost::system::system_error(node_errc::stopped);
+    if (!node->context.has_file() && node->context.settings.save_at_members())
+        return; // a script leaves them to members
     if (!node->context.has_file() && !node->context.is_unlinked())
         throw_bad_call("a node of a cluster runs jobs only if it has a data file, because a job runs only after it is "
                        "saved; set DUNLIN_DATA");

@@ -32,6 +32,22 @@ std::thread thread_without_signals(std::function<void()> run) {
     return std::thread(std::move(run));
 }
 
+/// The lock, for the loop's thread. A handler that runs inside of another one cannot give way.
+class locked_loop::own_lock {
+public:
+    explicit own_lock(locked_loop& of) : loop_(of) {
+        if (!loop_.depth_++) loop_.lock_on_own_thread();
+    }
+    ~own_lock() {
+        if (!--loop_.depth_) loop_.unlock();
+    }
+    own_lock(own_lock const&) = delete;
+    own_lock& operator=(own_lock const&) = delete;
+
+private:
+    locked_loop& loop_;
+};
+
 /// Runs each handler under the lock.
 class locked_loop::locking_executor {
 public:
@@ -53,8 +69,7 @@ public:
     template <class F> void execute(F f) const {
         if (posts_ || !loop_->io_.get_executor().running_in_this_thread())
             return is_changing ? loop_->pace(std::move(f)) : loop_->post(std::move(f));
-        loop_->lock_on_own_thread();
-        std::lock_guard const unlocks(loop_->mutex_, std::adopt_lock);
+        own_lock const locked(*loop_);
         F own(std::move(f)); // what it has captured is destroyed under the lock too
         own();
     }
@@ -105,8 +120,7 @@ void locked_loop::announce() {
     for (; missing; --missing)
         boost::asio::post(io_, [unused = std::unique_ptr<locked_loop, decltype(drop)>(this, drop)]() mutable {
             auto& loop = *unused.release();
-            loop.lock_on_own_thread();
-            std::lock_guard const unlocks(loop.mutex_, std::adopt_lock);
+            own_lock const locked(loop);
             if (auto next = loop.next_handler(true)) std::move(next)();
         });
 }
@@ -123,8 +137,7 @@ void locked_loop::pace(work w) {
     if (paced_.size() > 1) return;
     pace_.expires_at(next_turn_);
     pace_.async_wait([this](boost::system::error_code) {
-        lock_on_own_thread();
-        std::lock_guard const unlocks(mutex_, std::adopt_lock);
+        own_lock const locked(*this);
         next_turn_ = std::chrono::steady_clock::now() + 1ms;
         for (auto& one : std::exchange(paced_, {})) logging_errors(std::move(one));
     });

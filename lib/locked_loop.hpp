@@ -83,6 +83,7 @@ public:
 
 private:
     class locking_executor;
+    class own_lock;
     using work = boost::asio::any_completion_handler<void()>;
     using time_point = std::chrono::steady_clock::time_point;
 
@@ -91,6 +92,7 @@ private:
     std::atomic<int> waiting_ = 0;      // other threads that want the lock
     std::atomic<unsigned> entered_ = 0; // how often a waiting thread has got the lock
     std::atomic<bool> wants_lock_ = false, is_halted_ = false;
+    int depth_ = 0; // of the handlers on the loop's thread
     std::mutex queue_mutex_;
     std::deque<work> queue_;
     std::size_t announced_ = 0; // calls of next_handler() that wait in io_; only a helper leaves too few

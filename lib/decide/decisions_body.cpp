@@ -336,12 +336,14 @@ std::string decisions_body::trouble() const {
     auto const add = [&](std::string const& sentence) { text += (text.empty() ? "" : ". ") + sentence; };
     if (!older.empty()) add("these members are too old to vote, so update them: " + names_of(older));
     if (!found.missing.empty())
-        add(voters.empty() ? "all members must agree on the first voters, and these do not answer: " +
-                                 names_of(found.missing) + ". Start them, or `dunlin remove` them"
-                           : "these voters do not answer: " + names_of(found.missing) +
-                                 (found.lacks_majority ? ". Start them. If they are gone for good, run `dunlin "
-                                                         "decisions force` before you remove them"
-                                                       : ""));
+        add(voters.empty()
+                ? "all members must agree on the first voters, and these do not answer: " + names_of(found.missing) +
+                      ". Start them, or `dunlin remove` them"
+                : "these voters do not answer: " + names_of(found.missing) +
+                      (found.lacks_majority
+                           ? ". Start them, or restart them if they hang. If they are gone for good, run `dunlin "
+                             "decisions force` before you remove them"
+                           : ""));
     if (!removed.empty())
         add("these voters were removed before they could be replaced: " + names_of(removed) +
             (found.missing.empty() ? ". Run `dunlin decisions force`" : ""));

@@ -74,19 +74,29 @@ readiness node_body::probed_readiness() const {
     return among_peers == readiness::ready && sharded_ ? sharded_->standing() : among_peers;
 }
 
-/// Otherwise the rights of a node without a file would end with it.
-static awaitable<void> bequeath_rights(node_parts node) {
-    std::vector<writer_id> heirs;
-    auto const& runs = node.spaces.at("dunlin")->table(); // every member has written there
-    for (auto const& [n, peer] : node.members.links()->roster.linked()) {
-        std::optional<writer_id> latest;
-        runs.each_run(n, [&](std::uint32_t slot) {
-            if (!latest || latest->run < runs.id(slot).run) latest = runs.id(slot);
-        });
-        if (latest && node.members.is_member(n)) heirs.push_back(*latest);
+/// Otherwise the rights of a node without a file would end with it. With save_at_members, it waits until they are safe.
+static awaitable<boost::system::error_code> bequeath_rights(node_parts node) {
+    using namespace std::chrono_literals;
+    enum class outcome { done, no_heir, unconfirmed };
+    bool const waits = node.context.settings.save_at_members();
+    auto const give = [waits](std::shared_ptr<space_body> const& s, std::function<void(outcome)> const& done) {
+        auto const gift = s->features().rights.bequeath();
+        if (!waits || gift == dot()) return done(outcome::done);
+        if (!gift) return done(outcome::no_heir);
+        s->waits().for_copies(
+            *gift, 1, 5s, [done](boost::system::error_code ec) { done(ec ? outcome::unconfirmed : outcome::done); });
+    };
+    for (auto const until = node.context.now() + 5s;;) {
+        auto const outcomes = co_await node.spaces.ask<outcome>(give);
+        auto worst = outcome::done;
+        for (auto const& one : outcomes) worst = std::max(worst, one.second);
+        if (worst == outcome::done) co_return boost::system::error_code();
+        if (worst == outcome::unconfirmed || node.context.now() > until) break;
+        co_await node.context.tasks.sleep(10ms);
     }
-    auto const give = [heirs](space_body& s) { return s.features().rights.bequeath(heirs), true; };
-    if (!heirs.empty()) co_await node.spaces.each(give);
+    co_return reworded(node_errc::timed_out,
+                       "the node has stopped, but no member has confirmed that it has taken its rights of bounded "
+                       "counters, so perhaps nobody can spend them; check that the server runs");
 }
 
 // ---- starting
@@ -252,7 +262,8 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
     deadline->expires_after(std::chrono::minutes(2), give_up); // a disk that is only slow must be able to finish
     co_await leave.after_last_calls();
     co_await decisions.stop();
-    if (!context.has_file() && members.links()) co_await bequeath_rights(parts);
+    boost::system::error_code stranded;
+    if (!context.has_file() && members.links()) stranded = co_await bequeath_rights(parts);
     co_await spaces.leave_silent();
     members.leave();
     boost::system::error_code unsaved;
@@ -271,7 +282,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
     co_await spaces.stop();
     context.alarm({alarm_kind::event, "the node has stopped", severity::note});
     auto const alive = shared_from_this(); // a function of the program may own the node, and halt() destroys it
-    halt({});
+    halt(stranded);
     file.drop();
 }
 

@@ -201,7 +201,7 @@ void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::s
 }
 
 awaitable<remaining_children> erase_children(space in, scoped_field children, ended_target target) {
-    constexpr std::size_t at_once = 64;
+    std::size_t const at_once = children.in.shards() ? 64 : 128;
     auto const value = reference_to(*children.member, target.key);
     auto const left = std::make_shared<remaining_children>();
     for (std::string after;;) {

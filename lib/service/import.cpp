@@ -206,6 +206,7 @@ struct ruled_import {
 
     static awaitable<void> write_some(std::shared_ptr<ruled_import> all) {
         auto& to = all->to;
+        co_await boost::asio::post(to.in.executor(), boost::asio::use_awaitable); // or all would begin in one handler
         while (all->next < all->rows.size() && all->problems.empty()) {
             auto const k = all->next++;
             auto const& o = all->opened[k];

@@ -23,17 +23,19 @@ awaitable<std::string> file_loan::begin(std::function<bool()> is_linked) {
     using namespace std::chrono_literals;
     require_fit();
     watch();
+    auto const run = node_.file.highest_run();
     auto const held = co_await node_.context.tasks.call<error_and<store::snapshot_handle>>(&store::snapshot,
                                                                                            node_.file.store().get());
     if (held.first || !held.second->in_wal.empty()) throw std::runtime_error("a backup runs, or the disk is full");
+    if (run != node_.file.highest_run()) throw std::runtime_error("this node has learned of a later run");
     auto const purge = co_await node_.purge.run(false, 0s); // it cannot have ended here since the file is held
     if (!purge.waits_for.empty()) throw std::runtime_error("a purge runs");
     node_.file.lent = snapshot_ = held.second;
     id_ = std::to_string(node_.context.seams.chance.next());
     borrowers_.push_back({std::move(is_linked), node_.context.now() + 10min});
     watch();
-    co_return json_text(
-        boost::json::object{{"id", id_}, {"node", hex_of(node_.file.id())}, {"bytes", held.second->bytes}});
+    co_return json_text(boost::json::object{
+        {"id", id_}, {"node", hex_of(node_.file.id())}, {"run", run}, {"bytes", held.second->bytes}});
 }
 
 awaitable<std::string> file_loan::check(std::string id) {

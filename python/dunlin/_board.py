@@ -31,6 +31,7 @@ class Board:
         self._slot = slot
         self._lock = threading.Lock()
         self._done: dict[int, bytes] = {}
+        self._late: dict[int, bytes] = {}  # a request has waited for them in vain
         self._without_news = b""
 
     def post(self, space: _native.Space) -> None:
@@ -42,7 +43,7 @@ class Board:
                 os.pwrite(self._file, line, self._slot * _LINE)
                 self._done[self._slot] = line
 
-    def news(self) -> list[tuple[int, bytes, str]]:
+    def news(self, *, with_late: bool = False) -> list[tuple[int, bytes, str]]:
         """The slot, the line and the token of each change for which `done` was not called."""
         text = self._read()
         if text == self._without_news:
@@ -57,10 +58,10 @@ class Board:
                         found.append((slot, line, token))
         if not found:
             self._without_news = text
-        return found
+        return [one for one in found if with_late or one[1] != self._late.get(one[0])]
 
-    def done(self, slot: int, line: bytes) -> None:
-        self._done[slot] = line
+    def done(self, slot: int, line: bytes, *, is_late: bool = False) -> None:
+        (self._late if is_late else self._done)[slot] = line
 
     def _read(self) -> bytes:
         """A read may see half of a write, so it is repeated until two agree."""
@@ -94,6 +95,6 @@ def missing_after_wait(space: _native.Space, board: Board | None, tokens: set[st
                     timeout,
                 )
     if board:
-        for slot, line, _ in news:
-            board.done(slot, line)
+        for slot, line, token in news:
+            board.done(slot, line, is_late=token in missing)
     return missing

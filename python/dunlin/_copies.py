@@ -31,6 +31,18 @@ class SlotFreed(Exception):
     """A worker has ended during the copy, so its slot is the quicker way."""
 
 
+def _space_for(source: Slot) -> int:
+    with contextlib.suppress(FileNotFoundError):  # it has just left
+        size = source.file().stat().st_size
+        return size + min(size, _LEFT_FREE)
+    return 0
+
+
+def _require_room(source: Slot) -> None:
+    if shutil.disk_usage(source.file().parent).free < _space_for(source):
+        raise OSError(errno.ENOSPC, "too little free space")
+
+
 def _copy_piece(source: int, target: int, count: int) -> int:
     """copy_file_range shares the blocks where the file system can."""
     try:
@@ -43,8 +55,6 @@ def _copy_piece(source: int, target: int, count: int) -> int:
 
 
 def _copy_pages(source: Path, target: Path, size: int, is_needless: Callable[[], bool]) -> None:
-    if shutil.disk_usage(target.parent).free < size + min(size, _LEFT_FREE):
-        raise OSError(errno.ENOSPC, "too little free space")
     with source.open("rb") as old, open_private(target) as new:
         for left in range(size, 0, -_PIECE):
             wanted = min(left, _PIECE)
@@ -70,11 +80,13 @@ def _borrow(link: _native.Sibling, source: Slot, own: Slot, folder: Folder) -> N
     if loan["node"] != source.node():
         raise OSError(errno.ESRCH, "another node answers at its address")
     try:
+        _require_room(source)  # the file has grown by its WAL
         _copy_pages(source.file(), copy, loan["bytes"], folder.has_freed_slot)
         result_by(steady_time() + _ANSWER_WITHIN, link.ask(["lend", loan["id"]]))
         Path(f"{own.file()}-wal").unlink(missing_ok=True)
         with open_private(Path(f"{own.file()}.copied")) as note:
-            text_made_once(note, source.file().name)
+            note.truncate(0)
+            text_made_once(note, str(loan["run"]))
         _sync_folder(copy.parent)  # the copy must never be there without its note
         copy.rename(own.file())
         _sync_folder(copy.parent)
@@ -89,6 +101,7 @@ def fill_new_slot(node: _native.Node, folder: Folder) -> _native.Sibling | None:
         return None
     for source, holder in folder.lenders()[:_LENDERS_MAX]:
         try:
+            _require_room(source)
             with contextlib.ExitStack() as after_failure:
                 link: _native.Sibling = result_by(steady_time() + _CONNECT_WITHIN, _native.connect(node, holder.address))
                 after_failure.callback(link.close)
@@ -97,10 +110,9 @@ def fill_new_slot(node: _native.Node, folder: Folder) -> _native.Sibling | None:
                 return link
         except (Error, OSError) as failure:
             if getattr(failure, "errno", None) in _NO_ROOM:
-                size = source.file().stat().st_size
                 raise error(
                     "disk_full",
-                    f"a further worker needs its own copy of '{source.file()}', and so {(size + min(size, _LEFT_FREE)) / 1e6:,.1f} MB "
+                    f"a further worker needs its own copy of '{source.file()}', and so {_space_for(source) / 1e6:,.1f} MB "
                     "of free space; make room, run fewer workers, or give a script workers=0",
                 ) from None
             log.debug("'%s' cannot be copied: %s", source.file(), failure)

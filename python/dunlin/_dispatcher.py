@@ -130,14 +130,18 @@ class _Call:
     task_on_loop: asyncio.Task[Any] | None = None
     deadline: float = math.inf
     is_late: bool = False
+    is_cancelled: bool = False
 
     def cancel(self) -> None:
+        self.is_cancelled = True
         if not self.outcome.cancel() and self.task:
             self.task.cancel()
 
 
-def _call_after(first: Callable[[], Steps[None]], call: Callable[[], object]) -> object:
+def _call_after(running: _Call, first: Callable[[], Steps[None]], call: Callable[[], object]) -> object:
     wait(first())
+    if running.is_cancelled:
+        raise asyncio.CancelledError
     return call()
 
 
@@ -326,7 +330,7 @@ class Dispatcher:
                 if running.deadline < math.inf and loop not in self._timed_loops:
                     self._time(loop, running.began, None)
             else:
-                pool.submit(future, functools.partial(_call_after, handler.first, call) if handler.first else call)
+                pool.submit(future, functools.partial(_call_after, running, handler.first, call) if handler.first else call)
         except Exception as failure:  # noqa: BLE001
             future.set_exception(failure)
         future.add_done_callback(functools.partial(self._end, handler, serial, request))

@@ -143,12 +143,17 @@ class Life:
                 log.warning("clients without cookies may not read their own writes: %s", failure)
         return boards.get(space)
 
-    def caught_up(self) -> Steps[None]:
-        """Before a job: waits for the answered changes in all spaces, as a request does."""
+    def boards(self) -> Iterator[tuple[_native.Space, Board]]:
+        """Of the spaces in which a middleware notes changes."""
         for name in self.spaces.copy():
             has_board = name in self._boards or (self._folder and self._folder.file(f"written{suffix_of(name)}").exists())
-            if has_board and (node := self.node):
-                yield from missing_after_wait(node.space(name), self.board(name), set(), USUAL_WAIT)
+            if has_board and (node := self.node) and (board := self.board(name)):
+                yield node.space(name), board
+
+    def caught_up(self) -> Steps[None]:
+        """Before a job: waits for the answered changes in all spaces, as a request does."""
+        for space, board in self.boards():
+            yield from missing_after_wait(space, board, set(), USUAL_WAIT)
 
     def set_up(self, setup: Setup) -> None:
         """Calls `setup` before each start, and now if the node runs."""

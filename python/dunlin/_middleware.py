@@ -94,6 +94,7 @@ class _Middleware:
         if self._life.node and request.may_have_written():
             space = self._space._now()
             token = (receipt := space.seal()).token()
+        request.close()  # its answer may be a stream that lasts for hours
         if token in ("", begun.token):
             return [self._set_cookie("", 0)] if begun.drops_cookie and not _PUBLIC.search(cache_control()) else []
         space.push()

@@ -183,6 +183,8 @@ class Slot:
         self.path("wanted").unlink(missing_ok=True)
         self.path("stopping").unlink(missing_ok=True)
         self.path("copy").unlink(missing_ok=True)
+        if not self.has_data():
+            Path(f"{self.file()}.copied").unlink(missing_ok=True)
         if not self.identity():
             self.path("home").unlink(missing_ok=True)
         self.note_home()

@@ -17,7 +17,7 @@ from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import AnyKey, Ref, key_text
 from ._values import require
-from ._waiting import Lasting, Steps, await_, only, take_turns, twins, wait
+from ._waiting import Lasting, Steps, await_, only, take_turns, steady_time, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
@@ -105,6 +105,7 @@ class Space:
 
     async def acreate(self, cls: type[T], key: AnyKey | None = None, /, **fields: object) -> T:
         """`create` for asyncio."""
+        await take_turns()
         return await await_(self._create(cls, key, fields))
 
     def get(self, what: type[T] | Ref[T], key: AnyKey | None = None, /, **unique: object) -> T:
@@ -222,10 +223,11 @@ class Space:
 
         The middleware and jobs do that by themselves. Raises TimedOut after `timeout` seconds.
         """
-        space, limit = (yield from self._get()), seconds(timeout)
-        if board := self._of.life.board(space.name()) if isinstance(self._of, Part) else None:
-            for slot, line, reaching in [(slot, line, space.reach(token, limit)) for slot, line, token in board.news()]:
-                yield reaching
+        until = steady_time() + seconds(timeout)
+        yield from self._get()
+        for space, board in self._of.life.boards() if isinstance(self._of, Part) else ():
+            for slot, line, token in board.news(with_late=True):
+                yield space.reach(token, max(until - steady_time(), 0))
                 board.done(slot, line)
 
     def _reach_in_shard(self, token: str, timeout: float) -> Steps[None]:

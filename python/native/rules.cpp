@@ -124,10 +124,18 @@ void offer_method(sharded_handle const& s, dynamic_type type, std::string const&
     });
 }
 
-/// Nothing outside of an atomic.
+/// True if create() has nothing to wait for.
+bool creates_at_once(space const& in, struct_ops const& type, std::string const& key) {
+    return key.empty() && !type.has_lives() && rules::makes_uuids(type) && rules::serves_at_once(in) &&
+           !in.body()->overloaded();
+}
+
+/// Nothing if the call may have to wait, which it cannot in an atomic.
 std::optional<any_field> write_now(space_handle const& s, dynamic_type type, std::string const& key,
                                    std::string const& how, nb::dict const& states, life_id life) {
-    if (!engine::access(s.its_engine()).is_in_atomic()) return std::nullopt;
+    if (engine::access const locked(s.its_engine());
+        !locked.is_in_atomic() && !(how == "create" && creates_at_once(s.get().space(), type, key)))
+        return std::nullopt;
     auto const values = draft_of(type, states);
     // The program may catch the error, and go on with its atomic. Any valid key stands for the one that create() makes.
     std::string const some_key = rules::makes_uuids(type) ? "00000000-0000-0000-0000-000000000000" : "0";

@@ -1,4 +1,5 @@
 import contextlib
+import itertools
 import json
 import os
 import socket
@@ -61,6 +62,13 @@ def _alone(monkeypatch, tmp_path):
 def node():
     with dunlin.Node() as started:
         yield started
+
+
+@pytest.fixture
+def like_processes(monkeypatch):
+    """A new worker copies the file of another node of this process, as if that had a process of its own."""
+    starts = itertools.count(dunlin._slots.process_start(), 1e-6)
+    monkeypatch.setattr("dunlin._workers.process_start", lambda: next(starts))
 
 
 @pytest.fixture

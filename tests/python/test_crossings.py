@@ -21,6 +21,7 @@ import pytest
 from conftest import PROGRAMS, eventually
 from dunlin import Indexed, Ref, Unique
 
+pytestmark = pytest.mark.usefixtures("like_processes")
 FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]

@@ -25,7 +25,7 @@ class Stall(dunlin.Object):
 
 
 @pytest.fixture
-def worker():
+def worker(like_processes):
     with contextlib.ExitStack() as stack:
         yield lambda **options: stack.enter_context(dunlin.Node(data="state", **options))
 
@@ -173,7 +173,7 @@ def test_catch_up_shows_each_answered_write(worker):
     def write():
         first.open(Stall, "a").sales += 1
 
-    first, second = worker(push_delay=1), worker()
+    first, second = worker(push_delay=0.1), worker()
     for count in range(1, 50):
         answer(first, write)
         second.catch_up(60)
@@ -181,13 +181,38 @@ def test_catch_up_shows_each_answered_write(worker):
 
 
 def test_a_script_without_a_slot_leaves_its_changes_and_its_rights(worker):
-    first, script = worker(), worker(workers=0, push_delay=1)
+    first, script = worker(), worker(workers=0, push_delay=0.1)
     for count in range(1, 20):
         sell(script)
         assert first.get(Stall, "a").sales == count
     script.open(Stall, "a").coins.deposit(10)
     script.stop()
     assert first.open(Stall, "a").coins.spend(10)
+
+
+def test_a_script_says_if_nobody_has_taken_its_rights(worker):
+    first, script = worker(), worker(workers=0)
+    script.open(Stall, "a").coins.deposit(10)
+    script.receipt().saved()
+    first.stop()
+    with pytest.raises(dunlin.TimedOut, match="rights"):
+        script.stop()
+
+
+def test_a_script_leaves_the_jobs_of_its_application_to_the_workers(worker):
+    runs, first, script = [], worker(), worker(workers=0)
+    script.queue("mail").work()(lambda _: runs.append("script"))
+    script.queue("mail").push("a")
+    first.queue("mail").work()(lambda _: runs.append("worker"))
+    assert eventually(lambda: runs) == ["worker"]
+
+
+def test_the_note_of_a_copy_that_never_arrived_drops_nothing(worker, tmp_path):
+    first = worker()
+    sell(first.space("other"))
+    first.stop()
+    (tmp_path / "state/0.db.copied").write_text("1")
+    assert worker().space("other").get(Stall, "a").sales == 1
 
 
 def test_each_worker_reports_the_metrics_of_all(worker):

@@ -200,7 +200,11 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (order_) take_order(found->run);
     enter(stage::open);
     began_empty_ = !found->run;
-    is_copy_ = !is_simulated() && !note(copy_note).empty();
+    if (auto const copied_run = is_simulated() ? std::string() : note(copy_note); !copied_run.empty()) {
+        is_copy_ =
+            copied_run == std::to_string(found->run); // an older release ignores the note, and may have used the file
+        if (!is_copy_) erase_note(file_options(), copy_note);
+    }
     used_seeds_ = addresses_in(found->used_seeds);
     auto const own = hex_of(id());
     if (node_id n; found->leaving.starts_with(own) && read_hex(found->leaving.substr(own.size()), n)) heir_ = n;
@@ -209,12 +213,13 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     auto run = number_after(std::max(found->run, run_before_), node_.seams.clock.wall_now());
     if (node_.outside && node_.outside->run) run = node_.outside->run;
     writer_ = {id(), run, std::uint32_t(node_.seams.chance.next())};
-    write_number(meta_run, run);
+    if (!is_copy_) write_number(meta_run, run);
     trust_.opened(*found, id(), is_simulated() ? std::string() : path_);
     co_return found;
 }
 
 awaitable<void> data_file::adopt_copy() {
+    write_number(meta_run, highest_run());
     auto failed = co_await written(std::chrono::seconds(30));
     if (!failed && !erase_note(file_options(), copy_note)) failed = store_errc::unwritable;
     if (failed) throw boost::system::system_error(about(failed));

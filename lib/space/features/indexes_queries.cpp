@@ -118,7 +118,7 @@ void indexes::answer(field_index& x, bool is_between_turns) {
     }
     if (x.is == field_index::whole)
         std::erase_if(x.waiting, [&](auto const& q) { return is_due(q) && deliver(q, page_now(x, q->range)); });
-    else if (!is_between_turns || !x.stored.prepare())
+    else if (!is_between_turns || !x.stored.prepare() || x.stored.send_some())
         answer_soon(x);
     else
         for (auto const& q : x.waiting)

@@ -209,12 +209,11 @@ void indexes::copy_after(field_index& x, std::int64_t after) {
         space_.turns.try_seal();
         if (x.round != round) return;
         if (!is_answer(x, ec, answer) || !x.stored.prepare()) return discard(x);
-        // The terms of one object cannot be copied in pieces, so a large set would hold the node for too long.
-        auto const is_large = [&](auto const& one) {
-            return one.terms.values.size() > 8 * context_.setup.thresholds.index_memory_rows;
-        };
-        if (!x.stays && std::ranges::any_of(answer.terms, is_large)) {
-            x.unpaid_rows = SIZE_MAX;
+        // A large set, or many unsaved objects, can make a page so long that copying it would hold the node up.
+        std::size_t terms = 0;
+        for (auto const& one : answer.terms) terms += one.terms.values.size();
+        if (!x.stays && terms > 8 * context_.setup.thresholds.index_memory_rows) {
+            x.unpaid_rows = 4 * std::max(terms, rows_paid_for(x));
             return discard(x);
         }
         if (!take_terms(x, answer)) return;

@@ -30,11 +30,11 @@ std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& 
 }
 
 rights::rights(space_parts const& parts, move_witnesses const& witnesses)
-    : context_(parts.context), types_(parts.types.registry), log_(parts.log), gossip_(parts.gossip),
-      objects_(parts.objects), turns_(parts.turns), contact_(gossip_.contact()), witnesses_(witnesses),
-      time_(*context_.setup.clock), known_(log_.known()), table_(context_.table), removed_(parts.runs.removed()),
-      self_(context_.self), has_file_(parts.file.exists()), record_(context_, parts.file, known_),
-      timer_(context_.make_timer()) {}
+    : context_(parts.context), types_(parts.types.registry), offers_(parts.types.registry.of(struct_of<heir_offer>())),
+      log_(parts.log), gossip_(parts.gossip), objects_(parts.objects), turns_(parts.turns), contact_(gossip_.contact()),
+      witnesses_(witnesses), time_(*context_.setup.clock), known_(log_.known()), table_(context_.table),
+      removed_(parts.runs.removed()), self_(context_.self), has_file_(parts.file.exists()),
+      record_(context_, parts.file, known_), timer_(context_.make_timer()) {}
 rights::~rights() = default;
 
 bool rights::is_ours(std::uint32_t slot) const { return table_.id(slot).node == table_.id(self_).node; }
@@ -83,6 +83,7 @@ void rights::changed_by_peer(object& o, bool wish) {
 void rights::cold_object_changed(object_type& type, std::string_view key, object_change const& change) {
     constexpr std::size_t loads_max = 1024; // beyond that the wish is ignored; the peer repeats it
     if (!type.holds_rights || change.cause != change_cause::entry) return;
+    offer_to_inherit(change.at);
     if (objects_.cache().loads() >= loads_max || !wishes(type, change.delta)) return;
     auto opened = [this](boost::system::error_code, object* o) {
         if (!o) return;
@@ -414,26 +415,6 @@ void rights::type_moving(object_type& type) {
         it = accounts_.erase(it);
         objects_.unpin(*gone);
     }
-}
-
-void rights::bequeath(std::vector<writer_id> const& heirs) {
-    auto const heir =
-        std::ranges::find_if(heirs, [&](auto const& w) { return context_.cluster.members.contains(w.node); });
-    if (has_file_ || heir == heirs.end() || !turns_.may_housekeep()) return;
-    auto const give_all = [&](bounded_counter& c, std::uint64_t) {
-        if (auto const kept = saturated(c.reserve([this](std::uint32_t slot) { return is_ours(slot); })); kept > 0) {
-            turns_.seal();
-            auto const moved = c.pocket(kept);
-            turns_.seal();
-            c.confirm(moved);
-        }
-        if (c.available() > 0) c.give(context_.table.intern(*heir), c.available());
-    };
-    turns_.seal();
-    for (auto& [name, type] : types_)
-        if (type->holds_rights)
-            for (auto* const o : type->by_hash->all()) each_counter(*o, give_all);
-    turns_.seal();
 }
 
 } // namespace dunlin

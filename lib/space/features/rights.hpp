@@ -42,6 +42,7 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../crdt/bounded_counter.hpp"
+#include "../../../crdt/latest.hpp"
 #include "move_witnesses.hpp"
 #include "pocket_record.hpp"
 #include "space_parts.hpp"
@@ -55,6 +56,11 @@
 #include <tuple>
 
 namespace dunlin {
+
+struct heir_offer {
+    latest<std::uint32_t> run;
+};
+DUNLIN_OBJECT_AS("dunlin.heir", heir_offer, run)
 
 /// Receives the dot of the entry that records the spend. If the dot is empty and there is no error, nothing was spent
 /// because the value of the counter is too low.
@@ -103,13 +109,15 @@ public:
     /// Releases the safe pockets in the running turn, and with `withheld_too` all others. Returns their rights.
     wide_int release(object& o, bool withheld_too);
 
-    /// For a node without a file that stops: gives all its rights to the first of these runs that holds the space.
-    void bequeath(std::vector<writer_id> const& heirs);
+    /// For a node without a file that stops: gives all its rights to a linked member. Returns the entry that says so,
+    /// which is none if there were no rights. Returns nothing if no member can take them now.
+    std::optional<dot> bequeath();
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
-        if (o.type->holds_rights && change.remote && change.cause == change_cause::entry)
-            changed_by_peer(o, wishes(*o.type, change.delta));
+        if (!o.type->holds_rights || !change.remote || change.cause != change_cause::entry) return;
+        offer_to_inherit(change.at);
+        changed_by_peer(o, wishes(*o.type, change.delta));
     }
     /// Loads the object if the peer wishes for rights.
     void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override;
@@ -176,6 +184,7 @@ private:
 
     space_context& context_;
     type_registry const& types_;
+    object_type& offers_;
     space_log const& log_;
     gossip_runner const& gossip_;
     space_objects& objects_;
@@ -196,7 +205,7 @@ private:
     std::list<std::pair<counter_name, std::int64_t>> holds_; // oldest first; without an object if the type has moved
     std::unique_ptr<timer> timer_;
     instant timer_at_ = instant::max(); // when the timer fires
-    bool posted_ = false, stopped_ = false, stepping_ = false;
+    bool posted_ = false, stopped_ = false, stepping_ = false, has_offered_ = false;
 
     template <class F> static void each_counter(object& o, F f) { // f(counter, place)
         for (auto offset : o.type->rights)
@@ -212,6 +221,8 @@ private:
     template <class F> void each_left_pocket(bounded_counter const& c, F f) const;
     wide_int release(bounded_counter& c, bool withheld_too);
     /// Changes of other nodes were joined into this object. `wish`: they may contain a wish for rights.
+    void offer_to_inherit(dot change);
+    std::optional<std::uint32_t> heir() const;
     void changed_by_peer(object& o, bool wish);
     /// True if the delta contains a wish for rights.
     bool wishes(object_type const& type, bytes_view delta) const;

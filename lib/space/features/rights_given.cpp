@@ -1,5 +1,6 @@
 // How rights pass between nodes (rights.hpp). A node asks for rights with a wish, and other nodes answer with gifts. A
 // node also inherits the rights of a removed node if it is the heir.
+#include "../core/object/hash_order.hpp"
 #include "rights.hpp"
 
 namespace dunlin {
@@ -150,6 +151,62 @@ bool rights::wishes(object_type const& type, bytes_view delta) const {
         if (line && line->type == &bounded_counter::of() && bounded_counter::says_wish(one.u())) return true;
     }
     return false;
+}
+
+/// A gift can name only a run that has made an entry. So a member makes one when a node without a file uses rights.
+void rights::offer_to_inherit(dot change) {
+    if (has_offered_ || known_[self_].number) return;
+    auto const& members = context_.cluster.members;
+    if (!members.contains(context_.setup.node) || members.contains(table_.id(change.slot()).node)) return;
+    has_offered_ = true;
+    auto const write = [this](object* o, bool) {
+        has_offered_ = o && !stopped_ && turns_.may_housekeep();
+        if (!has_offered_) return;
+        static_cast<heir_offer*>(o->value())->run = context_.writer().run;
+        turns_.hurry_copies(dot(self_, turns_.seal()));
+    };
+    context_.post([this, write] {
+        if (!stopped_) objects_.visit(offers_, "heir", write);
+    });
+}
+
+std::optional<std::uint32_t> rights::heir() const {
+    for (auto slot = std::uint32_t(known_.size()); slot--;)
+        if (known_[slot].number) {
+            auto const& run = table_.id(slot);
+            if (context_.cluster.members.contains(run.node) && contact_.is_linked(run.node) &&
+                !known_.closed().is_retired(run))
+                return slot;
+        }
+    return std::nullopt;
+}
+
+std::optional<dot> rights::bequeath() {
+    auto const kept_in = [this](bounded_counter const& c) {
+        return saturated(c.reserve([this](std::uint32_t slot) { return is_ours(slot); }));
+    };
+    std::vector<bounded_counter*> counters;
+    for (auto& [name, type] : types_)
+        if (type->holds_rights)
+            for (auto* const o : type->by_hash->all())
+                each_counter(*o, [&](bounded_counter& c, std::uint64_t) {
+                    if (c.available() > 0 || kept_in(c) > 0) counters.push_back(&c);
+                });
+    if (counters.empty()) return dot();
+    auto const to = heir();
+    if (!to || !turns_.may_housekeep()) return std::nullopt;
+    turns_.seal();
+    for (auto* const c : counters) {
+        if (auto const kept = kept_in(*c); kept > 0) {
+            turns_.seal();
+            auto const moved = c->pocket(kept);
+            turns_.seal();
+            c->confirm(moved);
+        }
+        c->give(*to, c->available());
+    }
+    turns_.seal();
+    return dot(self_, known_[self_].number);
 }
 
 } // namespace dunlin

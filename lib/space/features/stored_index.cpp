@@ -19,6 +19,20 @@ bool stored_index::prepare() {
     return std::ranges::none_of(unsent_, &object::in_turn);
 }
 
+bool stored_index::send_some() {
+    auto const at_once = 8 * space_.context.setup.thresholds.index_page_objects;
+    if (!rare_path<"index: patches are sent in steps">(unsent_.size() > at_once)) return false;
+    std::vector<std::pair<std::uint64_t, object const*>> first;
+    first.reserve(unsent_.size());
+    for (auto const* const o : unsent_) first.emplace_back(o->hash, o);
+    std::ranges::nth_element(first, first.begin() + std::ptrdiff_t(at_once));
+    auto rest = std::exchange(unsent_, {});
+    for (auto const& [hash, o] : std::span(first).first(at_once)) rest.erase(o), unsent_.insert(o);
+    space_.file->read_index(request({}), [](auto, auto const&) {});
+    unsent_ = std::move(rest);
+    return true;
+}
+
 index_read stored_index::request(question wants) {
     auto const& context = space_.context;
     index_read made{builder_.id(), std::move(wants), type_.name, context.now_ms()};

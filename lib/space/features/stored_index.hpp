@@ -36,6 +36,8 @@ public:
 
     /// Call it before each request. False if a changed object has changes of the running turn.
     bool prepare();
+    /// After prepare(): if there are too many patches for one step, it sends some, and returns true.
+    bool send_some();
     void ask(question wants, answer_handler done);
     std::optional<index_answer> ask_and_wait(question wants);
     /// Loads the objects that the store needs, and sends their patches. `done` gets false if a load has failed.
