@@ -162,6 +162,7 @@ dunlin_batches(dunlin_lib
   "store=lib/store/"
   "calls=lib/(call/|rules/|[^/]+$)"
   "write=lib/write/"
+  "transactions=lib/(transact/|decide/(commit|reservations))"
   "shards=lib/(shards|service)/"
   "node=lib/(node/[a-z]+|figures)/"
   "decisions=lib/(decide|jobs)/"

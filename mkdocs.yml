@@ -77,6 +77,7 @@ nav:
           - Create, get and erase: docs/python_objects.md
           - Queries: docs/python_queries.md
           - Changing classes: docs/python_changes.md
+          - Transactions: docs/transactions.md
           - Decisions: docs/python_decisions.md
           - Jobs: docs/python_jobs.md
           - Sharding: docs/python_sharding.md

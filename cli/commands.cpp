@@ -98,6 +98,10 @@ std::vector<command> const& commands() {
          {}, "", shows_one_node},
         {"indexes drop", "ADDRESS TYPE INDEX", "deletes an index from the file of a node", 3, 3, drop_index, {space},
          "Each node has its own indexes. The next query that needs this one builds it again.", changes_one_node},
+        {"transactional", "ADDRESS TYPE", "lets only transactions change the objects of a type from now on", 2, 2,
+         make_transactional, {space},
+         "Programs that do not declare the type as transactional can still read it. This cannot be undone.\n"
+         "All nodes that hold the space must run. If the command fails, run it again."},
         {"du", "ADDRESS [TYPE]", "the largest types and objects", 1, 2, sizes,
          {space, {"--limit", "N", "so many objects, up to 100; the default is 10"}}},
         {"get", "ADDRESS TYPE KEY", "an object, as that node sees it", 3, 3, get, {space}},

@@ -99,6 +99,7 @@ int get(call const& c);
 int set(call const& c);
 int watch(call const& c);
 int erase(call const& c);
+int make_transactional(call const& c);
 // listings.cpp
 int list(call const& c);
 int count(call const& c);

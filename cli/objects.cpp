@@ -1,5 +1,6 @@
 // Objects: the commands that read or change one object.
 #include "commands.hpp"
+#include "terminal.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -103,6 +104,13 @@ int watch(call const& c) {
         return status ? std::vector<std::string>() : question;
     });
     return status;
+}
+
+int make_transactional(call const& c) {
+    auto const done = c.connect().json({"transactional", c.space(), c.words[1]});
+    if (c.wants_json) return print_json(done);
+    std::cout << "Only transactions can change '" << shown_text(c.words[1]) << "' from now on.\n";
+    return 0;
 }
 
 } // namespace cli

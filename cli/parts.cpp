@@ -8,6 +8,7 @@
 #include <dunlin/net/system.hpp>
 #include <fstream>
 #include <iostream>
+#include <list>
 #include <unistd.h>
 
 namespace cli {
@@ -113,6 +114,8 @@ struct offered_part {
     std::vector<std::string> unheld;
     bool has_caught_up = false; // a node of 0.3 does not try to
     bool is_disk_full = false;
+    std::uint64_t position = 0; // of its last commit
+    std::string file;           // has its bytes if they were fetched ahead
 };
 
 /// For a node of 0.3, whose status tells only whether it has caught up since its start.
@@ -138,6 +141,7 @@ offered_part ask_for_part(connection& node) {
     if (auto const* const sharded = made.if_contains("sharded"))
         for (auto const& [name, shards] : sharded->as_object()) part.head.sharded[name] = shards_in(shards, "whole");
     part.is_disk_full = made.contains("full") && made.at("full") == true;
+    if (made.contains("position")) part.position = made.at("position").to_number<std::uint64_t>();
     part.has_caught_up = made.contains("unreached");
     if (!part.has_caught_up) {
         require_caught_up_once(node);
@@ -149,13 +153,37 @@ offered_part ask_for_part(connection& node) {
     return part;
 }
 
+std::string fetch_piece(connection& node, offered_part const& part, std::uint64_t offset) {
+    auto piece = node.text({"backup", part.id, std::to_string(offset)});
+    if (piece.empty()) throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
+    return piece;
+}
+
 void fetch_pieces(connection& node, offered_part const& part, piece_taker const& take) {
+    if (!part.file.empty()) return read_in_pieces(part.file, [&](dunlin::bytes_view piece) { take(piece, part.head); });
     for (std::uint64_t got = 0; got < part.head.bytes;) {
-        auto const piece = node.text({"backup", part.id, std::to_string(got)});
-        if (piece.empty()) throw std::runtime_error(node.address() + ": the node has sent less than it had announced");
+        auto const piece = fetch_piece(node, part, got);
         take(piece, part.head);
         got += piece.size();
     }
+}
+
+/// The nodes take turns, because each gives a part up that is not fetched for a minute.
+void fetch_ahead(std::vector<std::pair<connection*, offered_part>>& all, private_folder const& folder) {
+    std::vector<std::ofstream> files;
+    files.reserve(all.size());
+    for (auto& [node, part] : all)
+        files.emplace_back(part.file = folder.file(std::to_string(files.size()).c_str()), std::ios::binary);
+    progress shown;
+    for (bool goes_on = true; std::exchange(goes_on, false);)
+        for (std::size_t k = 0; k < all.size(); ++k) {
+            shown.show("copying the data files");
+            if (!files[k].flush()) throw std::runtime_error("there is no room for the parts of the backup in TMPDIR");
+            if (auto const got = std::uint64_t(files[k].tellp()); got < all[k].second.head.bytes) {
+                files[k] << fetch_piece(*all[k].first, all[k].second, got);
+                goes_on = true;
+            }
+        }
 }
 
 /// Calls `use` with a private copy of the part, which was checked.
@@ -325,6 +353,51 @@ class cluster_reader {
         return address;
     }
 
+    /// Nothing if the member adds no shards.
+    std::optional<offered_part> ask_other(connection& other) {
+        offered_part part;
+        try {
+            part = ask_for_part(other);
+        } catch (std::runtime_error const& e) {
+            problem_ = std::string(". ") + e.what();
+            return std::nullopt;
+        }
+        leave_stale_shards(other, part);
+        return cover_.gain_of(part.head.sharded) ? std::optional(part) : std::nullopt;
+    }
+
+    /// All parts begin during one pause of the transactions, so that each of these is in the backup whole or not at
+    /// all.
+    void fetch_together(offered_part const& first, piece_taker const& take, part_ender const& ended) {
+        std::vector all{std::pair(&first_, first)};
+        std::list<connection> others;
+        auto const before = cover_;
+        auto const cover = [&](backup_contents shards) {
+            std::erase_if(shards, [&](auto const& one) { return left_out_.contains(one.first); });
+            cover_.add(shards);
+        };
+        for (cover(first.head.sharded); !cover_.gap().empty();)
+            if (auto const part = ask_other(others.emplace_back(next_member(), key_)))
+                cover(all.emplace_back(&others.back(), *part).second.head.sharded);
+        first_.ask({"pause", "end"});
+        cover_ = before;
+        if (std::ranges::any_of(
+                all, [&](auto const& one) { return !first.position || one.second.position != first.position; }))
+            warnings_.emplace_back("the commits could not be paused for long enough, so the copy may have only a part "
+                                   "of some transactions; make it again");
+        private_folder const folder;
+        if (all.size() > 1) fetch_ahead(all, folder);
+        for (auto& [node, part] : all)
+            if (!fetch(*node, part, take, ended)) break;
+    }
+
+    void fetch_in_turn(offered_part& first, piece_taker const& take, part_ender const& ended) {
+        for (bool goes_on = fetch(first_, first, take, ended); goes_on && !cover_.gap().empty();) {
+            connection other(next_member(), key_);
+            if (auto part = ask_other(other)) goes_on = fetch(other, *part, take, ended);
+        }
+    }
+
 public:
     cluster_reader(std::string const& address, key_source const& key, std::string only,
                    std::vector<std::string> workers)
@@ -332,21 +405,12 @@ public:
 
     /// Returns the warnings.
     std::vector<std::string> run(piece_taker const& take, part_ender const& ended) {
+        bool const is_paused = !ask_for_records(first_).empty() && first_.ask({"pause", "begin"}).text == "true";
         auto part = ask_for_part(first_);
         away_ = part.unreached["main"];
         leave_stale_shards(first_, part);
         choose_spaces(part);
-        for (bool goes_on = fetch(first_, part, take, ended); goes_on && !cover_.gap().empty();) {
-            connection other(next_member(), key_);
-            try {
-                part = ask_for_part(other);
-            } catch (std::runtime_error const& e) {
-                problem_ = std::string(". ") + e.what();
-                continue;
-            }
-            leave_stale_shards(other, part);
-            if (cover_.gain_of(part.head.sharded)) goes_on = fetch(other, part, take, ended);
-        }
+        is_paused ? fetch_together(part, take, ended) : fetch_in_turn(part, take, ended);
         std::ranges::copy(gaps_.warnings(), std::back_inserter(warnings_));
         return warnings_;
     }

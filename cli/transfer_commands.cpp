@@ -146,6 +146,9 @@ int restore_shards(call const& c) {
                                  " shards are away, but still members; start them, or "
                                  "use `dunlin remove --force` if they are gone for good. Nothing was changed");
     auto const made = require_backup_of(backup, name, state);
+    if (node.ask({"pause", "ask"}).text == "true")
+        std::cerr << "dunlin: warning: the restored shards will be older than the others, so transactions across them "
+                     "may be half undone; check the rules of your data\n";
     bool const was_restored = state["restored"] == true && state["restoring"] == false;
     if (state["without_holder"] == 0 && (state["emptied"].as_array().empty() || (was_restored && !c.has("--again")))) {
         auto const* const more =

@@ -42,6 +42,7 @@
 #include "query.hpp"
 #include "rules.hpp"
 #include "threaded_node.hpp"
+#include "transaction.hpp"
 #include "type_check.hpp"
 
 // These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.

@@ -195,7 +195,7 @@ void dynamic_field::require_unguarded() const {
 }
 
 bool dynamic_field::exists() const {
-    if (is_frozen() && path_.empty() && !form().members.empty()) return true;
+    if (is_frozen() && path_.empty() && !form().members.empty()) return pinned::exists();
     auto const* const v = find();
     return v && form_->ops->shows(v, held().now_ms());
 }

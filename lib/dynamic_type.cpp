@@ -1,9 +1,9 @@
 #include "dynamic_type.hpp"
-#include "../crdt/erase_wins.hpp"
 #include "../crdt/json/parse_json.hpp"
 #include "../crdt/latest.hpp"
 #include "../crdt/list.hpp"
 #include "../crdt/map.hpp"
+#include "../crdt/transactional.hpp"
 #include "../crdt/type/description_reader.hpp"
 #include "../crdt/type/index_values.hpp"
 #include "../crdt/type/register_ops.hpp"
@@ -279,7 +279,7 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
     bool const is_typed = std::ranges::count(fields, "typed", &field_declaration::type) > 0;
     std::size_t offset = 0;
     for (auto const& f : fields) {
-        if (f.type == "erase_wins" || f.type == "typed" || is_key(f)) continue;
+        if (f.type == "erase_wins" || f.type == "transactional" || f.type == "typed" || is_key(f)) continue;
         auto const where = "the field '" + printable(f.name) + "' of '" + printable(type) + "'";
         auto const add = [&](field_form::member m) {
             auto const& form = *m.form;
@@ -335,12 +335,13 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
     std::lock_guard const lock(store.mutex);
     auto members = read_members(name, fields, structs);
     if (members.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
-    bool const has_lives = std::ranges::count(fields, "erase_wins", &field_declaration::type) > 0 ||
+    bool const is_transactional = std::ranges::count(fields, "transactional", &field_declaration::type) > 0;
+    bool const has_lives = is_transactional || std::ranges::count(fields, "erase_wins", &field_declaration::type) > 0 ||
                            std::ranges::any_of(members, [](auto const& m) { return m.form->is_guarded; });
     auto const key = std::ranges::find_if(fields, is_key);
     std::string const keys = key == fields.end() ? "" : key->type == "key<int>" ? "digits" : "uuid";
     encoder identity;
-    identity.raw("{" + name + "}" + keys + (has_lives ? "+" : "-"));
+    identity.raw("{" + name + "}" + keys + (is_transactional ? "!" : has_lives ? "+" : "-"));
     for (auto const& m : members) {
         identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
         identity.bytes(m.stored_name);
@@ -357,7 +358,7 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
         auto size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
         if (has_lives)
             add_member(parts, "", "", std::exchange(size, size + sizeof(erase_wins)), erase_wins::of(),
-                       sizeof(erase_wins));
+                       sizeof(erase_wins), is_transactional ? &transactional::rules() : nullptr);
         auto const* const ops = store.keep(std::make_unique<struct_ops>(
             name, size, nullptr, nullptr, std::move(parts), keys.empty() ? nullptr : read_description(keys)));
         return field_form{name, ops, 0, nullptr, std::move(members)};

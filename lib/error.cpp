@@ -82,6 +82,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "dunlin.node.call_failed: the function has thrown an exception; what it has changed before stays"},
     {node_errc::not_found, "dunlin.node.not_found: there is no such object; it was erased, or must be created first"},
     {node_errc::taken, "dunlin.node.taken: another object has this value; choose a different one"},
+    {node_errc::conflict, "dunlin.node.conflict: another transaction has changed what this one has read, so it has "
+                          "changed nothing; try again"},
 };
 
 class category final : public boost::system::error_category {

@@ -45,6 +45,7 @@ enum class node_errc {
     call_failed,      // the function of a call has thrown an exception that is no error of dunlin
     not_found,        // the object does not exist, as far as this node knows
     taken,            // another object has this key, or this value of a unique field
+    conflict,         // another transaction has changed what this one has read
 };
 
 /// The category of node errors. Errors of values have crdt_category().

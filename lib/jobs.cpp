@@ -8,6 +8,7 @@
 #include "jobs/job_worker.hpp"
 #include "jobs/periodic_work.hpp"
 #include "node/node_body.hpp"
+#include "service/transaction_view.hpp"
 #include "space/own_objects.hpp"
 
 namespace dunlin {
@@ -98,9 +99,11 @@ call_start<receipt> changing_job(space const& main, std::string const& queue, st
     };
 }
 
-ref<job_entry> new_job(std::shared_ptr<space_body> const& main, std::string const& key, std::uint64_t serial,
-                       std::string payload, std::chrono::milliseconds delay) {
-    ref<job_entry> job(main, &main->objects().create(main->type_of(struct_of<job_entry>(), true), key));
+ref<job_entry> new_job(std::shared_ptr<space_body> const& main, transaction_view* within, std::string const& key,
+                       std::uint64_t serial, std::string payload, std::chrono::milliseconds delay) {
+    auto const& type = struct_of<job_entry>();
+    ref<job_entry> job(within ? within->add(type, key)
+                              : pinned(main, &main->objects().create(main->type_of(type, true), key)));
     job->order = job_order{serial, std::move(payload), main->context().now_ms() + delay.count(), 0, delay.count() > 0};
     return job;
 }
@@ -129,6 +132,12 @@ job_queue::job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::str
     main_.body()->type_of(struct_of<job_entry>(), true);
 }
 
+job_queue job_queue::within(std::shared_ptr<transaction_view> of) const {
+    auto other = *this;
+    other.transaction_ = std::move(of);
+    return other;
+}
+
 /// Throws if the job cannot be pushed.
 std::uint64_t job_queue::stamp_for_push(std::string const& payload, std::chrono::milliseconds delay) const {
     if (auto const why = check_job(payload, delay)) throw boost::system::system_error(why);
@@ -146,7 +155,7 @@ std::string job_queue::push(std::string payload, duration delay) const {
     unique.u64(stamp_for_push(payload, delay));
     unique.u64(main_.body()->context().setup.chance->next());
     auto id = to_hex(unique.view());
-    new_job(main_.body(), name_ + "/" + id, 1, std::move(payload), delay);
+    new_job(main_.body(), transaction_.get(), name_ + "/" + id, 1, std::move(payload), delay);
     return id;
 }
 
@@ -161,7 +170,7 @@ std::string job_queue::push(std::string payload, unique_job_id const& id, durati
     encoder ending;
     ending.u64(serial);
     auto const key = prefix_of_pushes(name_, id.text) + to_hex(ending.view().substr(0, random_bytes));
-    auto const job = new_job(main_.body(), key, serial, std::move(payload), delay);
+    auto const job = new_job(main_.body(), transaction_.get(), key, serial, std::move(payload), delay);
     job->given = given_job_id{id.text, stamp, id.unique_for.count()};
     return id.text;
 }

@@ -78,6 +78,8 @@ struct unique_job_id {
     std::chrono::milliseconds unique_for;
 };
 
+class transaction_view;
+
 class job_queue {
 public:
     using handler = std::function<awaitable<void>(queued_job)>;
@@ -87,6 +89,9 @@ public:
     /// node::queue() calls this.
     job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::string name);
     std::string const& name() const { return name_; }
+    /// transaction::push() calls this.
+    job_queue within(std::shared_ptr<transaction_view> of) const;
+    bool is_in_transaction() const { return transaction_ != nullptr; }
 
     /// Adds a job that is due after `delay`, and returns its id. It never waits, and may be part of an atomic. The
     /// payload has at most 512 KiB. Throws bad_call before the node has started.
@@ -127,6 +132,7 @@ private:
     dunlin::space main_;
     std::weak_ptr<node_body> node_;
     std::string name_;
+    std::shared_ptr<transaction_view> transaction_;
 
     std::uint64_t stamp_for_push(std::string const& payload, std::chrono::milliseconds delay) const;
     call_start<receipt> reminding(std::string id, time_point due, std::string payload,

@@ -6,7 +6,21 @@ namespace dunlin {
 
 any_io_executor query_scope::executor() const { return shards_ ? shards_->executor : space_.executor(); }
 
-key_query::key_query(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(type.name()) {
+query_scope query_scope::within(std::shared_ptr<transaction_view> of) const {
+    if (of && executor() != of->executor())
+        throw_bad_call("a transaction cannot use a space that has an executor of its own");
+    auto other = *this;
+    other.transaction_ = std::move(of);
+    return other;
+}
+
+query_scope query_scope::for_type(struct_ops const& type) && {
+    if (transaction_ && !type.is_transactional()) transaction_.reset();
+    return std::move(*this);
+}
+
+key_query::key_query(query_scope in, struct_ops const& type)
+    : scope_(std::move(in).for_type(type)), type_(type.name()) {
     scope_.shards() ? sharding::declare(*scope_.shards(), type) : void(scope_.in().body()->type_of(type));
 }
 

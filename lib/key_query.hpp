@@ -18,6 +18,8 @@ namespace sharding {
 struct address;
 }
 
+class transaction_view;
+
 /// Where a query looks: in one space, or in all shards of a sharded space.
 class query_scope {
 public:
@@ -29,10 +31,16 @@ public:
     /// Empty for a sharded space.
     space const& in() const { return space_; }
     any_io_executor executor() const;
+    /// Null outside of a transaction.
+    std::shared_ptr<transaction_view> const& transaction() const { return transaction_; }
+    query_scope within(std::shared_ptr<transaction_view> of) const;
+    /// A transaction reads the objects of ordinary types as anybody does.
+    query_scope for_type(struct_ops const& type) &&;
 
 private:
     space space_;
     std::shared_ptr<sharding::address const> shards_;
+    std::shared_ptr<transaction_view> transaction_;
 };
 
 struct key_page {

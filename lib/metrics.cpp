@@ -151,7 +151,13 @@ void add_decisions(exposition& out, decision_stats const& d, node_id const& self
     out.family("dunlin_decisions_total", "counter", "Calls of this node for claims, numbers, stock and owners.");
     out.add({{"result", "answered"}}, d.answered);
     out.add({{"result", "failed"}}, d.failed);
-    out.family("dunlin_jobs", "gauge", "Jobs of a queue. Only the node that runs it counts them.");
+    out.family("dunlin_commits_total", "counter", "Transactions of this node that have changed something.");
+    out.add({}, d.commits);
+    out.family("dunlin_conflicts_total", "counter", "Runs of transactions that were lost, by the type of the object.");
+    for (auto const& [type, count] : d.conflicts) out.add({{"type", type}}, count);
+    out.family("dunlin_commit_window_bytes", "gauge", "Recent commits of all nodes. At 32 MiB, transactions wait.");
+    out.add({}, d.commit_bytes);
+    out.family("dunlin_jobs", "gauge", "Jobs of a queue. Each node counts those that it is to run.");
     for (auto const& q : d.queues) {
         out.add({{"queue", q.name}, {"state", "waiting"}}, q.waiting);
         out.add({{"queue", q.name}, {"state", "running"}}, q.running);

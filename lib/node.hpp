@@ -172,6 +172,14 @@ public:
                std::function<awaitable<void>()> work) const;
     /// The queue of jobs with this name, see jobs.hpp. The name has no slash. Do not call it inside an atomic.
     job_queue queue(std::string name) const;
+    /// Awaits f(transaction) as one step, and returns its result: see transaction.hpp. After the deadline, a conflict
+    /// is
+    /// no longer tried again.
+    template <class F>
+    auto transact(F f, time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
+    /// The same, but a repeat with this id within a day gets the first result, at any node. That must be a value.
+    template <class F> auto
+    transact_once(std::string id, F f, time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
     /// Makes this node the only voter, when most voters are gone for good. Decisions that it has not seen are lost.
     /// Fails with bad_call if the voters can still decide. It takes five seconds to find that out.
     template <class Token = default_token> auto force_decisions(Token&& token = Token()) const {

@@ -57,7 +57,10 @@ void pinned::linger() const {
 }
 
 std::string const& pinned::key() const { return held().key; }
-bool pinned::exists() const { return (held().shows() && !is_replaced()) || !space_; }
+bool pinned::exists() const {
+    return space_ ? held().shows() && !is_replaced() : snapshot_host::of(held()).exists(*object_);
+}
+bool pinned::is_in_transaction() const { return is_frozen() && snapshot_host::of(held()).is_open(); }
 object_type* pinned::held_type() const { return held().type; }
 
 pinned pinned::tied(std::optional<std::uint64_t> to_life) && {
@@ -119,10 +122,17 @@ std::shared_ptr<space_body> const& pinned::own_space() const {
     return space_;
 }
 
+static void require_unchanged_copy(pinned const& one) {
+    if (auto& o = const_cast<object&>(object_in(one)); one.is_frozen() && o.type->is_transactional && o.head().dirty)
+        throw_bad_call(
+            "this transaction has changed the object, so it cannot be copied; take the snapshot before or after");
+}
+
 pinned pinned::frozen() const {
     auto& o = held();
-    if (!space_) return *this;
-    if (space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
+    if (!space_ && !o.type->is_transactional) return *this;
+    require_unchanged_copy(*this);
+    if (space_ && space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
     o.prepare();
     if (o.in_turn) space_->seal();
     if (!exists()) throw_not_found(o.type->name, o.key);
@@ -133,7 +143,7 @@ bool pinned::synced() const { return is_frozen() || not_empty(space_, "ref")->sy
 std::string pinned::json() const { return object_json(is_replaced() ? stand_in_for(held()) : held()); }
 void pinned::erase() const {
     auto& o = held();
-    if (!is_replaced()) own_space()->turns().erase(o);
+    if (!is_replaced()) space_ ? space_->turns().erase(o) : snapshot_host::of(o).erase(o);
 }
 std::int64_t pinned::stranded(bounded_counter const& c) const {
     auto& o = held();
@@ -143,7 +153,7 @@ std::int64_t pinned::stranded(bounded_counter const& c) const {
 void pinned::copy_to(struct_ops const& type, void* to) const {
     auto& o = held();
     if (o.undeclared) o.prepare();
-    if (space_) space_->seal();
+    space_ ? void(space_->seal()) : require_unchanged_copy(*this);
     if (type.has_defaults()) require_tied_object();
     if (!o.is_over() && !is_replaced()) copy_fields(type, o.value(), to);
 }

@@ -59,6 +59,8 @@ public:
     pinned frozen() const;
     bool is_empty() const { return !object_; }
     bool is_frozen() const { return object_ && !space_; }
+    /// True for the private copy of a transaction whose function runs.
+    bool is_in_transaction() const;
     friend object const& object_in(pinned const& one) { return one.held(); }
     /// For get() and create(): stands for the object that exists now, and not for its key. With erase_wins, it never
     /// reaches a later object of that key. Once the object is gone, reading a default throws not_found.

@@ -86,10 +86,10 @@ indexed_field indexed_field_named(struct_ops const& type, std::string_view name)
 }
 
 query_body::query_body(query_scope in, struct_ops const& type, query_plan plan)
-    : scope_(std::move(in)), type_(&type), plan_(std::move(plan)) {
+    : scope_(std::move(in).for_type(type)), type_(&type), plan_(std::move(plan)) {
     if (scope_.shards()) {
         sharding::declare(*scope_.shards(), type);
-    } else if (auto& known = body().type_of(type); plan_.origin != row_origin::scan) {
+    } else if (auto& known = body().type_of(type); plan_.origin != row_origin::scan && !scope_.transaction()) {
         index_ = &body().features().indexes.of(known, plan_.shape);
         if (plan_.origin == row_origin::existing_index && !indexes::exists(*index_))
             throw_missing_index(type, plan_.shape);
@@ -178,6 +178,7 @@ call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) c
 }
 
 std::shared_ptr<iteration_place> query_body::begin_iteration() const {
+    if (scope_.transaction()) refuse_in_transaction("objects()");
     if (scope_.shards())
         throw_bad_call(
             "the objects of a sharded space are on other nodes: read them as JSON, or call a shard function");
@@ -190,6 +191,7 @@ call_start<opened_objects> query_body::next_objects(std::shared_ptr<iteration_pl
 }
 
 call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
+    if (scope_.transaction()) refuse_in_transaction("a watch");
     if (with_json || plan_.origin == row_origin::scan)
         throw_bad_call("a scan and a query with objects cannot be watched: watch the rows of an index, or the type");
     return [what = *this, last = not_empty(last, "watch")](auto who) {

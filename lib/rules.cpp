@@ -39,7 +39,7 @@ awaitable<receipt> update_for_receipt(space in, struct_ops const& type, std::str
     try {
         auto const done =
             co_await write_declared(scope, type, std::move(key), service::write_action::update, std::move(change), how);
-        co_return done.made;
+        co_return type.is_transactional() ? in.seal() : done.made;
     } catch (declined const&) { co_return receipt::undone(in.body()); }
 }
 

@@ -62,6 +62,22 @@ void keep_if_empty(space_body& in, object& o);
 /// True if only write() can make a change in an object of this type that concerns such a field.
 bool is_guarded(struct_ops const& type, std::string_view field);
 
+/// A change that dunlin itself makes in objects of a transactional type. As in an import, a parent may be missing.
+struct transacted {
+    struct target {
+        pinned const& object; // a private copy, which need not exist
+        kind_registry const& schema;
+        std::function<void()> create;
+    };
+    std::string type;
+    std::vector<std::string> keys;
+    std::function<void(target const&)> change; // it may run several times, on the executor of the node
+    bool are_children = false;
+};
+awaitable<void> transact(space here, transacted what);
+/// For a purge: empties the kept results of transactions.
+awaitable<void> forget_results(space main);
+
 /// For the check of an import: the value of a unique field in one of its rows.
 struct wanted_name {
     std::size_t row;

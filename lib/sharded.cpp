@@ -5,6 +5,7 @@
 #include "rules/steps.hpp"
 #include "service/operations.hpp"
 #include "shards/sharded_spaces.hpp"
+#include "transact/at_holder.hpp"
 #include "write/holder.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/this_coro.hpp>
@@ -92,6 +93,7 @@ sharded node::sharded(std::string const& name, shard_options const& o) const {
     service::offer_operations(all.own_offers(), service::write_words);
     service::offer_writes(all.own_offers());
     rules::offer_steps(all.own_offers());
+    transacting::offer_steps(all.own_offers());
     return dunlin::sharded({body(), executor(), name, o.shards()});
 }
 

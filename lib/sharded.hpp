@@ -32,6 +32,7 @@ struct address {
     any_io_executor executor; // of the node
     std::string name;
     std::uint32_t shards = 1;
+    std::string terms{}; // for the reads of a transaction, see terms_function
 };
 
 std::uint32_t shard_of(address const& in, std::string_view key);

@@ -16,7 +16,7 @@ any_io_executor space::executor() const { return body()->executor(); }
 bool space::synced() const { return body()->synced(); }
 
 receipt space::seal() const {
-    body()->seal();
+    body()->turns().seal_for_receipt();
     return {body_, body_->last_own_entry()};
 }
 

@@ -112,6 +112,10 @@ struct decision_stats {
     std::vector<std::pair<std::string, std::uint64_t>> owned_names; // the first 100, with their tokens
     std::vector<queue_stats> queues;
     bool trusts_files = false; // a setting of the cluster: a voter that restarts believes its file
+    std::uint64_t commits = 0; // transactions of this node that have changed something
+    std::vector<std::pair<std::string, std::uint64_t>>
+        conflicts{};              // runs that were repeated, by the type that was the reason
+    std::size_t commit_bytes = 0; // of the recent commits of all nodes
 };
 
 struct shard_stats {

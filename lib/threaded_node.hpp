@@ -10,7 +10,7 @@
 //          throws bad_call, because it would wait for itself.
 // Threads  Any thread may make any call. None may begin after the destructor has.
 #pragma once
-#include "rules.hpp"
+#include "transaction.hpp"
 
 namespace dunlin {
 
@@ -78,6 +78,16 @@ public:
     template <class T> bool erase(std::string_view key) const {
         return run([&](node& n) { return rules::erase(n.space("main"), struct_of<T>(), std::string(key)); });
     }
+
+    ///@{
+    /// As the functions of the node.
+    template <class... A> auto transact(A&&... a) const {
+        return run([&](node& n) { return n.transact(std::forward<A>(a)...); });
+    }
+    template <class... A> auto transact_once(A&&... a) const {
+        return run([&](node& n) { return n.transact_once(std::forward<A>(a)...); });
+    }
+    ///@}
 
     /// Waits until all changes that were made so far in the space `main` are on the disk.
     void saved() const;

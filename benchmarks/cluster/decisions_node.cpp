@@ -1,8 +1,12 @@
-// A node of `./run bench decisions`. It prints its address. Then it reads commands, and answers each with one line.
+// A node of `./run bench decisions` and `transactions`. It prints its address. Then it reads commands, and answers each
+// with one line.
 //
 //   status                          the node's status
 //   claim NAME HOLDER               "won" or "lost"
 //   claims PREFIX CALLERS SECONDS   see timed_claims.hpp
+//   accounts COUNT                  creates them
+//   load                            brings them into memory
+//   transfers COUNT PREFIX CALLERS SECONDS   like claims, among so many accounts; one alone gets deposits
 //   begin NAME                      begins a claim, and answers at once like `tally`
 //   tally                           how many of these claims have won, have failed, and are open
 //   ready                           "yes" or "no", like /readyz
@@ -24,6 +28,7 @@
 #include <dunlin/dunlin.hpp>
 #include <functional>
 #include <iostream>
+#include <random>
 #include <sstream>
 #include <unistd.h>
 
@@ -33,6 +38,20 @@ namespace asio = boost::asio;
 using asio::awaitable;
 using bench::timed_claims;
 
+struct account {
+    dunlin::latest<std::int64_t> balance;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(account, balance, rule)
+
+awaitable<void> transfer(dunlin::transaction t, std::string from, std::string to) {
+    auto const source = co_await t.get<account>(from);
+    auto const target = co_await t.get<account>(to);
+    if (source->balance.value() < 1) throw std::runtime_error("an account is empty");
+    if (from != to) source->balance = source->balance.value() - 1;
+    target->balance = target->balance.value() + 1;
+}
+
 void rethrow(std::exception_ptr const& failed) {
     if (failed) std::rethrow_exception(failed);
 }
@@ -41,6 +60,7 @@ class commands {
     dunlin::node& node_;
     std::vector<dunlin::ownership> owned_;
     std::uint64_t jobs_done_ = 0;
+    std::mt19937 chance_{std::random_device()()};
     std::shared_ptr<bench::claim_tally> tally_ = std::make_shared<bench::claim_tally>();
 
     /// Runs task(0) to task(count - 1) at once, and waits for all. A failure ends the program.
@@ -63,6 +83,47 @@ class commands {
             bool const won = co_await node_.claim("bench", name, timed_claims::holder);
             round.answered(asked, won);
         } while (round.goes_on());
+    }
+
+    awaitable<void> keep_transferring(timed_claims& round, unsigned accounts) {
+        do {
+            auto const from = std::to_string(chance_() % accounts), to = std::to_string(chance_() % accounts);
+            auto const asked = timed_claims::clock::now();
+            auto const function = [&](dunlin::transaction t) { return transfer(std::move(t), from, to); };
+            co_await node_.transact(function);
+            round.answered(asked, true);
+        } while (round.goes_on());
+    }
+
+    awaitable<std::string> transfers(std::istream& words) {
+        unsigned accounts = 1;
+        timed_claims round(words >> accounts);
+        std::function<awaitable<void>(int)> const caller = [&](int) { return keep_transferring(round, accounts); };
+        co_await run_all(round.callers(), caller);
+        co_return round.result();
+    }
+
+    awaitable<void> keep_creating(int& left) {
+        auto const fill = [](account& a) { a.balance = 1'000'000; };
+        while (left > 0) {
+            auto const key = std::to_string(--left);
+            co_await node_.create<account>(key, fill);
+        }
+    }
+
+    awaitable<std::string> create_accounts(std::istream& words) {
+        int left = 0;
+        words >> left;
+        std::function<awaitable<void>(int)> const caller = [&](int) { return keep_creating(left); };
+        co_await run_all(500, caller);
+        co_return "0";
+    }
+
+    awaitable<std::string> load_accounts() {
+        for (auto all = node_.all<account>().objects();;) {
+            auto const some = co_await all.next();
+            if (some.empty()) co_return "0";
+        }
     }
 
     awaitable<void> own_one(std::string name) {
@@ -133,6 +194,9 @@ public:
         words >> command;
         if (command == "claim") co_return co_await claim(words);
         if (command == "claims") co_return co_await claims(words);
+        if (command == "accounts") co_return co_await create_accounts(words);
+        if (command == "load") co_return co_await load_accounts();
+        if (command == "transfers") co_return co_await transfers(words);
         if (command == "begin") co_return begin(words);
         if (command == "tally") co_return tally_->text();
         if (command == "ready") co_return node_.readiness() == dunlin::readiness::ready ? "yes" : "no";

@@ -34,6 +34,15 @@ struct writer_id {
 };
 static_assert(std::has_unique_object_representations_v<writer_id>);
 
+/// The writer of the entries that transactions make in a space (lib/decide/commit.hpp). It belongs to no node.
+inline writer_id common_writer(std::uint64_t random, std::uint64_t more) {
+    writer_id w{{}, 0x636f6d6d, 0x6f6e2121};
+    std::memcpy(w.node.data(), &random, 8);
+    std::memcpy(w.node.data() + 8, &more, 8);
+    return w;
+}
+inline bool is_common(writer_id const& w) { return writer_id{{}, w.run, w.nonce} == common_writer(0, 0); }
+
 inline std::size_t hash_value(writer_id const& w) {
     std::uint64_t a, b;
     std::memcpy(&a, w.node.data(), 8);

@@ -7,6 +7,8 @@
 //   dunlin.created            F    lets a created object exist that has no single value
 //   dunlin.unique FIELD       F    is never written. Its line in the schema tells other programs of the rule
 //   dunlin.cascade TYPE FIELD Rs   the life of the target (8 bytes), and a hash of its space and key (8 bytes)
+//   dunlin.transactional      F    is never written. With its line in the schema, nodes refuse direct changes
+//   dunlin.ordered            F    the same. Whoever has its line has all direct changes, so transactions can begin
 //   dunlin.seeds FIELD        Ss   the copies that nodes have made of a string that became a text
 //
 // The type dunlin.cascades has no objects. The schema gives it a flag for each type that is the target of a cascade.
@@ -35,6 +37,7 @@ struct field_rules {
     bool is_unique = false;
     std::string cascade_from{}; // the object is erased with the object of this type whose key the field has
     std::vector<earlier_type> earlier{};
+    bool is_transactional = false; // for the member that has the lives
 
     /// Only create() and update() may set such a field.
     bool is_guarded() const { return is_unique || !cascade_from.empty(); }
@@ -47,6 +50,7 @@ inline bool is_own_field(std::string_view name) { return name.starts_with("dunli
 inline std::string unique_line(std::string const& field) { return "dunlin.unique " + field; }
 inline std::string cascade_lines(std::string const& target) { return "dunlin.cascade " + target + " "; }
 inline std::string seeds_line(std::string const& field) { return "dunlin.seeds " + field; }
+inline constexpr char const *transactional_line = "dunlin.transactional", *ordered_line = "dunlin.ordered";
 inline constexpr std::string_view cascade_targets = "dunlin.cascades";
 /// True if some program of the cluster erases objects with those of this type.
 bool has_cascade_in(kind_registry const& schema, std::string const& type);

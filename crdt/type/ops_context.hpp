@@ -100,9 +100,12 @@ struct delta_validator {
     /// For each writer index, the greatest entry number that the author had seen. A delta that removes a later write is
     /// refused, because the result would depend on which entry arrives first. If null, this is not checked.
     std::uint64_t const* seen = nullptr;
+    /// If it is set, it gets the greatest number that the delta names for each writer index.
+    std::uint64_t* named = nullptr;
 
     bool may_name(std::uint64_t index, std::uint64_t n) const {
         if (index >= writers || n == 0 || n > dot::number_max || (index == 0 && n >= number)) return false;
+        if (named) named[index] = std::max(named[index], n);
         return !seen || index == 0 || n <= seen[index];
     }
     /// Reads one dot as (writer index, entry number). `in` fails if this entry may not name that dot.

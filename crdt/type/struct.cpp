@@ -93,6 +93,12 @@ void struct_ops::check_rules() const {
     for (auto const& m : members_) {
         auto const refuse = [&](char const* why) { throw_bad_struct("the field " + m.name + " of " + name_ + why); };
         auto const& kind = m.type->kind();
+        if (is_transactional() && (kind == "B" || m.type->ephemerals() != ephemerals_in::nothing ||
+                                   (m.type->may_end() && !is_deadline(*m.type))))
+            refuse(" is a bounded counter, an ephemeral or a presence, or has elements that expire. These change "
+                   "without a transaction, so give them a type that is not transactional");
+        if (is_transactional() && kind == "A" && m.rules && !m.rules->earlier.empty())
+            refuse(" is a text that was a string. In a transactional type, add a new field and fill it");
         if (has_lives() && kind == "B")
             refuse(" is a bounded_counter, so an erase cannot win: others may hold its rights");
         if (auto const* const below = m.type->nested(); below && (below->has_lives() || below->converts_to_text_))
@@ -440,7 +446,7 @@ void struct_ops::check(delta_validator& c) const {
         // schema makes the delta invalid.
         if (!type) return c.in.fail();
         decoder in(delta);
-        delta_validator inner{in, c.writers, c.number, c.depth + 1, c.kinds, c.seen};
+        delta_validator inner{in, c.writers, c.number, c.depth + 1, c.kinds, c.seen, c.named};
         type->check(inner);
         if (!in.finished()) return c.in.fail();
     }

@@ -136,6 +136,7 @@ public:
 
     // ---- lives (erase_wins.hpp)
     bool has_lives() const { return !members_.empty() && !members_.front().id; }
+    bool is_transactional() const { return has_lives() && members_[0].rules && members_[0].rules->is_transactional; }
     /// The member, which may be undeclared. Null if there is none.
     erase_wins* life_in(void const* v) const {
         return has_lives() ? static_cast<erase_wins*>(at(v, members_.front().offset)) : undeclared_life(v);

@@ -1,6 +1,6 @@
 // Shop: accounts, carts, stock, order numbers and mails, without a database or a queue. docs/shop.md explains it.
 //
-//   shop [HOST:PORT [SECONDS]]     default 127.0.0.1:8080; a checkout that is unfinished after SECONDS (60) is ended
+//   shop [HOST:PORT]     default 127.0.0.1:8080
 //
 // With SHOP_HOST=shop.example.org, it serves that name behind a proxy that speaks TLS.
 #include "../sign_in.hpp"
@@ -16,35 +16,35 @@
 namespace shop {
 namespace asio = boost::asio;
 namespace json = boost::json;
-using namespace std::chrono_literals;
 using dunlin::awaitable;
-using std::chrono::system_clock;
 
 struct customer {
     dunlin::unique<std::string> email;
     dunlin::latest<std::string> password_hash;
     dunlin::map<std::string, dunlin::latest<std::int64_t>> cart;
-    dunlin::map<std::string, dunlin::latest<std::string>> orders; // by number
     dunlin::erase_wins life;
 };
-DUNLIN_OBJECT(customer, email, password_hash, cart, orders, life)
+DUNLIN_OBJECT(customer, email, password_hash, cart, life)
 
 struct item {
     std::string good;
     std::int64_t amount = 0;
 };
-BOOST_DESCRIBE_STRUCT(item, (), (good, amount))
 
-/// A checkout that has begun. It exists until nothing is left to do for it.
-struct checkout {
-    dunlin::reference<customer> user;
-    dunlin::latest<std::vector<item>> items;
-    dunlin::latest<system_clock::time_point> begun;
+struct shelf {
+    dunlin::latest<std::int64_t> left;
+    dunlin::transactional rule;
 };
-DUNLIN_OBJECT(checkout, user, items, begun)
+DUNLIN_OBJECT(shelf, left, rule)
+
+struct order {
+    dunlin::reference<customer> user;
+    dunlin::latest<std::string> number, items;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(order, user, number, items, rule)
 
 std::map<std::string, std::int64_t> const first_delivery{{"mug", 100}, {"tea", 200}};
-std::string const cancelled = "cancelled";
 
 /// An answer other than 200.
 struct refusal : std::runtime_error {
@@ -89,15 +89,7 @@ dunlin::gateway_options web_options(std::string const& address) {
 class service {
     dunlin::node node_;
     dunlin::gateway web_;
-    bool alone_;
-    std::chrono::seconds patience_;
     asio::thread_pool hashers_{1};
-
-    /// Waits until a change survives a crash, and in a cluster also the loss of this node.
-    awaitable<void> keep(dunlin::receipt change) {
-        co_await change.saved();
-        if (!alone_) co_await change.copies(2, 5s);
-    }
 
     awaitable<json::object> sign_up(json::object body, dunlin::gateway_page& a) {
         std::string email = email_of(body), id = dunlin::random_id(); // the id is also the salt
@@ -133,6 +125,10 @@ class service {
         json::object me = json::parse(c.json()).as_object();
         me.erase("password_hash");
         me["id"] = user;
+        auto own = node_.all<order>().where(&order::user, user).limit(1000);
+        auto orders = co_await own.page();
+        json::object& by_number = me["orders"].emplace_object();
+        for (auto const& o : orders) by_number[o->number.value()] = o->items.value();
         co_return me;
     }
 
@@ -144,11 +140,17 @@ class service {
         co_return co_await show(user);
     }
 
-    awaitable<json::object> goods() {
+    static awaitable<dunlin::ref<shelf>> shelf_of(dunlin::transaction t, std::string good) {
+        dunlin::ref<shelf> found = co_await t.find<shelf>(good);
+        if (!found) found = co_await t.create<shelf>(good, [&](shelf& s) { s.left = first_delivery.at(good); });
+        co_return found;
+    }
+
+    static awaitable<json::object> goods(dunlin::transaction t) {
         json::object all;
         for (auto const& delivered : first_delivery) {
-            std::int64_t left = co_await node_.stock(delivered.first).left();
-            all[delivered.first] = left;
+            dunlin::ref<shelf> s = co_await shelf_of(t, delivered.first);
+            all[delivered.first] = s->left.value();
         }
         co_return all;
     }
@@ -162,64 +164,26 @@ class service {
         std::ranges::sort(items, {}, &item::good);
         std::string key = user + "/" + text_of(body, "id", 1, 64) + "/" + describe(items);
 
-        dunlin::ref<checkout> c = co_await node_.open<checkout>(key);
-        dunlin::receipt noted = node_.atomic([&] { c->user = user, c->items = items, c->begun = system_clock::now(); });
-        co_await keep(noted);
-
-        bool taken = true;
-        for (item const& i : items)
-            if (taken) taken = co_await node_.stock(i.good).take(i.amount, key);
-        std::string proposal = cancelled;
-        if (taken) {
-            std::uint64_t number = co_await node_.sequence("orders").next();
-            proposal = std::to_string(number);
-        }
-        std::string outcome = co_await finish(c, user, items, proposal);
-        if (outcome == cancelled) throw refusal(409, "Nothing was ordered: too little is left, or it took too long.");
-        co_return json::object{{"number", outcome}};
-    }
-
-    /// Ends a checkout with an order number, or with `cancelled`. The first proposal wins. Every step may be repeated.
-    awaitable<std::string> finish(dunlin::ref<checkout> c, std::string user, std::vector<item> items,
-                                  std::string proposal) {
-        std::string key(c.key());
-        bool won = co_await node_.claim("outcome", key, proposal);
-        std::optional<std::string> outcome = proposal;
-        if (!won) outcome = co_await node_.holder_of("outcome", key);
-        if (outcome == cancelled) {
-            for (item const& i : items) co_await node_.stock(i.good).give_back(key);
-        } else {
-            co_await confirm(user, items, outcome.value());
-        }
-        c.erase();
-        co_return outcome.value();
-    }
-
-    awaitable<void> confirm(std::string user, std::vector<item> items, std::string number) {
-        dunlin::ref<customer> buyer = co_await node_.open<customer>(user);
-        if (buyer->orders.contains(number)) co_return;
+        dunlin::ref<customer> buyer = co_await node_.get<customer>(user);
         std::string mail = "to " + std::string(buyer->email.value()) + ": we will send you " + describe(items);
-        node_.queue("mails").push(mail, dunlin::unique_job_id("order-" + number));
-        buyer->orders[number] = describe(items);
-        for (item const& i : items) buyer->cart.erase(i.good);
-    }
-
-    awaitable<void> end_old_checkouts() {
-        dunlin::page_cursor cursor;
-        while (!cursor.end) {
-            auto [keys, next] = co_await node_.list<checkout>(cursor, 100);
-            for (std::string const& key : keys) {
-                dunlin::ref<checkout> c = co_await node_.open<checkout>(key);
-                if (!c.exists() || system_clock::now() - c->begun.value() < patience_) continue;
-                std::string outcome = co_await finish(c, std::string(c->user.value()), c->items.value(), cancelled);
-                std::cout << "ended an old checkout: " + outcome + "\n" << std::flush;
+        std::uint64_t next = co_await node_.sequence("orders").next();
+        std::string number = std::to_string(next);
+        auto buy = [&](dunlin::transaction t) -> awaitable<dunlin::ref<order>> {
+            dunlin::ref<order> earlier = co_await t.find<order>(key);
+            if (earlier) co_return earlier;
+            for (item const& i : items) {
+                dunlin::ref<shelf> s = co_await shelf_of(t, i.good);
+                if (s->left.value() < i.amount) throw refusal(409, "Nothing was ordered: too little is left.");
+                s->left = s->left.value() - i.amount;
             }
-            cursor = next;
-        }
-    }
-
-    awaitable<void> book_deliveries() {
-        for (auto const& good : first_delivery) co_await node_.stock(good.first).add(good.second, "first delivery");
+            t.push(node_.queue("mails"), mail, dunlin::unique_job_id("order-" + number));
+            auto fill = [&](order& o) { o.user = user, o.number = number, o.items = describe(items); };
+            co_return co_await t.create<order>(key, fill);
+        };
+        dunlin::ref<order> made = co_await node_.transact(buy);
+        if (made->number.value() == number)
+            for (item const& i : items) buyer->cart.erase(i.good);
+        co_return json::object{{"number", made->number.value()}};
     }
 
     /// A real shop calls its mail service here, and passes `job.id` as the idempotency key.
@@ -235,7 +199,7 @@ class service {
         json::value parsed = json::parse(q.body, no_json);
         json::object body;
         if (parsed.is_object()) body = parsed.get_object();
-        if (what == "GET /goods") co_return co_await goods();
+        if (what == "GET /goods") co_return co_await node_.transact(goods);
         if (what == "POST /sign-up") co_return co_await sign_up(body, a);
         if (what == "POST /log-in") co_return co_await log_in(body, a);
         std::string user = co_await sign_in::user_of(node_, q);
@@ -257,18 +221,15 @@ class service {
     }
 
 public:
-    service(asio::io_context& io, dunlin::options const& o, std::string const& address, std::chrono::seconds patience)
-        : node_(io.get_executor(), o), web_(node_, web_options(address)), alone_(o.join().empty()),
-          patience_(patience) {}
+    service(asio::io_context& io, dunlin::options const& o, std::string const& address)
+        : node_(io.get_executor(), o), web_(node_, web_options(address)) {}
 
     awaitable<void> run() {
         asio::signal_set stop(node_.executor(), SIGINT, SIGTERM);
         node_.on_alarm([](std::string const& text) { std::cerr << text + "\n"; });
-        node_.declare<customer, checkout>(); // for `dunlin import`
+        node_.declare<customer, shelf, order>(); // for `dunlin import`
         co_await node_.start();
         node_.queue("mails").work(send_mail);
-        node_.every("book deliveries", 1h, [this] { return book_deliveries(); });
-        node_.every("end old checkouts", patience_, [this] { return end_old_checkouts(); });
 
         // Without this, /v1 would let every visitor read and change all objects.
         web_.authorize([](dunlin::gateway_request const&, dunlin::access) -> awaitable<bool> { co_return false; });
@@ -288,8 +249,7 @@ public:
 int main(int count, char** arguments) {
     try {
         boost::asio::io_context io;
-        std::chrono::seconds patience(count > 2 ? std::max(1, std::atoi(arguments[2])) : 60);
-        shop::service service(io, dunlin::options::from_env(), count > 1 ? arguments[1] : "127.0.0.1:8080", patience);
+        shop::service service(io, dunlin::options::from_env(), count > 1 ? arguments[1] : "127.0.0.1:8080");
         boost::asio::co_spawn(io, service.run(), [](std::exception_ptr e) {
             if (e) std::rethrow_exception(e);
         });

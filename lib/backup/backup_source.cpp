@@ -1,5 +1,6 @@
 #include "backup_source.hpp"
 #include "../../net/explain.hpp"
+#include "../decide/commit_feed.hpp"
 #include "../space/heads_poll.hpp"
 
 namespace dunlin {
@@ -204,6 +205,12 @@ awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std
         if (is_ready && !made.is_disk_full) is_ready = co_await save_for_backup(node);
         if (is_ready && node.file.lent.expired()) break;
         co_await node.context.tasks.sleep(backup_look_pause);
+    }
+    std::shared_ptr<void> paused;
+    if (auto const commits = made.is_disk_full ? nullptr : node.context.commits()) {
+        paused = co_await node.context.tasks.await(commits, &deciding::commit_feed::pause);
+        if (auto const* const log = commits->decisions().commits(); log && paused) made.position = log->window().last();
+        co_await save_for_backup(node);
     }
     require_fit_for_backup(node);
     auto const held =

@@ -19,6 +19,7 @@ struct backup_source {
     std::map<std::string, std::set<node_id>> unreached{}; // by space: the holders whose changes it may lack
     std::vector<std::string> unheld{};                    // spaces, and shards, that only other nodes have
     bool is_disk_full = false;
+    std::uint64_t position = 0; // of the last commit that it has; 0 without transactions
 };
 
 /// It gives up when `is_wanted` returns false. These two throw backup_failed.

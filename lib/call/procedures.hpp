@@ -47,6 +47,14 @@ public:
         co_await suspend(number);
         co_return std::move(*result);
     }
+    /// Awaits a member of a part that outlives the procedures. An interruption ends only the wait. An error gives T().
+    template <class Part, class T> awaitable<T> await(std::shared_ptr<Part> part, awaitable<T> (Part::*work)()) {
+        auto const begin = [this, part, work](auto done) {
+            boost::asio::co_spawn(executor_, (*part.*work)(),
+                                  [part, done](std::exception_ptr const&, T value) { done(std::move(value)); });
+        };
+        return call<T>(begin);
+    }
     awaitable<void> sleep(std::chrono::nanoseconds time);
     /// How many waits have begun. A test strikes at each.
     std::uint64_t waits_begun() const { return last_wait_; }

@@ -65,8 +65,9 @@ result batch::run(request const& r) {
         return find_owner(r);
     case operation::replace:
         return replace(r);
+    default:
+        return {outcome::invalid}; // of a later release
     }
-    return {outcome::invalid}; // of a later release
 }
 
 // ---- records

@@ -12,6 +12,8 @@
 //   leases          {u lease, node 16}         begin_lease, renew_lease, end_lease
 //   owner/NAME      u lease, u token, value    own, disown, store, find_owner; also every/NAME and queue/NAME
 //
+// commit.hpp has the records of transactions.
+//
 // A run has one lease for all that it owns. A name is free if its lease is not in `leases`.
 //
 // Several runs can share a queue/NAME, if each asks with `shares` as its amount. The value then lists their leases. Its
@@ -42,6 +44,8 @@ public:
     std::map<std::uint64_t, node_id> const& leases() const { return leases_; }
     bool end_lease(std::uint64_t lease);
 
+    /// The record must stay in memory until the proposal is applied.
+    void put(std::string const& key, std::string value);
     std::string writes() const;
     /// About the size of the writes and the results so far.
     std::size_t bytes() const { return bytes_; }
@@ -58,7 +62,6 @@ private:
     std::size_t bytes_ = 0;
 
     bytes_view get(std::string const& key) const;
-    void put(std::string const& key, std::string value);
     std::uint64_t number_at(std::string const& key) const { return decoder(get(key)).u(); }
     void put_number(std::string const& key, std::uint64_t n);
     void put_stock(std::string const& key, std::uint64_t count, std::uint64_t delivered);

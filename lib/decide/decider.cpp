@@ -3,9 +3,9 @@
 
 namespace dunlin::deciding {
 
-decider::decider(std::shared_ptr<space_body> space, space_values& values, consensus& votes, replier reply,
-                 std::function<void()> wake)
-    : space_(std::move(space)), values_(values), votes_(votes), reply_(std::move(reply)),
+decider::decider(std::shared_ptr<space_body> space, space_values& values, consensus& votes, commit_log& commits,
+                 replier reply, std::function<void()> wake)
+    : space_(std::move(space)), values_(values), votes_(votes), commits_(commits), reply_(std::move(reply)),
       wake_(std::make_shared<std::function<void()>>(std::move(wake))), term_(values.greatest_term()) {}
 
 void decider::receive(peer_number from, call_message call) {
@@ -17,7 +17,8 @@ void decider::receive(peer_number from, call_message call) {
         if (waiting_bytes_ > waiting_bytes_max * (is_urgent ? 2 : 1)) return;
         waiting_bytes_ += r.bytes();
         task t{from, call.attempt, id, std::move(r), std::make_shared<loaded_records>()};
-        auto const& added = is_urgent ? waiting_.emplace_front(std::move(t)) : waiting_.emplace_back(std::move(t));
+        auto& line = t.request.is_about_commits() ? ordered_ : waiting_;
+        auto const& added = is_urgent ? line.emplace_front(std::move(t)) : line.emplace_back(std::move(t));
         for (auto const* key : {&added.request.key, &added.request.mark})
             if (!key->empty()) load(added.records, *key);
     }
@@ -51,12 +52,14 @@ void decider::step(instant now) {
     if (applied_ != values_.latest().index) values_.apply();
     applied_ = values_.latest().index;
     if (!values_.is_sound()) return; // the disk is behind
+    commits_.follow();
     send_replies([](task const& t) { return !t.result.is_early; });
     proposed_.clear();
     if (votes_.is_in_transition()) return votes_.propose({}, false, now);
     batch next([this](std::string const& key) { return values_.record(key); }, values_.latest().epoch);
     end_silent_leases(next, now);
     auto decided = fill(next, now);
+    add_commits(next, decided, now);
     votes_.propose(next.writes(), !decided.empty(), now);
     proposed_ = std::move(decided);
     auto const& made = values_.latest();
@@ -76,7 +79,10 @@ template <class Is> void decider::send_replies(Is is_due) {
         reply.attempt = t.attempt;
         reply.results.emplace_back(t.id, t.result);
     }
-    for (auto& [to, reply] : replies) reply_(to.first, std::move(reply));
+    for (auto& [to, reply] : replies) {
+        if (commits_.head().era) std::ranges::sort(reply.results, {}, [](auto const& one) { return one.first; });
+        reply_(to.first, std::move(reply));
+    }
 }
 
 void decider::end_silent_leases(batch& next, instant now) {
@@ -84,6 +90,11 @@ void decider::end_silent_leases(batch& next, instant now) {
     for (auto const& [lease, node] : next.leases()) renewed_.try_emplace(lease, votes_.elected_at());
     for (auto const& [lease, at] : renewed_)
         if (now >= at + lease_time) next.end_lease(lease);
+}
+
+bool decider::is_dropped(task const& t, instant now) {
+    return t.records->has_failed || t.attempt != attempts_[{t.from, t.attempt % 2}] ||
+           (t.request.deadline && clock_number(now) >= *t.request.deadline);
 }
 
 /// Keeps the order of the usual requests. So a request that has timed out cannot undo a later one of the same node.
@@ -96,14 +107,26 @@ std::vector<decider::task> decider::fill(batch& next, instant now) {
         auto t = std::move(waiting_.front());
         waiting_.pop_front();
         waiting_bytes_ -= t.request.bytes();
-        if (t.records->has_failed || t.attempt != attempts_[{t.from, t.attempt % 2}]) continue;
-        if (t.request.deadline && clock_number(now) >= *t.request.deadline) continue;
+        if (is_dropped(t, now)) continue;
         t.result = next.decide(t.request);
         if (t.result.is_yes() && t.request.operation == operation::begin_lease) renewed_[t.result.number] = now;
         if (t.result.is_yes() && t.request.operation == operation::renew_lease) renewed_[t.request.lease] = now;
         decided.push_back(std::move(t));
     }
     return decided;
+}
+
+void decider::add_commits(batch& next, std::vector<task>& decided, instant now) {
+    if (ordered_.empty() || !order_.begin(values_.latest().index)) return;
+    auto const bytes_max = space_->context().setup.thresholds.decision_bytes;
+    for (auto& t : std::exchange(ordered_, {})) {
+        bool const drops = is_dropped(t, now), has_room = !order_.bytes() || next.bytes() + order_.bytes() < bytes_max;
+        auto made = drops || !has_room ? std::nullopt : order_.decide(t.request);
+        if (drops || made) waiting_bytes_ -= t.request.bytes();
+        if (made) t.result = std::move(*made);
+        if (!drops) made ? decided.push_back(std::move(t)) : ordered_.push_back(std::move(t));
+    }
+    order_.finish(next);
 }
 
 } // namespace dunlin::deciding

@@ -9,7 +9,7 @@
 // dropped after its deadline, because it could undo what the client has done at another node since.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "batch.hpp"
+#include "commit_order.hpp"
 #include "consensus.hpp"
 #include "space_values.hpp"
 #include <deque>
@@ -23,8 +23,8 @@ public:
     using replier = std::function<void(peer_number to, reply_message&& reply)>;
 
     /// `wake` asks for a call of step().
-    decider(std::shared_ptr<space_body> space, space_values& values, consensus& votes, replier reply,
-            std::function<void()> wake);
+    decider(std::shared_ptr<space_body> space, space_values& values, consensus& votes, commit_log& commits,
+            replier reply, std::function<void()> wake);
 
     term const& of_term() const { return term_; }
     void receive(peer_number from, call_message call);
@@ -48,12 +48,14 @@ private:
     std::shared_ptr<space_body> space_;
     space_values& values_;
     consensus& votes_;
+    commit_log& commits_;
+    commit_order order_{commits_, space_->context()};
     replier reply_;
     std::shared_ptr<std::function<void()>> wake_; // loads that end after this term hold it weakly
     term const term_;
     std::shared_ptr<loaded_records> first_records_; // of the inherited proposal, and the two that each batch needs
     instant loaded_at_{};
-    std::deque<task> waiting_;
+    std::deque<task> waiting_, ordered_; // the second are about commits, and may pass each other
     std::size_t waiting_bytes_ = 0;
     std::map<std::pair<peer_number, std::uint64_t>, std::uint64_t> attempts_; // the latest of each caller
     std::optional<std::uint64_t> applied_; // the index of a proposal; its records may have left memory
@@ -64,7 +66,9 @@ private:
     bool has_first_records(instant now);
     template <class Is> void send_replies(Is is_due);
     void end_silent_leases(batch& next, instant now);
+    bool is_dropped(task const& t, instant now);
     std::vector<task> fill(batch& next, instant now);
+    void add_commits(batch& next, std::vector<task>& decided, instant now);
 };
 
 } // namespace dunlin::deciding

@@ -31,9 +31,9 @@ void decisions_body::open_group() {
         if (!alive || !takes_owners_ || refusal()) return;
         if (failed) return open_again_->expires_after(1s, [this] { open_group(); });
         auto const changed = [this](std::string_view key) { owned_.record_changed(key); };
-        group_ =
-            std::make_shared<group>(space, std::move(entry),
-                                    group::host{facts_.electorate, calls_, plan_, file_, changed, [this] { yield(); }});
+        group_ = std::make_shared<group>(
+            space, std::move(entry),
+            group::host{facts_.electorate, calls_, plan_, file_, changed, [this] { yield(); }, on_commits});
         space->features().attach(group_);
         group_->wake();
         plan(context().now() + 1s);
@@ -378,7 +378,10 @@ decision_stats decisions_body::stats() const {
     });
     for (auto const& d : duties_) d->add_to(out);
     if (refusal_) out.trouble = refusal_.message();
+    out.commits = commits_;
+    out.conflicts.assign(conflicts_.begin(), conflicts_.end());
     if (!group_) return out;
+    out.commit_bytes = commits()->window().bytes();
     auto const& latest = group_->values().latest();
     auto const rank = group_->values().rank();
     out.term = latest.term.number - (latest.term.number >= rank ? rank : 0);

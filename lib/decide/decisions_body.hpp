@@ -84,6 +84,11 @@ public:
     void trust_files(bool trusts, done_handler handler);
 
     // ---- for the parts
+    /// Null until the group runs.
+    commit_log* commits() const { return group_ ? &group_->commits() : nullptr; }
+    commit_log::listener on_commits;
+    void count_commit() { ++commits_; }
+    void count_conflict(std::string const& type) { ++conflicts_[type]; }
     owned_names& owned() { return owned_; }
     std::vector<std::shared_ptr<duty>> const& duties() const { return duties_; }
     node_set voters() const { return group_ ? group_->values().latest().voters : node_set(); }
@@ -110,7 +115,8 @@ private:
     instant timer_at_ = instant::max(), next_alarm_ = instant::min();
     owned_error refusal_;
     bool takes_owners_ = true, is_stopping_ = false;
-    std::uint64_t answered_ = 0, failed_ = 0, yields_ = 0;
+    std::uint64_t answered_ = 0, failed_ = 0, yields_ = 0, commits_ = 0;
+    std::map<std::string, std::uint64_t> conflicts_;
     std::optional<instant> unable_since_, split_since_;
 
     void open_group();

@@ -43,6 +43,7 @@ void group::object_changed(object& o, object_change const& change) {
 
 void group::delta_arrived(object_type& type, std::string_view key, bytes_view, entry const&) {
     if (&type == &values_.record_type()) host_.record_changed(key);
+    if (key == window_key) wake();
 }
 
 void group::rows_replaced() {
@@ -119,6 +120,7 @@ void group::step() {
     if (is_resting_ && !may_rest()) keep_ticking();
     if (!values_.is_sound() || values_.has_two_foundings()) return;
     try {
+        commits_.follow();
         step_consensus();
         send_calls();
         step_decider();
@@ -182,7 +184,7 @@ void group::step_decider() {
         auto reply = [this](peer_number to, reply_message&& m) {
             to == here ? take_reply(std::move(m)) : send(to, word::reply{m.bytes()});
         };
-        decider_.emplace(space_, values_, votes_, std::move(reply), [this] { wake(); });
+        decider_.emplace(space_, values_, votes_, commits_, std::move(reply), [this] { wake(); });
         wake();
     }
     if (now() >= clock_due_) tell_clock();

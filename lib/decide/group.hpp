@@ -42,6 +42,7 @@ public:
         std::function<void(std::string_view key)> record_changed;
         /// The group has met a senior one, so its leases and numbers are void.
         std::function<void()> yielded;
+        commit_log::listener commits_changed;
     };
 
     group(std::shared_ptr<space_body> space, ref<group_entry> entry, host h);
@@ -55,6 +56,7 @@ public:
     void retire();
 
     space_values const& values() const { return values_; }
+    commit_log& commits() { return commits_; }
     consensus const& votes() const { return votes_; }
     obstacles trouble() const;
     /// True if this node decides, or has a link to the last decider.
@@ -80,6 +82,7 @@ private:
     bool const has_vote_;
     rounds rounds_;
     consensus votes_;
+    commit_log commits_{space_, values_, [this] { wake(); }, host_.commits_changed};
     std::optional<decider> decider_;
     std::unique_ptr<timer> tick_;
     std::uint64_t tickets_;

@@ -1,7 +1,7 @@
 #include "node_decisions.hpp"
 #include "../../net/explain.hpp"
 #include "../space/own_objects.hpp"
-#include "decisions_body.hpp"
+#include "commit_feed.hpp"
 
 namespace dunlin {
 
@@ -16,11 +16,24 @@ std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     });
     decisions_ =
         std::make_shared<deciding::decisions_body>(node_.spaces.open("main", node_.context.executor), start_node);
+    decisions_->on_commits = [this](deciding::commit_batch const* added) { feed()->log_changed(added); };
     decisions_->leave(is_leaving_);
     if (node_.context.state.has_ended()) decisions_->refuse(node_errc::stopped);
     // The program may be inside an atomic, where no space can be opened.
     boost::asio::post(node_.context.executor, node_.context.guarded([this] { wake(); }));
     return decisions_;
+}
+
+std::shared_ptr<deciding::commit_feed> const& node_decisions::feed() {
+    auto const find = [this](std::string const* name) {
+        auto const& all = node_.spaces.all();
+        std::vector<std::shared_ptr<space_body>> found;
+        for (auto [it, end] = name ? all.equal_range(*name) : std::pair(all.begin(), all.end()); it != end; ++it)
+            found.push_back(it->second);
+        return found;
+    };
+    if (!feed_) feed_ = std::make_shared<deciding::commit_feed>(body(), find);
+    return feed_;
 }
 
 void node_decisions::foresee() {
@@ -119,6 +132,7 @@ awaitable<void> node_decisions::stop() {
 
 void node_decisions::drop() {
     if (decisions_) decisions_->drop();
+    if (feed_) feed_->drop();
 }
 
 void node_decisions::set_leaving(bool is) {

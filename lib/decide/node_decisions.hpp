@@ -5,8 +5,9 @@
 namespace dunlin {
 
 namespace deciding {
+class commit_feed;
 class decisions_body;
-}
+} // namespace deciding
 
 class node_decisions {
 public:
@@ -16,6 +17,7 @@ public:
 
     /// Made by the first call.
     std::shared_ptr<deciding::decisions_body> const& body();
+    std::shared_ptr<deciding::commit_feed> const& feed();
     /// Called when the node has started, or the members may have changed.
     void wake();
     /// The program will need decisions, so the members choose the first voters while all of them are there.
@@ -48,6 +50,7 @@ private:
     node_parts const node_;
     std::function<void(done_handler)> const start_node_;
     std::shared_ptr<deciding::decisions_body> decisions_;
+    std::shared_ptr<deciding::commit_feed> feed_;
     std::uint64_t last_job_stamp_ = 0;
     bool is_leaving_ = false, are_foreseen_ = false;
 

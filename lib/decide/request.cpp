@@ -35,7 +35,7 @@ std::optional<call_message> call_message::read(bytes_view bytes) {
         r.operation = operation(code & ~has_deadline_bit);
         r.key = in.bytes(key_bytes_max);
         r.mark = in.bytes(key_bytes_max);
-        r.value = in.bytes(value_bytes_most);
+        r.value = in.bytes(r.is_about_commits() ? commit_bytes_max : value_bytes_most);
         r.amount = in.u();
         r.lease = in.u();
         if (code & has_deadline_bit) r.deadline = in.u();

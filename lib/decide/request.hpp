@@ -18,7 +18,7 @@
 
 namespace dunlin::deciding {
 
-constexpr std::size_t key_bytes_max = 512, value_bytes_most = 64 << 10;
+constexpr std::size_t key_bytes_max = 512, value_bytes_most = 64 << 10, commit_bytes_max = 384 << 10;
 constexpr std::uint64_t amount_max = std::uint64_t(1) << 62;
 
 /// A time of the decider's clock, as messages have it.
@@ -26,7 +26,7 @@ inline std::uint64_t clock_number(std::chrono::nanoseconds time) {
     return std::uint64_t(std::max<std::int64_t>(time / std::chrono::microseconds(1), 0));
 }
 
-/// batch.hpp says what each one does.
+/// batch.hpp and commit_order.hpp say what each one does.
 enum class operation : std::uint8_t {
     read,
     claim,
@@ -43,7 +43,11 @@ enum class operation : std::uint8_t {
     disown,
     store,
     find_owner,
-    replace
+    replace,
+    commit,
+    reserve,
+    note_saved,
+    renew_writer
 };
 
 /// For a node that is the only voter, and decides its own requests. It does not travel.
@@ -67,6 +71,7 @@ struct request {
 
     bool operator==(request const&) const = default;
     bool is_urgent() const { return operation == operation::begin_lease || operation == operation::renew_lease; }
+    bool is_about_commits() const { return operation >= operation::commit && operation <= operation::renew_writer; }
     std::size_t bytes() const { return key.size() + mark.size() + value.size() + 32; }
 };
 

@@ -97,7 +97,8 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
     body->prefetch_for_change();
     auto type = body->find_type(t[2]);
     auto found = type && body->synced() ? body->find(*type, t[3]) : nullptr;
-    if (!found || wanted.copies > 0 || wanted.rights || !q.idempotency_key.empty()) return outcome::waits;
+    if (!found || type->is_transactional || wanted.copies > 0 || wanted.rights || !q.idempotency_key.empty())
+        return outcome::waits;
     if (checks_new_objects(*type->ops, type->schema) && !found->shows()) return outcome::waits;
     bool const is_alone = s.saving->comes_alone() && !wanted.saved;
     try {

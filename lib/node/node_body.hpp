@@ -24,6 +24,10 @@ class sharded_spaces;
 struct offers;
 } // namespace sharding
 
+namespace transacting {
+class flights;
+}
+
 class node_body : public std::enable_shared_from_this<node_body> {
 public:
     node_context context;
@@ -46,6 +50,7 @@ public:
     node_leave& leave;
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
+    std::shared_ptr<transacting::flights> flights; // null until the first transaction
 
     /// The caller must set context.body at once.
     node_body(any_io_executor executor, options const& o, std::optional<surroundings> outside);

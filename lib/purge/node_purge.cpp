@@ -2,6 +2,7 @@
 #include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
 #include "../any_objects.hpp"
+#include "../decide/commit_feed.hpp"
 #include "../rules.hpp"
 #include "../space/own_objects.hpp"
 #include <boost/json/object.hpp>
@@ -78,6 +79,7 @@ awaitable<void> blank_replies(any_objects in) {
 awaitable<void> remove_traces(space in) {
     co_await rules::await_cleanup(in);
     co_await blank_replies(any_objects(in));
+    if (in.name() == "main") co_await rules::forget_results(in);
 }
 
 /// A shard or a named space may have come from another member since remove_traces().
@@ -266,6 +268,10 @@ awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
         auto const errors = co_await node_.spaces.ask<std::exception_ptr>(blank);
         for (auto const& [name, e] : errors)
             if (e) throw purge_obstacle{"it could not empty the kept replies", std::chrono::seconds(1)};
+        if (auto const commits = node_.context.commits()) {
+            auto const drained = co_await node_.context.tasks.await(commits, &deciding::commit_feed::drain);
+            if (!drained) throw purge_obstacle{"the decisions still keep recent transactions", std::chrono::seconds(1)};
+        }
     }
     std::function<void(purge_entry&)> fill_in;
     if (stage == purge_round::purged) {

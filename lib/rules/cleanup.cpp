@@ -228,6 +228,21 @@ awaitable<void> report_duplicates(space in, struct_ops const& type, struct_ops::
                                                   ". Change or erase these objects; count_by() finds all of them"});
 }
 
+/// After a failure, the sweeper names them again.
+awaitable<void> erase_expired(space in, std::string type, std::set<std::string> keys) {
+    constexpr std::size_t at_once = 64;
+    auto const erase = [](transacted::target const& one) {
+        if (object_in(one.object).is_over()) one.object.erase();
+    };
+    while (!keys.empty()) try {
+            transacted some{type, {}, erase};
+            while (!keys.empty() && some.keys.size() < at_once) some.keys.push_back(keys.extract(keys.begin()).value());
+            co_await transact(in, some);
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != node_errc::turn_too_large) break;
+        }
+}
+
 /// `gathers`: erases keep coming, so it lets more of them share the next decision.
 awaitable<void> do_work(space in, cleanups::work work, bool gathers) {
     co_await cascade_all(in, work.notes);
@@ -241,6 +256,7 @@ awaitable<void> do_work(space in, cleanups::work work, bool gathers) {
     for (auto const* const type : work.types)
         for (auto const& m : type->members())
             if (m.rules && m.rules->is_unique) co_await report_duplicates(in, *type, m);
+    for (auto const& one : work.expired) co_await erase_expired(in, one.first, one.second);
     if (!work.finishes) co_return;
     if (gathers) co_await pause(in, 20ms);
     bool const is_complete = co_await finish_old(in);

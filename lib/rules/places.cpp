@@ -13,13 +13,13 @@
 
 namespace dunlin::rules {
 
-namespace {
 std::shared_ptr<node_body> living_node(space const& in) {
     auto node = insider::node_of(in).lock();
     if (!node || node->context.state.has_ended()) throw boost::system::system_error(node_errc::stopped);
     return node;
 }
 
+namespace {
 template <class F> awaitable<std::invoke_result_t<F, node_body&>> call_with_node(space in, F f) {
     co_return f(*living_node(in));
 }

@@ -44,6 +44,10 @@ private:
     any_ref ref_;
 };
 
+/// Throws `stopped` if it has ended.
+std::shared_ptr<node_body> living_node(space const& in);
+inline bool can_be_key(std::string const& key) { return !key.empty() && key.size() <= 512 && is_utf8(key); }
+
 /// Like write(), but it also returns the life that it has written.
 awaitable<std::pair<receipt, std::uint64_t>> write_life(space in, change what);
 void warn_of_first_counts(space_body& in, object const& o);

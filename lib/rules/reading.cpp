@@ -1,7 +1,7 @@
 // Reading: get() and load(), in one space and across shards.
 #include "../../crdt/type/index_values.hpp"
 #include "../../net/explain.hpp"
-#include "../service/shard_queries.hpp"
+#include "../service/transaction_view.hpp"
 #include "../space/core/object/snapshots.hpp"
 #include "../space/features/cleanups.hpp"
 #include "../space/features/indexes.hpp"
@@ -10,7 +10,6 @@
 namespace dunlin::rules {
 
 namespace {
-bool can_be_key(std::string const& key) { return !key.empty() && key.size() <= 512 && is_utf8(key); }
 
 /// type, key -> exists, its snapshot, the time
 awaitable<std::string> send_snapshot(space here, std::string arguments) {
@@ -27,6 +26,16 @@ awaitable<std::string> send_snapshot(space here, std::string arguments) {
 /// Empty if the object does not exist. From a shard, it is a snapshot.
 awaitable<std::optional<pinned>> find(query_scope in, struct_ops const& type, std::string key) {
     if (!can_be_key(key)) co_return std::nullopt;
+    if (in.transaction()) {
+        auto const plain = in.within(nullptr);
+        std::optional<pinned> found;
+        if (type.is_transactional())
+            found = co_await in.transaction()->open(in, type, key);
+        else
+            found = co_await find(plain, type, key);
+        if (!found || !found->exists()) co_return std::nullopt;
+        co_return type.is_transactional() ? *found : found->frozen();
+    }
     if (!in.shards()) {
         auto object = co_await insider::open(in.in(), type, key);
         co_return object.exists() ? std::optional(std::move(object).tied()) : std::nullopt;
@@ -52,7 +61,7 @@ awaitable<void> load_some(query_scope in, struct_ops const& type, std::shared_pt
     while (all->next < all->keys.size()) {
         auto const at = all->next++;
         auto const object = co_await find(in, type, all->keys[at]);
-        if (object && object->exists()) all->found[at] = object->frozen();
+        if (object && object->exists()) all->found[at] = std::move(*object);
     }
 }
 
@@ -87,8 +96,8 @@ awaitable<std::vector<pinned>> load_in_space(space in, struct_ops const& type, s
     co_return found;
 }
 
-awaitable<std::vector<pinned>> load_from_shards(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
-    constexpr std::size_t at_once = 32;
+awaitable<std::vector<pinned>> load_each(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
+    std::size_t const at_once = in.transaction() ? 1 : 32;
     auto const all = std::make_shared<loading>();
     all->found.resize(keys.size());
     all->keys = std::move(keys);
@@ -135,17 +144,20 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
     if (m == type.members().end() || !m->rules || !m->rules->is_unique)
         throw_bad_call("the field " + printable(field) + " of " + printable(type.name()) +
                        " is not unique, so several objects may have a value; use a query");
-    if (!in.shards())
+    bool const is_direct = !in.shards() && !in.transaction();
+    if (is_direct)
         if (auto object = get_at_once(in.in(), type, m->offset, value);
             !object.is_empty() && in.in().body()->objects().may_go_on())
             co_return object;
     scoped_field const where{in, &type, &*m};
     if (!hash_of_name(*m, value).empty()) {
-        auto const keys = co_await keys_with(where, value, 2);
+        auto finding = in.transaction() && type.is_transactional() ? in.transaction()->keys_with(in, type, *m, value, 2)
+                                                                   : keys_with(where, value, 2);
+        auto const keys = co_await std::move(finding);
         for (auto const& key : keys) { // the object may have changed since its row was read
             auto object = co_await find(in, type, key);
             if (!object || !has_value(*object, *m, value)) continue;
-            if (!in.shards() && keys.size() == 1)
+            if (is_direct && keys.size() == 1)
                 in.in().body()->features().indexes.note_holder(object_in(*object), m->offset, value);
             co_return std::move(*object);
         }
@@ -156,8 +168,8 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
 }
 
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
-    return in.shards() ? load_from_shards(std::move(in), type, std::move(keys))
-                       : load_in_space(in.in(), type, std::move(keys));
+    return in.shards() || in.transaction() ? load_each(std::move(in), type, std::move(keys))
+                                           : load_in_space(in.in(), type, std::move(keys));
 }
 
 } // namespace dunlin::rules

@@ -40,20 +40,40 @@ struct child_name {
     bool is_leaf = false; // no type is known whose objects are erased with it
 };
 
+/// Adds the life to `left` if the child belongs to another one.
+bool is_orphan_of(ended_target const& target, object const& o, std::string const& field, remaining_children& left) {
+    auto const& m = member_of(o, field);
+    if (!o.live() || target_key(m, value_in(o.value(), m)) != target.key) return false;
+    auto const life = bound_life(o, m, hash_of_target(target.space, target.key));
+    if (!life) return !target.exists;
+    if (std::ranges::count(target.lives, *life)) return true;
+    left.lives.insert(*life);
+    return false;
+}
+
+/// A transaction sees each child as it is, so nobody needs to catch up.
+awaitable<remaining_children> erase_by_transaction(space here, child_name child, std::vector<std::string> keys,
+                                                   ended_target of) {
+    remaining_children left;
+    auto const erase = [&](transacted::target const& one) {
+        if (is_orphan_of(of, object_in(one.object), child.field, left)) one.object.erase();
+    };
+    transacted const all{child.type, std::move(keys), erase, true};
+    co_await save_all(here); // the erase of the parent must outlast its effects
+    co_await transact(here, all);
+    co_return left;
+}
+
 /// Without `is_level`, it first catches up.
 awaitable<remaining_children> erase_if_orphan(space here, child_name child, ended_target target, bool is_level) {
     auto const o = co_await held_object::open(here, child.type, child.key);
     remaining_children left;
-    auto const is_orphan = [&] {
-        auto const& m = member_of(*o, child.field);
-        if (!o->live() || target_key(m, value_in(o->value(), m)) != target.key) return false;
-        auto const life = bound_life(*o, m, hash_of_target(target.space, target.key));
-        if (!life) return !target.exists;
-        if (std::ranges::count(target.lives, *life)) return true;
-        left.lives.insert(*life);
-        return false;
-    };
+    auto const is_orphan = [&] { return is_orphan_of(target, *o, child.field, left); };
     if (!is_orphan()) co_return left;
+    if (o->type->is_transactional) {
+        std::vector const keys{child.key};
+        co_return co_await erase_by_transaction(here, child, keys, target);
+    }
     if (!is_level) is_level = co_await catch_up_with_all(here, target.away);
     left.has_lagged = !is_level;
     auto const wait_for_room = [&](auto done) { here.body()->waits().for_room(done); };
@@ -90,6 +110,7 @@ awaitable<remaining_children> erase_orphans(scoped_field children, std::vector<s
     auto const in_memory = co_await insider::open_all(here, *children.type, keys);
     auto const below = co_await followers_of(here, children.type->name());
     child_name child{children.type->name(), {}, children.member->name, below.known.empty() && below.undeclared.empty()};
+    if (children.type->is_transactional()) co_return co_await erase_by_transaction(here, child, keys, of);
     remaining_children left;
     for (auto const& key : keys) {
         child.key = key;
@@ -143,7 +164,7 @@ std::string reference_to(struct_ops::member const& m, std::string const& key) {
 
 awaitable<std::optional<holding>> find_life(space in, query_scope there, std::string type, std::string key,
                                             bool also_expired) {
-    if (key.empty() || key.size() > 512 || !is_utf8(key)) co_return std::nullopt;
+    if (!can_be_key(key)) co_return std::nullopt;
     auto const answer = co_await run_step(in, there, life_step, key, sharding::encoded(type, key));
     auto [exists, life, token] = sharding::decoded<bool, std::uint64_t, std::string>(answer);
     if (!exists && !(also_expired && life)) co_return std::nullopt;
@@ -190,9 +211,9 @@ awaitable<void> require_no_heritage(space in, std::string type, std::string key)
     }
 }
 
-void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::string const& space,
+void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target) {
-    auto* const field = o.made_by->own_field(o.value(), in.types().registry.kinds(), binding_name(m), "Rs");
+    auto* const field = o.made_by->own_field(o.value(), schema, binding_name(m), "Rs");
     if (!target) return raw_register('s').erase(field);
     encoder bytes;
     bytes.u64(target->life);

@@ -25,7 +25,7 @@ awaitable<std::string> space_of_twin(space in, std::string type, std::string key
 /// Throws `taken` if a new object would inherit the children that such a twin keeps.
 awaitable<void> require_no_heritage(space in, std::string type, std::string key);
 /// This is a change of the running turn. Without a target, it removes the binding.
-void bind_to_life(space_body& in, object& o, struct_ops::member const& m, std::string const& space,
+void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target);
 
 /// What has happened to a target.

@@ -241,7 +241,8 @@ receipt writing::commit(guarded_values const& wanted) {
                 freed[m.name] = hashes_of_name(m, value_in(o.value(), m));
         if (make_change() != wanted) return false;
         for (auto const& one : names_) register_ops::raise_stamp(field_in(o.value(), *one.of.member), one.version);
-        for (auto const& one : targets_) bind_to_life(body_, o, *one.member, name_of(one.in), one.life);
+        for (auto const& one : targets_)
+            bind_to_life(body_.types().registry.kinds(), o, *one.member, name_of(one.in), one.life);
         if (!freed.empty()) body_.features().cleanups.note(o, {}, freed);
         return true;
     });

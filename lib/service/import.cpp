@@ -107,29 +107,28 @@ struct importer {
     }
 
     using trial_object = std::unique_ptr<object, void (*)(object*)>;
-    trial_object try_row(trial_host& host, boost::json::value const& row) {
+    trial_object try_row(trial_host& host, boost::json::value const& row, std::vector<operation>* made = nullptr) {
         trial_object trial(object::make(host, type, row.at(0).get_string()), object::destroy);
         fill(row, [&](operation const& one) {
             dunlin::apply(trial->fields(), trial->value(), one, &body.types().registry.kinds());
+            if (made) made->push_back(one);
         });
         return trial;
     }
 
-    void release_names(boost::json::value const& row, object& o) {
-        trial_host host(body);
-        auto const wanted = try_row(host, row);
+    static void release_names(object& wanted, object& o) {
         for (auto const& m : o.made_by->members()) {
             auto const in_object = [&](object& of) { return static_cast<char*>(of.value()) + m.offset; };
             // Several empty fields with a default would all have that value.
             if (m.rules && m.rules->is_unique && !m.type->has_default() &&
-                json_text(*m.type, in_object(o)) != json_text(*m.type, in_object(*wanted)))
+                json_text(*m.type, in_object(o)) != json_text(*m.type, in_object(wanted)))
                 m.type->erase(in_object(o));
         }
     }
 
     /// Empties an object that exists.
-    void clear(object& o) {
-        if (!o.has_lives()) return body.turns().erase(o);
+    void clear(object& o) { o.has_lives() ? clear_fields(o) : body.turns().erase(o); }
+    static void clear_fields(object& o) {
         for (auto const& m : o.made_by->members())
             if (auto* const field = static_cast<char*>(o.value()) + m.offset; m.id && !m.type->vacant(field))
                 m.type->erase(field); // erasing an empty one would also erase the earlier value that the row brings
@@ -138,11 +137,11 @@ struct importer {
                 if (!is_own_field(*other.name)) other.type->erase(other.value);
     }
 
-    bool takes(any_ref const& o) const { return how == "replace" || o.exists() == (how == "release"); }
+    bool takes(bool exists) const { return how == "replace" || exists == (how == "release"); }
 
     void change(boost::json::value const& row, any_ref const& to, bool is_new) {
         auto& o = *body.find(type, to.key());
-        if (how == "release") return release_names(row, o);
+        if (trial_host host(body); how == "release") return release_names(*try_row(host, row), o);
         is_new ? o.begin_anew() : clear(o);
         fill(row, [&](operation const& one) { to.change(one); });
         rules::keep_if_empty(body, o);
@@ -183,7 +182,7 @@ struct importer {
     }
 
     void write(boost::json::value const& row, any_ref const& o) {
-        bool const is_new = !o.exists(), is_taken = takes(o);
+        bool const is_new = !o.exists(), is_taken = takes(!is_new);
         auto const create = [&] { change(row, o, is_new); };
         try {
             if (is_taken) in.atomic(create);
@@ -204,6 +203,39 @@ struct ruled_import {
     std::size_t next = 0;
     std::map<std::size_t, std::string> problems{}; // by row
 
+    /// The operations are made first, because the transaction may run on another executor. A large row takes several.
+    awaitable<bool> transact(boost::json::value const& row) {
+        std::vector<operation> changes;
+        trial_host host(to.body);
+        auto const wanted = to.try_row(host, row, &changes);
+        bool is_taken = false;
+        std::size_t first = 0, end = 0, bytes_max = SIZE_MAX;
+        auto const change = [&](rules::transacted::target const& one) {
+            auto& o = const_cast<object&>(object_in(one.object));
+            bool const is_new = !o.shows();
+            is_taken = first || to.takes(!is_new);
+            if (!is_taken) return;
+            if (to.how == "release") return importer::release_names(*wanted, o);
+            if (is_new && !to.is_verbatim) check_new_object(*wanted->made_by, o.key, wanted->value(), &one.schema);
+            if (!first) is_new ? one.create() : importer::clear_fields(o);
+            end = first;
+            for (std::size_t bytes = 0; end < changes.size() && bytes < bytes_max; ++end) {
+                dunlin::apply(o.fields(), o.value(), changes[end], &one.schema);
+                bytes += 16 + json_text(changes[end].argument).size();
+                for (auto const& step : changes[end].path) bytes += step.size();
+            }
+        };
+        rules::transacted const one{to.type.name, {wanted->key}, change};
+        for (bool goes_on = true; goes_on;) try {
+                co_await rules::transact(to.in, one);
+                goes_on = is_taken && std::exchange(first, end) < end && end < changes.size();
+            } catch (boost::system::system_error const& e) {
+                if (e.code() != node_errc::turn_too_large || bytes_max == 1) throw;
+                bytes_max = std::min<std::size_t>(bytes_max, 1 << 18) / 4;
+            }
+        co_return is_taken;
+    }
+
     static awaitable<void> write_some(std::shared_ptr<ruled_import> all) {
         auto& to = all->to;
         co_await boost::asio::post(to.in.executor(), boost::asio::use_awaitable); // or all would begin in one handler
@@ -213,7 +245,12 @@ struct ruled_import {
             auto const wait_for_room = [&](auto done) { to.body.waits().for_room(done); };
             try {
                 if (to.body.overloaded()) co_await awaited(wait_for_room);
-                bool const is_new = !o.exists(), is_taken = to.takes(o);
+                if (to.type.is_transactional) {
+                    bool const is_written = co_await all->transact(all->rows[k]);
+                    ++(is_written ? to.created : to.skipped);
+                    continue;
+                }
+                bool const is_new = !o.exists(), is_taken = to.takes(!is_new);
                 auto const fill = [&] { to.change(all->rows[k], o, is_new); };
                 rules::change const what{to.type.name, o.key(), fill, is_new, true};
                 if (is_taken) co_await rules::write(to.in, what);
@@ -276,7 +313,7 @@ awaitable<std::string> import_rows(space in, import_request r) {
     bool const writes = r.writes();
     auto rows = read_rows(r.rows);
     auto opened = co_await open_rows(in, to.type, rows, writes);
-    bool const has_rules = writes && to.type.has_lives;
+    bool const has_rules = writes && (to.type.has_lives || to.type.is_transactional);
     if (has_rules) {
         constexpr std::size_t at_once = 256;
         auto const all =

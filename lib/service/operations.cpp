@@ -221,9 +221,9 @@ awaitable<std::string> shard_after_shard(address in, char const* name, usage_req
 decltype(types) types{"dunlin.types", in_space::types, union_of_all};
 decltype(fields) fields{"dunlin.fields", in_space::fields, longest_of_all};
 decltype(usage) usage{"dunlin.usage", in_space::usage, shard_after_shard};
-decltype(keys) keys{"dunlin.keys", in_space::keys, merged_by_key};
-decltype(count) count{"dunlin.count", in_space::count, sum_of_all};
-decltype(query) query{"dunlin.rows", in_space::query, merged_by_value};
+decltype(keys) keys{"dunlin.keys", in_space::keys, merged_by_key, &transaction_view::keys};
+decltype(count) count{"dunlin.count", in_space::count, sum_of_all, &transaction_view::count};
+decltype(query) query{"dunlin.rows", in_space::query, merged_by_value, &transaction_view::query};
 decltype(query_objects) query_objects{"", objects_of_space, objects_of_shards};
 decltype(get) get{"dunlin.object", in_space::get, by_key};
 decltype(get_selected) get_selected{"dunlin.object#2", in_space::get_selected, by_key_if_selected};

@@ -10,7 +10,7 @@
 // operations.cpp for how it crosses shards.
 #pragma once
 #include "../shards/offers.hpp"
-#include "shard_queries.hpp"
+#include "transaction_view.hpp"
 
 namespace dunlin::service {
 
@@ -18,8 +18,11 @@ template <class Result, class Request> struct operation_of {
     char const* name; // on the network
     awaitable<Result> (*in_space)(space, Request);
     awaitable<Result> (*in_shards)(sharding::address, char const* name, Request);
+    awaitable<Result> (transaction_view::*in_transaction)(query_scope, Request) = nullptr;
 
     awaitable<Result> operator()(query_scope const& in, Request r) const {
+        if (in.transaction() && !in_transaction) refuse_in_transaction("reading objects as JSON");
+        if (in.transaction()) return (*in.transaction().*in_transaction)(in, std::move(r));
         if (in.shards()) return in_shards(*in.shards(), name, std::move(r));
         return in_space(in.in(), std::move(r));
     }

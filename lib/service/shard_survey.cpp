@@ -21,6 +21,11 @@ struct survey {
     std::exception_ptr unknown_type{};
 };
 
+void add_terms(address& in, std::string& function, std::string& arguments) {
+    if (!in.terms.empty())
+        arguments = encoded(std::exchange(in.terms, {}), std::exchange(function, terms_function), arguments);
+}
+
 awaitable<void> keep_asking(std::shared_ptr<survey> s) {
     while (!s->has_failed && !s->unasked.empty()) {
         auto q = s->unasked.extract(s->unasked.begin());
@@ -100,6 +105,7 @@ awaitable<void> run_together(any_io_executor executor, std::vector<awaitable<voi
 
 awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments) {
     constexpr int tries_max = 3;
+    add_terms(in, function, arguments);
     for (int tries = 1;; ++tries) try {
             co_return co_await call(in, shard, function, arguments, query_time);
         } catch (boost::system::system_error const& e) {
@@ -130,6 +136,7 @@ awaitable<shard_texts> ask_each(address in, std::string function, shard_texts ar
 }
 
 awaitable<shard_texts> ask_all(address in, std::string function, std::string arguments) {
+    add_terms(in, function, arguments);
     auto const s = std::make_shared<survey>(survey{in, std::move(function)});
     std::vector<awaitable<void>> askers;
     for (auto& [holder, shards] : shards_by_holder(in))

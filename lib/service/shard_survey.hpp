@@ -10,6 +10,9 @@ namespace dunlin::sharding {
 
 constexpr std::chrono::seconds query_time{10}; // so long a query waits for a shard without a holder
 
+/// A read whose address has `terms` goes through this function: terms, function, arguments -> its result.
+constexpr char const* terms_function = "dunlin.terms#2";
+
 /// Runs all at once, and waits for all. Throws the first exception.
 awaitable<void> run_together(any_io_executor executor, std::vector<awaitable<void>> all);
 

@@ -243,7 +243,7 @@ private:
     space_checkpoint& checkpoint_of(std::uint32_t space);
     void put_checkpoint_row();
     void end_row();
-    void raise_format();
+    void raise_format(std::int64_t to);
     bool find_slot(object_name const& object, std::int64_t& h, bool& exists);
     void erase_parts(std::int64_t h, bytes_view directory);
     std::uint64_t insert_part(std::int64_t h, bytes_view bytes);

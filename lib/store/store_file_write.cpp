@@ -1,5 +1,6 @@
 // Store file write: writes a batch of the queue in one transaction.
 #include "../../net/system/rare_path.hpp"
+#include "../../net/wire/entry.hpp"
 #include "packed.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
@@ -197,7 +198,7 @@ write_result store_file::apply(state_write const& w) {
     object_row row{h, w.object.type, w.object.key, upto, {}, {}, {}};
     std::string parts, packed;
     auto state = pack(w.state, packed);
-    if (rare_path<"file: a state is packed">(is_packed(state))) raise_format();
+    if (rare_path<"file: a state is packed">(is_packed(state))) raise_format(format_2);
     if (state.size() <= options_.thresholds.inline_state_bytes)
         row.state = state;
     else {
@@ -369,18 +370,19 @@ write_result store_file::apply(space_write const& w) {
     auto sum = sum_of_space(w.space, result.row, w.vector, w.heads);
     use q(connection_->space_put);
     step(q.bind(1, w.space).bind(2, result.row).bind(3, view_of(sum)).bind(4, w.vector).bind(5, w.heads));
-    if (w.closed) raise_format();
+    if (w.closed) raise_format(format_2);
     return result;
 }
 
-/// Marks the file as format 2. From now on, releases that know only format 1 refuse the file.
-void store_file::raise_format() {
-    if (now_.format >= format_2 || failed_) return;
-    checked(connection_->run(("PRAGMA user_version = " + std::to_string(format_2)).c_str()));
-    now_.format = format_2;
+/// From now on, releases that know only earlier formats refuse the file.
+void store_file::raise_format(std::int64_t to) {
+    if (now_.format >= to || failed_) return;
+    checked(connection_->run(("PRAGMA user_version = " + std::to_string(to)).c_str()));
+    now_.format = to;
 }
 
 write_result store_file::apply(name_write const& w) {
+    if (decoder in(w.bytes); w.kind == name_kind::writer && is_common(read_writer(in))) raise_format(format_3);
     write_result result;
     if (w.bytes.size() > key_bytes_max) return result.error = store_errc::too_large, result;
     auto k = std::uint64_t(w.kind) << 32 | w.number;
@@ -388,7 +390,7 @@ write_result store_file::apply(name_write const& w) {
         step(use(connection_->name_erase).bind(1, k));
         return result;
     }
-    if (w.number > name_number_max) raise_format();
+    if (w.number > name_number_max) raise_format(format_2);
     auto sum = sum_of_name(k, w.bytes);
     step(use(connection_->name_put).bind(1, k).bind(2, view_of(sum)).bind(3, w.bytes));
     return result;

@@ -26,6 +26,8 @@ namespace dunlin {
 /// A file gets this format when its heads leave out closed runs, when it has packed states (packed.hpp), or when a
 /// writer's number exceeds name_number_max. The first release cannot read such a file, and must refuse it.
 constexpr std::int64_t format_2 = 2;
+/// The file has commits. An older release would change their objects without transactions.
+constexpr std::int64_t format_3 = 3;
 
 using row_sum = octets<16>;
 

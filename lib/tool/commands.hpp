@@ -42,6 +42,8 @@ command status, quick_status, schema, begin_backup, read_backup, lend_file, metr
     trust_files, health, failed_jobs, retry_job;
 // query_commands.cpp
 command query_objects, drop_index, check_indexes;
+// transaction_commands.cpp
+command make_transactional, pause_commits;
 // rule_commands.cpp
 command list_rules, check_field, check_values;
 // shard_commands.cpp

@@ -3,6 +3,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/mesh/tool.hpp"
 #include "../call/awaited.hpp"
+#include "../decide/commit_feed.hpp"
 #include "../node/node_status.hpp"
 #include "../shards/shard_cleaner.hpp"
 #include "../shards/sharded_spaces.hpp"
@@ -152,7 +153,13 @@ awaitable<std::string> change_sharded(request const& r) {
         r.node().shard_cleaner.give_up_strays(r.words[1]);
     else
         throw refusal(unknown_question);
+    auto const commits = what == "drop" || what == "drop-data" ? r.node().context.commits() : nullptr;
+    std::vector<std::string> shards;
+    for (std::uint32_t k = 0; commits && k < records_named(r).definition().count; ++k)
+        shards.push_back(sharding::space_of_shard(r.words[1], k));
+    if (commits) co_await commits->forget(std::vector<std::string>()); // without a majority, it fails before the drop
     if (how) co_await change_common(r, how);
+    if (commits) co_await commits->forget(shards);
     co_return co_await list_sharded(r);
 }
 

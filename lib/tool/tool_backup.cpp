@@ -25,6 +25,7 @@ awaitable<std::string> tool_backup::begin(shard_lister list_shards, std::functio
         for (auto const& n : holders) ids.emplace_back(hex_of(n));
     }
     answer["unheld"] = boost::json::array(from.unheld.begin(), from.unheld.end());
+    answer["position"] = from.position;
     answer["full"] = from.is_disk_full;
     end_if_left();
     co_return json_text(answer);

@@ -23,7 +23,9 @@ constexpr table_row command_table[] = {
     {"lend", 0, lend_file},
     {"lend", 1, lend_file}, // id
     {"metrics", 0, metrics},
-    {"purge", 1, purge}, // "begin" or "report"
+    {"pause", 1, pause_commits},              // "begin" or "end"
+    {"transactional", 2, make_transactional}, // space, type
+    {"purge", 1, purge},                      // "begin" or "report"
     {"release", 0, release},
     {"repair", 0, repair_status},
     {"repair", 1, begin_repair},  // the id of the source

@@ -23,6 +23,8 @@ public:
     tool_backup& backup() { return backup_; }
     file_loan& loan() { return loan_; }
     bool is_linked(link_number tool) const;
+    /// Holds up the transactions while a tool begins the parts of a backup at several nodes.
+    std::shared_ptr<void> paused_commits;
     /// Each command that waits for a change holds a copy, so use_count() counts them.
     std::shared_ptr<void> const watchers = std::make_shared<char>();
 

@@ -74,7 +74,8 @@ struct thresholds {
     std::size_t lone_requests = 4; // after so many changes have come one by one, the next does not wait for others
 
     // ---- decisions
-    std::size_t decision_bytes = 256 << 10; // further requests wait for the next proposal
+    std::size_t decision_bytes = 256 << 10;             // further requests wait for the next proposal
+    std::chrono::milliseconds commit_retention{10'000}; // so long the decisions keep a commit, at least
 
     // ---- a limit that tests lower
     std::size_t cluster_nodes = 256; // a further node is refused

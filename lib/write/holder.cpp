@@ -3,7 +3,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../node/node_body.hpp"
 #include "../rules/places.hpp"
-#include "../service/shard_queries.hpp"
+#include "../service/transaction_view.hpp"
 #include "../shards/call_outcome.hpp"
 #include "../space/core/object/snapshots.hpp"
 #include "../space/core/schema/schema.hpp"
@@ -108,6 +108,8 @@ awaitable<write_result> write_at_holder(sharding::address in, write_request r) {
 } // namespace
 
 awaitable<write_result> write(query_scope const& in, write_request r) {
+    if (in.transaction()) return in.transaction()->write(in, std::move(r));
+    if (r.declared && r.declared->is_transactional()) return write_by_transaction(in, std::move(r));
     return in.shards() ? write_at_holder(*in.shards(), std::move(r)) : write_in_space(in.in(), std::move(r));
 }
 

@@ -15,13 +15,14 @@ namespace dunlin::service {
 
 namespace {
 /// If the operation does not take its value, tries `word` as a string. The first error is the more useful one.
-void change_or_take_word(any_ref const& o, operation const& one, boost::json::value const* word) {
+void change_or_take_word(std::function<void(operation const&)> const& change, operation const& one,
+                         boost::json::value const* word) {
     try {
-        o.change(one);
+        change(one);
     } catch (boost::system::system_error const& first) {
         if (first.code() != crdt_errc::bad_operation || !word || !word->is_string()) throw;
         try {
-            o.change({one.path, one.name, *word});
+            change({one.path, one.name, *word});
         } catch (boost::system::system_error const& second) {
             throw second.code() == crdt_errc::invalid_value ? second : first;
         }
@@ -63,7 +64,6 @@ private:
 
     void take_callers_type();
     awaitable<void> open_declared();
-    bool creates() const;
     bool needs_rules() const;
     bool needs_atomic() const;
     verdict check_condition() const;
@@ -74,6 +74,7 @@ private:
     awaitable<void> change_with_rights();
     void take_snapshot();
     awaitable<void> confirm();
+    awaitable<write_result> transact();
 };
 
 /// During a rollout, the caller may have fields that this program lacks.
@@ -108,17 +109,10 @@ awaitable<void> space_writer::open_declared() {
     object_ = any_objects(in_).local(r_.type, r_.key);
 }
 
-/// By name, only a request that expects no object creates one whose erase wins.
-bool space_writer::creates() const {
-    auto const& unless = r_.condition.if_none_match;
-    return r_.action == write_action::create ||
-           (r_.action == write_action::change && unless && std::ranges::count(*unless, "*"));
-}
-
 bool space_writer::needs_rules() const {
     if (r_.action != write_action::change) return r_.action != write_action::erase;
     auto const& type = *found().type;
-    return type.has_lives && !r_.edit && (creates() || sets_guarded_field(type, operations_));
+    return type.has_lives && !r_.edit && (r_.creates() || sets_guarded_field(type, operations_));
 }
 
 bool space_writer::needs_atomic() const {
@@ -128,15 +122,7 @@ bool space_writer::needs_atomic() const {
 }
 
 verdict space_writer::check_condition() const {
-    auto const& wanted = r_.condition;
-    auto const matches = [&](std::vector<std::string> const& tags) {
-        return object_.exists() &&
-               (std::ranges::count(tags, "*") || std::ranges::count(tags, entity_tag(object_.json())));
-    };
-    if (wanted.if_match && !matches(*wanted.if_match)) return verdict::no_match;
-    if (wanted.version && *wanted.version != version_of(snapshot_bytes(found()))) return verdict::no_match;
-    if (wanted.if_none_match && matches(*wanted.if_none_match)) return verdict::has_match;
-    if (wanted.unwritten && found().made_by->has_value(found().value(), *wanted.unwritten)) return verdict::has_match;
+    if (auto const is = service::check_condition(r_.condition, found()); is != verdict::made) return is;
     return kept_ && kept_->is_full() ? verdict::too_many_kept : verdict::made;
 }
 
@@ -154,8 +140,7 @@ bool space_writer::may_change() {
 }
 
 void space_writer::change() {
-    for (std::size_t k = 0; k < operations_.size(); ++k)
-        change_or_take_word(object_, operations_[k], words_.is_array() ? words_.get_array().if_contains(k) : nullptr);
+    apply_all(operations_, words_, [this](operation const& one) { object_.change(one); });
     if (r_.values) r_.values->write_to(result_.object);
     if (r_.function) r_.function(result_.object);
     if (r_.edit) result_.json = r_.edit(object_);
@@ -171,10 +156,10 @@ void space_writer::change() {
 /// The rules wait for unique values and for parents, and then make the change again.
 awaitable<void> space_writer::change_by_rules() {
     auto const make = [&] {
-        if (is_repeat() || (!creates() && check_condition() != verdict::made)) throw overtaken();
+        if (is_repeat() || (!r_.creates() && check_condition() != verdict::made)) throw overtaken();
         change();
     };
-    rules::change const what{r_.type, r_.key, make, creates(), false, {r_.is_of_program, r_.condition.life}};
+    rules::change const what{r_.type, r_.key, make, r_.creates(), false, {r_.is_of_program, r_.condition.life}};
     while (may_change()) try {
             auto const done = co_await rules::write_life(in_, what);
             result_.made = done.first;
@@ -232,6 +217,32 @@ awaitable<void> space_writer::confirm() {
     result_.is_spread = co_await rules::spread(in_);
 }
 
+/// The commit is on the disks of most voters, so only `copies` needs a further wait.
+awaitable<write_result> space_writer::transact() {
+    auto& context = body_.context();
+    if (r_.declared)
+        throw_bad_call("the type '" + printable(r_.type) + "' has become transactional; declare it so in this program");
+    if (r_.edit)
+        throw_bad_call(
+            "a text of a transactional type cannot be edited by its version; send operations, with If-Match");
+    if (r_.type.starts_with("dunlin")) throw boost::system::system_error(node_errc::read_only);
+    if (r_.may_begin && !r_.may_begin()) co_return write_result{verdict::too_late};
+    bool const is_kept = !r_.repeat.key.empty();
+    if (is_kept && context.kept_replies.sum(context.setup.clock->wall_now()) > r_.repeat.kept_max)
+        co_return write_result{verdict::too_many_kept};
+    if (found().made_by->is_transactional()) r_.declared = found().made_by;
+    r_.checked = operations_;
+    r_.confirm = confirmation::saved;
+    query_scope const scope(in_);
+    result_ = co_await write_by_transaction(scope, r_);
+    if (result_.is != verdict::made) co_return std::move(result_);
+    if (is_kept) context.kept_replies.add(200 + result_.json.value_or("").size(), context.setup.clock->wall_now());
+    result_.made = in_.seal();
+    result_.token = result_.made.token();
+    if (r_.copies) co_await confirm();
+    co_return std::move(result_);
+}
+
 awaitable<write_result> space_writer::write() {
     if (auto const why = r_.copies ? body_.waits().refusal_of_copies(r_.copies) : boost::system::error_code())
         co_return write_result{.is = verdict::too_many_copies, .value = why.message()};
@@ -241,6 +252,7 @@ awaitable<write_result> space_writer::write() {
         co_await open_declared();
     else
         object_ = co_await any_objects(in_).open(r_.type, r_.key, boost::asio::use_awaitable);
+    if (body_.types().registry.is_transactional(r_.type)) co_return co_await transact();
     if (!r_.repeat.key.empty()) kept_ = co_await reply_keeper::open(in_, r_.repeat);
     if (r_.prepare && !is_repeat()) co_await r_.prepare(object_);
     if (r_.may_begin && !r_.may_begin()) co_return write_result{verdict::too_late};
@@ -273,6 +285,22 @@ awaitable<write_result> space_writer::write() {
 awaitable<write_result> write_in_space(space in, write_request r) {
     space_writer one(std::move(in), std::move(r));
     co_return co_await one.write();
+}
+
+verdict check_condition(write_condition const& wanted, object const& o) {
+    auto const matches = [&](std::vector<std::string> const& tags) {
+        return o.shows() && (std::ranges::count(tags, "*") || std::ranges::count(tags, entity_tag(object_json(o))));
+    };
+    if (wanted.if_match && !matches(*wanted.if_match)) return verdict::no_match;
+    if (wanted.version && *wanted.version != version_of(snapshot_bytes(o))) return verdict::no_match;
+    if (wanted.if_none_match && matches(*wanted.if_none_match)) return verdict::has_match;
+    return wanted.unwritten && o.made_by->has_value(o.value(), *wanted.unwritten) ? verdict::has_match : verdict::made;
+}
+
+void apply_all(std::vector<operation> const& all, boost::json::value const& words,
+               std::function<void(operation const&)> const& change) {
+    for (std::size_t k = 0; k < all.size(); ++k)
+        change_or_take_word(change, all[k], words.is_array() ? words.get_array().if_contains(k) : nullptr);
 }
 
 std::string entity_tag(std::string_view json) {

@@ -83,6 +83,13 @@ struct write_request {
     std::function<awaitable<void>(any_ref)> prepare{};   // the last wait before `edit`
     std::function<std::string(any_ref const&)> edit{};   // a change with a reply of its own
     std::function<awaitable<std::string>(pinned)> run{}; // the method
+
+    /// By name, only a request that expects no object creates one whose erase wins.
+    bool creates() const {
+        auto const& unless = condition.if_none_match;
+        return action == write_action::create ||
+               (action == write_action::change && unless && std::ranges::count(*unless, "*"));
+    }
 };
 
 enum class verdict : std::uint8_t {
@@ -122,6 +129,14 @@ struct unconfirmed : boost::system::system_error {
 
 awaitable<write_result> write(query_scope const& in, write_request r);
 awaitable<write_result> write_in_space(space in, write_request r);
+/// Both call this for a transactional type (lib/transact/requests.cpp).
+awaitable<write_result> write_by_transaction(query_scope in, write_request r);
+
+/// All but its `life`.
+verdict check_condition(write_condition const& wanted, object const& o);
+/// `words` is write_request::words, or null.
+void apply_all(std::vector<operation> const& all, boost::json::value const& words,
+               std::function<void(operation const&)> const& change);
 
 /// `set` and `erase` in the words of the tool. Returns the JSON that it prints.
 awaitable<std::string> write_words(query_scope in, std::vector<std::string> words);

@@ -42,7 +42,7 @@ slot_set progress_poll::informed() const {
     for (auto& [number, p] : peers_)
         if (counts(p)) add(p.last->writer);
     for (std::uint32_t s = 0; s < known_.table().size(); ++s)
-        if (known_.is_closed(s)) all.add(s);
+        if (known_.is_closed(s) || is_common(known_.table().id(s))) all.add(s); // only that writer resets its sums
     return all;
 }
 

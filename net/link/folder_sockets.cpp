@@ -14,10 +14,12 @@ constexpr std::size_t socket_folder_max = 64, socket_name_max = 36; // the whole
 folder_sockets::folder_sockets(std::string folder) : folder_(std::move(folder)) {
     if (folder_.size() <= socket_folder_max) return;
     descriptor_ = ::open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (descriptor_ >= 0) mark_.emplace([this] { ::close(descriptor_); });
     folder_ = descriptor_ < 0 ? "" : "/proc/self/fd/" + std::to_string(descriptor_);
 }
 
 folder_sockets::~folder_sockets() {
+    mark_.reset();
     if (descriptor_ >= 0) ::close(descriptor_);
 }
 

@@ -4,6 +4,7 @@
 // `127.0.0.1-7000.socket`. Whoever dials the address tries this socket first. So no path gets into the roster, and
 // nodes without such a socket are reached by TCP.
 #pragma once
+#include "../system/parent_only.hpp"
 #include <boost/asio/local/stream_protocol.hpp>
 #include <optional>
 #include <string>
@@ -29,6 +30,7 @@ public:
 private:
     std::string folder_;
     int descriptor_ = -1; // of a folder whose path is too long for a socket
+    std::optional<parent_only> mark_;
 };
 
 } // namespace dunlin

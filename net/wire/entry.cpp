@@ -273,4 +273,14 @@ series above(series const& s, std::uint64_t number) {
     return {};
 }
 
+std::string with_stamp_step(bytes_view body, std::uint64_t step) {
+    decoder in(body);
+    encoder out;
+    out.u8(in.u8());
+    in.u();
+    out.u(step);
+    out.raw(in.raw(in.left()));
+    return out.take();
+}
+
 } // namespace dunlin

@@ -104,6 +104,9 @@ public:
     void finish(std::uint64_t stamp_step, encoder& out);
 };
 
+/// The same body with another stamp step.
+std::string with_stamp_step(bytes_view body, std::uint64_t step);
+
 /// The part of a hash that goes into the hash of the next entry.
 inline std::uint64_t prior_of(hash16 const& h) {
     std::uint64_t n = 0;

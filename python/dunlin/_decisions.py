@@ -4,6 +4,7 @@ from typing import Self
 
 from . import _native
 from ._arguments import Duration, amount_of, seconds, typed
+from ._attempt import refuse_in_transaction
 from ._life import Life
 from ._waiting import Steps, twins
 
@@ -34,6 +35,7 @@ class Ownership:
     def _store(self, value: bytes, timeout: Duration = TIMEOUT) -> Steps[None]:
         """Leaves up to 64 KiB for the next owner. Raises NotOwner if the ownership has ended. `timeout` is in seconds.
         """
+        refuse_in_transaction("store()")
         yield self._native.store(value, seconds(timeout))
 
     def _release(self, timeout: Duration = TIMEOUT) -> Steps[None]:
@@ -74,15 +76,18 @@ class Stock:
 
     def _add(self, amount: int, order: str, timeout: Duration = TIMEOUT) -> Steps[None]:
         """Adds a delivery of 1 to 2**62. `order` is its id. Raises BadCall if that id has had another amount."""
+        refuse_in_transaction("add()")
         yield (yield from self._life.started()).add_stock(self._name, amount_of(amount), order, seconds(timeout))
 
     def _take(self, amount: int, order: str, timeout: Duration = TIMEOUT) -> Steps[bool]:
         """Takes 1 to 2**62 for the order with this id. False if too little is left."""
+        refuse_in_transaction("take()")
         node = yield from self._life.started()
         return bool((yield node.take_stock(self._name, amount_of(amount), order, seconds(timeout))))
 
     def _give_back(self, order: str, timeout: Duration = TIMEOUT) -> Steps[None]:
         """Gives back what this order has taken. The order can take nothing afterwards."""
+        refuse_in_transaction("give_back()")
         yield (yield from self._life.started()).give_back_stock(self._name, order, seconds(timeout))
 
     def _left(self, timeout: Duration = TIMEOUT) -> Steps[int]:
@@ -111,10 +116,12 @@ class Decisions:
         Like all decisions, it raises NoMajority or TimedOut after `timeout` seconds. It may then still take effect, and
         is safe to repeat.
         """
+        refuse_in_transaction("claim()")
         return bool((yield (yield from self._life.started()).claim(kind, name, holder, seconds(timeout))))
 
     def _release_claim(self, kind: str, name: str, holder: str, timeout: Duration = TIMEOUT) -> Steps[None]:
         """Frees the name, if this holder has it. `timeout` is in seconds."""
+        refuse_in_transaction("release_claim()")
         yield (yield from self._life.started()).release_claim(kind, name, holder, seconds(timeout))
 
     def _holder_of(self, kind: str, name: str, timeout: Duration = TIMEOUT) -> Steps[str | None]:
@@ -128,6 +135,7 @@ class Decisions:
 
     def _own(self, name: str, timeout: Duration | None = None) -> Steps[Ownership]:
         """Waits until this node owns the name. Raises TimedOut if another owner keeps it for `timeout` seconds."""
+        refuse_in_transaction("own()")
         node = yield from self._life.started()
         return Ownership((yield node.own(name, None if timeout is None else seconds(timeout))))
 

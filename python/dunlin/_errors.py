@@ -61,7 +61,11 @@ class NoHolder(Error):
 
 
 class UnknownOutcome(Error):
-    """A call to a shard may have run, or may still run."""
+    """A transaction or a call to a shard may have run, or may still run."""
+
+
+class Conflict(Error):
+    """Other transactions have changed the same objects until the timeout. This one has changed nothing."""
 
 
 class CallFailed(Error):
@@ -97,6 +101,7 @@ _CODES: dict[type[Error], tuple[str, ...]] = {
     NotOwner: ("not_owner",),
     NoHolder: ("no_holder",),
     UnknownOutcome: ("unknown_outcome",),
+    Conflict: ("conflict",),
     CallFailed: ("call_failed",),
     NotFound: ("not_found",),
     Taken: ("taken",),

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Self, SupportsIndex
 
 from . import _native
 from ._arguments import Duration, amount_of, count_of, seconds, text, whole
+from ._attempt import refuse_in_transaction
 from ._caller import is_adding
 from ._origins import origin, was_removed
 from ._plain import Marked, View
@@ -100,6 +101,7 @@ class BoundedCounter(Marked, int):
 
         The receipt is false if the counter is too low. After `timeout` seconds it raises TimedOut, and spends nothing.
         """
+        refuse_in_transaction("spend()")
         return Receipt((yield self._field.spend(amount_of(amount), seconds(timeout))))
 
     spend, aspend = twins(_spend)

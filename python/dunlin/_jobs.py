@@ -15,6 +15,7 @@ from ._arguments import (
     shown,
     text,
 )
+from ._attempt import refuse_in_transaction, running
 from ._dispatcher import Dispatcher, Handler
 from ._errors import error
 from ._life import Life, Part
@@ -66,18 +67,19 @@ class Queue:
         self, payload: str, *, delay: Duration = 0, id: str | None = None, unique_for: Duration | None = None
     ) -> str:
         """Adds a job that is due after `delay` seconds, and returns its id. It never waits, and may be part of an
-        atomic.
+        atomic or a transaction.
 
         The payload has at most 512 KiB. With an `id`, further pushes of that id are ignored for `unique_for` seconds (a
         day), also after the job is done.
         """
         content, after = _bytes_of(payload), seconds(delay, "delay")
+        queue = attempt.open_call().queue(self._part.now()) if (attempt := running()) else self._part.now()
         if id is not None:
             unique = 86400 if unique_for is None else seconds(unique_for, "unique_for")
-            return self._part.now().push_with_id(content, after, text(id, "id"), unique)
+            return queue.push_with_id(content, after, text(id, "id"), unique)
         if unique_for is not None:
             raise error("bad_call", f"unique_for={shown(unique_for)} needs an `id`, by which repeats are recognised")
-        return self._part.now().push(content, after)
+        return queue.push(content, after)
 
     def work(
         self,
@@ -124,6 +126,7 @@ class Queue:
 
     def _remind(self, id: str, due: datetime, payload: _Payload = "", *, period: Duration = 0) -> Steps[Receipt]:
         """Sets the job with this id. With a `period` in seconds, it is due again and again until it is cancelled."""
+        refuse_in_transaction("remind()")
         if not hasattr(due, "timestamp"):  # the times of other libraries work too
             raise TypeError(f"due={shown(due)}: pass a datetime")
         each = seconds(period, "period")
@@ -132,6 +135,7 @@ class Queue:
 
     def _cancel(self, id: str) -> Steps[Receipt]:
         """Removes the job with this id. The receipt is false if there is none."""
+        refuse_in_transaction("cancel()")
         return Receipt((yield (yield from self._part.get()).cancel(id)))
 
     def _failed(self, limit: int | None = None) -> Steps[list[Job]]:
@@ -141,6 +145,7 @@ class Queue:
 
     def _retry(self, id: str) -> Steps[Receipt]:
         """Makes a failed job due at once, with new attempts. The receipt is false if no such job has failed."""
+        refuse_in_transaction("retry()")
         return Receipt((yield (yield from self._part.get()).retry(id)))
 
     remind, aremind = twins(_remind)

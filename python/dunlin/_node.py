@@ -6,8 +6,8 @@ import functools
 import json
 import math
 import os
-from collections.abc import AsyncIterator, Callable
-from typing import Any, Self, SupportsFloat, TypeVar
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Any, Self, SupportsFloat, TypeVar, overload
 
 from . import _native
 from ._arguments import Duration, require_function, seconds, shown, text, typed, whole
@@ -21,6 +21,7 @@ from ._life import Life, Part
 from ._sharded import Sharded
 from ._siblings import metrics_of_folder
 from ._space import Space
+from ._transactions import USUAL_TIMEOUT, atransact, transact
 from ._waiting import Steps, await_, twins, wait
 
 F = TypeVar("F", bound=Callable[[], object])
@@ -196,6 +197,25 @@ class Node(Space, Decisions):
         """
         shards, copies = whole(shards, "shards", 1, 4096), whole(copies, "copies", 1, 9)
         return self._one(lambda: Sharded(self._life, name, shards, copies), "sharded", name, shards, copies)
+
+    def transact(self, function: Callable[[], H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H:
+        """Runs the function as one transaction, and returns its result. It may run several times.
+
+        An exception undoes all. With an `id`, a repeat within a day gets the first result, which is kept as JSON.
+        """
+        require_function(function)
+        result: H = transact(self._get, function, None if id is None else text(id, "id"), seconds(timeout))
+        return result
+
+    @overload
+    async def atransact(self, function: Callable[[], Awaitable[H]], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H: ...
+    @overload
+    async def atransact(self, function: Callable[[], H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H: ...
+    async def atransact(self, function: Callable[[], Awaitable[H] | H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H:
+        """`transact` for asyncio. The function may be async."""
+        require_function(function)
+        result: H = await atransact(self._get, function, None if id is None else text(id, "id"), seconds(timeout))
+        return result
 
     @typed
     def queue(self, name: str) -> Queue:

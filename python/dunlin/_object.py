@@ -12,6 +12,7 @@ from uuid import UUID
 
 from . import _native
 from ._arguments import shown, text
+from ._attempt import running
 from ._caller import warn
 from ._collections import List, Map, Set
 from ._declarations import (
@@ -42,6 +43,7 @@ from ._plain import View, plain
 from ._pydantic import schema_of
 from ._references import Later, Ref, refs_to, typed_key
 from ._snapshot import are_equal
+from ._transactional import keep_frozen, redirect_fields
 from ._values import FIELD_MARKS, KEY, UNIQUE, codec_of, is_strict, warn_of_marks
 
 if TYPE_CHECKING:
@@ -119,6 +121,21 @@ class _Member:
         note_removal(field)
 
 
+class _TransactionalMember(_Member):
+    """The native descriptors would read past the property that gives the private copy."""
+
+    __slots__ = ()
+
+    def __set__(self, instance: "Object", value: object) -> None:
+        if not running():
+            raise error(
+                "bad_call",
+                f"'{type(instance).__name__}' is transactional; assign to '{self.name}' in a method with @dunlin.method or in "
+                f"node.transact(function), or call node.update(object, {self.name}=...)",
+            )
+        _Member.__set__(self, instance, value)
+
+
 class _ValueMember(_native.ValueMember):
     """Its base reads it, with `from_native`. It calls `read` for a copy of an object."""
 
@@ -179,7 +196,8 @@ class Object(View, metaclass=_WithoutDict):
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
     With `erase_wins`, only `create` makes an object, and no concurrent change brings an erased one back. A Unique field
     and a cascade imply that. With `sharded`, the objects are in that sharded space. With `validate`, fields keep to the
-    ranges and lengths in their annotations, such as `Annotated[int, Field(ge=0)]`.
+    ranges and lengths in their annotations, such as `Annotated[int, Field(ge=0)]`. With `transactional`, only transactions
+    change the objects; that implies `erase_wins`.
     """
 
     __slots__ = ("_field",)
@@ -190,6 +208,8 @@ class Object(View, metaclass=_WithoutDict):
     # Any other name may belong to the subclass, so each further one begins with `_dunlin_`.
     _dunlin_declared: ClassVar[dict[str, Declared]] = {}
     _dunlin_erase_wins: ClassVar[bool] = False
+    _dunlin_transactional: ClassVar[bool] = False
+    _dunlin_own_field: _native.Field  # of a transactional object, whose `_field` may be a private copy
     _dunlin_validates: ClassVar[bool] = False
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
     _dunlin_key_type: ClassVar[type] = str
@@ -202,6 +222,7 @@ class Object(View, metaclass=_WithoutDict):
         erase_wins: bool = False,
         sharded: "Sharded | None" = None,
         validate: bool | None = None,
+        transactional: bool = False,
         **options: Any,
     ) -> None:
         super().__init_subclass__(**options)
@@ -211,7 +232,8 @@ class Object(View, metaclass=_WithoutDict):
         hints = _take_key(cls, _hints_of(cls))
         cls._dunlin_declared = {field: _declared_of(cls, field) for field in hints}
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
-        erase_wins = erase_wins or any(base._dunlin_erase_wins for base in bases)
+        cls._dunlin_transactional = bool(transactional) or any(base._dunlin_transactional for base in bases)
+        erase_wins = erase_wins or cls._dunlin_transactional or any(base._dunlin_erase_wins for base in bases)
         cls._dunlin_erase_wins = erase_wins or any(one.cascade for one in cls._dunlin_declared.values())
         cls._forms = _forms_of(cls, hints, structs)
         has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
@@ -221,10 +243,15 @@ class Object(View, metaclass=_WithoutDict):
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
         declared = [(field, form.declaration()) for field, form in cls._forms.items()]
         words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *_KEY_WORDS[cls._dunlin_key_type]]
+        if cls._dunlin_transactional:
+            words.append("transactional")
+            redirect_fields(cls, Object)
         whole = [("", word) for word in words]
         cls._type = _native.Type(cls._name, declared + whole, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
-            if isinstance(form, CounterForm):
+            if cls._dunlin_transactional and not cls._dunlin_declared[field].convert:
+                setattr(cls, field, _TransactionalMember(field, form))
+            elif isinstance(form, CounterForm):
                 setattr(cls, field, _native.CounterMember(type_of(cls), field))
             elif cls._dunlin_declared[field].convert:
                 setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
@@ -491,6 +518,8 @@ def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
     type_of(cls)
     if cls._dunlin_key:
         raise TypeError(f"an element has no Key; use dunlin.Ref[{cls.__name__}]")
+    if cls._dunlin_transactional:
+        raise TypeError(f"an element follows its object; remove transactional=True from '{cls.__name__}', or use a dunlin.Ref")
     other = structs.get(cls._name, cls)
     declared, before = ({name: form.declaration() for name, form in one._forms.items()} for one in (cls, other))
     if declared != before:
@@ -528,7 +557,7 @@ def _field_of(given: Object, call: str) -> _native.Field:
 
 def key(of: Object) -> str:
     """The key of the object, as text. A field of the type Key has it as an int or a UUID."""
-    return _field_of(of, "key").key()
+    return (getattr(of, "_dunlin_own_field", None) or _field_of(of, "key")).key()
 
 
 def ref(to: Stored) -> Ref[Stored]:
@@ -541,11 +570,13 @@ def snapshot(of: Stored) -> Stored:
     """A copy that later changes and an erase do not affect. It refuses changes. Raises NotFound for a missing object."""
     require_object(of, "snapshot")
     copy: Stored = read_from(origin(of)[0], of._of(_native.freeze(of._field)))
+    if of._dunlin_transactional:
+        keep_frozen(copy)
     return copy
 
 
 def is_snapshot(of: Object) -> bool:
-    return isinstance(of._field, _native.Field) and _native.is_frozen(of._field)
+    return isinstance(of._field, _native.Field) and _native.is_frozen(of._field) and not _native.is_open_copy(of._field)
 
 
 def exists(of: Object) -> bool:

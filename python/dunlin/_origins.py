@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from . import _native
+from ._attempt import running
 from ._errors import BadCall
 
 _REMEMBERED_MAX = 1024
@@ -66,6 +67,10 @@ def was_removed(value: Any) -> bool:
 @contextlib.contextmanager
 def one_step(view: object) -> Iterator[None]:
     """An atomic in the space of the view, unless the program has begun one."""
+    if attempt := running():
+        with attempt.nested():
+            yield
+        return
     atomic = None
     for parent in _parents(view):
         if isinstance(parent, _native.Space):

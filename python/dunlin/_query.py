@@ -17,6 +17,7 @@ from typing import (
 
 from . import _native, _rules
 from ._arguments import count_of, shown, text, typed
+from ._attempt import Scope, running
 from ._caller import warn
 from ._collections import Set
 from ._errors import error
@@ -113,7 +114,7 @@ class Source(Generic[T]):
     """What a query knows besides its native part."""
 
     cls: type[T]
-    scope: Callable[[], Steps[_native.Space] | Steps[_native.Sharded]]
+    scope: Callable[[], Steps[Scope]]
     is_sharded: bool = False
     scans: bool = False
     has_total: bool = True
@@ -191,7 +192,7 @@ class _Selection(Generic[T]):
         A class that names its sharded space gives snapshots. For other objects in a sharded space, use `json`.
         """
         source = self._source
-        if source.is_sharded and source.cls._dunlin_sharded:
+        if (source.is_sharded and source.cls._dunlin_sharded) or (source.cls._dunlin_transactional and running()):
             return Loop(self._pages_of_snapshots)
         if source.is_sharded:
             raise error("bad_call", "the objects of a sharded space are on other nodes; use json(), or a shard function")

@@ -2,10 +2,11 @@
 
 import re
 from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple, TypeAlias, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from . import _native
 from ._arguments import shown, text
+from ._attempt import Scope, origin_in, running
 from ._caller import warn
 from ._declarations import NO_DEFAULT
 from ._errors import NotFound, error
@@ -17,17 +18,16 @@ from ._values import require
 from ._waiting import Lasting, Steps
 
 T = TypeVar("T", bound=Object)
-Scope: TypeAlias = _native.Space | _native.Sharded
 _COUNTS = re.compile(r"(indexed<|map<.*[ ,])?(bounded_)?counter>*")
 
 
 def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
-    made: T = read_from(scope if isinstance(scope, _native.Space) else None, cls._of(field))
+    made: T = read_from(origin_in(scope), cls._of(field))
     return made
 
 
 def objects_of(cls: type[T], scope: Scope, fields: list[_native.Field]) -> list[T]:
-    return _native.instances(cls, fields, (scope if isinstance(scope, _native.Space) else None, 0))
+    return _native.instances(cls, fields, (origin_in(scope), 0))
 
 
 def _no_field(cls: type[Object], name: str) -> TypeError:
@@ -50,7 +50,8 @@ def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
 
 def life_of(of: Object) -> int | None:
     """None for an object from `open`, which stands for its key."""
-    return _native.life(of._field) if isinstance(of._field, _native.Field) else None
+    field = of._dunlin_own_field if of._dunlin_transactional else of._field
+    return _native.life(field) if isinstance(field, _native.Field) else None
 
 
 class Written(NamedTuple):
@@ -65,6 +66,8 @@ class Written(NamedTuple):
 
 def written(cls: type[Object], scope: Scope, name: str, request: _native.Operation) -> Steps[Written]:
     done = Written(*(yield request))
+    if isinstance(scope, _native.Scope) and (attempt := running()):
+        attempt.note_change()
     if done.token:
         cls._dunlin_sharded._note_change(scope, done.field.key() if done.field else name, done.token, done.is_spread)
     return done
@@ -134,10 +137,11 @@ def update(of: T, scope: Scope, values: dict[str, object]) -> Steps[T]:
 
 def erase_stored(of: Object, scope: Scope) -> Steps[None]:
     kind, name = type_of(type(of)), key(of)
-    if isinstance(scope, _native.Sharded):
+    if space := origin_in(scope):
+        declare_followers(type(of), space)
+    if of._dunlin_transactional or not isinstance(scope, _native.Space):
         yield from written(type(of), scope, name, _native.write(scope, kind, name, "erase", {}, life_of(of)))
     else:
-        declare_followers(type(of), scope)
         field = scope.local(kind, name) or (yield scope.open(kind, name))
         erase(object_of(type(of), scope, _native.tied(field, life_of(of))))
 

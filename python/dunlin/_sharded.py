@@ -9,6 +9,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from . import _native, _raised
 from ._arguments import Duration, require_function, seconds, text
+from ._attempt import refuse_in_transaction, scope_for
 from ._dispatcher import Dispatcher, Handler, lending_place, log
 from ._errors import CallFailed, Error, error
 from ._life import Life, Part, running_loop
@@ -17,6 +18,7 @@ from ._origins import origin
 from ._query import Objects, Source
 from ._rules import get_same, life_of, object_of, written
 from ._space import Space, shard_of_method
+from ._transactional import MethodCall
 from ._values import Codec, Reader, codec_of
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Change, Watch
@@ -109,6 +111,7 @@ class ShardFunction(Generic[P, R]):
         return other
 
     def _call(self, *arguments: P.args, **named: P.kwargs) -> Steps[R]:
+        refuse_in_transaction("a shard function")
         bound = self._signature.bind(*arguments, **named)
         bound.apply_defaults()
         data, key = _encoded(self._arguments, bound.args), text(bound.args[0], "key")
@@ -203,6 +206,8 @@ def method(code: F) -> F:
 
     If the class names a sharded space, it runs at a holder. Its parameters and its result must then be values, and the
     snapshot on which it was called shows the object as it is afterwards.
+
+    If the class is transactional, the method is a transaction, and runs at its caller. It may run several times.
     """
     require_function(code)
     remotes: dict[type, _RemoteMethod] = {}
@@ -214,6 +219,8 @@ def method(code: F) -> F:
         return None if shard_of_method(type(of), key(of)) else remotes.get(type(of))
 
     def plain(self: Object, *arguments: object, **named: object) -> Any:
+        if self._dunlin_transactional:
+            return MethodCall(self, lambda copy: code(copy, *arguments, **named)).run()
         if not is_snapshot(self):
             return code(self, *arguments, **named)
         if remote := remote_for(self):
@@ -222,6 +229,8 @@ def method(code: F) -> F:
         return code(wait(stored(self)), *arguments, **named)
 
     async def coroutine(self: Object, *arguments: object, **named: object) -> Any:
+        if self._dunlin_transactional:
+            return await MethodCall(self, lambda copy: code(copy, *arguments, **named)).arun()
         if not is_snapshot(self):
             return await code(self, *arguments, **named)
         if remote := remote_for(self):
@@ -260,6 +269,8 @@ class Sharded:
     def _adopt(self, cls: type[Object]) -> None:
         """For a class that names this space."""
         self.declare(cls)
+        if cls._dunlin_transactional:
+            return
         self._part.life.set_up_shards(lambda node, _: _native.offer_older_writes(self._part.of(node), type_of(cls)))
         for _, member in inspect.getmembers_static(cls, inspect.isfunction):
             if (remotes := getattr(member, "dunlin_remotes", None)) is not None:
@@ -281,7 +292,7 @@ class Sharded:
     def all(self, cls: type[T]) -> Objects[T]:
         """All objects of a class in all shards, to list, count or query them. It reads nothing yet."""
         type_of(cls)  # refuses what is no class of objects
-        return Objects(Source(cls, self._part.get, is_sharded=True))
+        return Objects(Source(cls, scope_for(cls, self._part.get), is_sharded=True))
 
     def _shard_of(self, key: str) -> Steps[Space]:
         """The shard that has this key. A node that does not hold the shard fetches it first."""

@@ -8,6 +8,15 @@ from typing import Any, TypeVar, overload
 
 from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed
+from ._attempt import (
+    Place,
+    Scope,
+    origin_in,
+    refuse_in_transaction,
+    running,
+    scope_for,
+    within,
+)
 from ._board import USUAL_WAIT
 from ._errors import Error, error
 from ._life import Part
@@ -17,7 +26,7 @@ from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import AnyKey, Ref, key_text
 from ._values import require
-from ._waiting import Lasting, Steps, await_, only, take_turns, steady_time, twins, wait
+from ._waiting import Lasting, Steps, await_, only, steady_time, take_turns, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
@@ -169,11 +178,13 @@ class Space:
     def all(self, cls: type[T]) -> Objects[T]:
         """All objects of a class, to list, count or query them. It reads nothing yet."""
         type_of(cls)  # refuses what is no class of objects
-        found: Objects[T] = cls._dunlin_sharded.all(cls) if self._is_elsewhere(cls) else Objects(Source(cls, self._get))
+        found: Objects[T] = cls._dunlin_sharded.all(cls) if self._is_elsewhere(cls) else Objects(Source(cls, scope_for(cls, self._get)))
         return found
 
     def atomic(self) -> Atomic:
         """For a with statement. Inside, you may open objects, but not wait for anything else."""
+        if running():
+            refuse_in_transaction("atomic()", "it is one step already, so remove the with block")
         of, method = self._of, _method.get()
         space = of.native if isinstance(of, Part) and of.life.node else self._now()
         if method and space.name() == "main":  # so a method is the same with shards and without
@@ -201,6 +212,7 @@ class Space:
 
         With `saved`, a change is reported only when it is on disk.
         """
+        refuse_in_transaction("watch()")
         if isinstance(what, Query):
             raise TypeError("watch() takes a class or an object; to watch a query, call its own watch()")
         if isinstance(what, Object):
@@ -291,21 +303,21 @@ class Space:
                 "and change it with update() or in a method that has @dunlin.method",
             )
 
-    def _scope(self, cls: type[Object], key: object = None) -> Steps[_rules.Scope]:
+    def _scope(self, cls: type[Object], key: object = None) -> Steps[Scope]:
         type_of(cls)  # refuses what is no class of objects
-        if cls._dunlin_sharded and (shard := shard_of_method(cls, key)):
+        if cls._dunlin_sharded and not cls._dunlin_transactional and (shard := shard_of_method(cls, key)):
             return shard
-        scope: _rules.Scope = yield from (cls._dunlin_sharded._scope() if self._is_elsewhere(cls) else self._get())
-        return scope
+        place: Place = yield from (cls._dunlin_sharded._scope() if self._is_elsewhere(cls) else self._get())
+        return within(place) if cls._dunlin_transactional else place
 
-    def _scope_of(self, of: Object, call: str) -> Steps[_rules.Scope]:
+    def _scope_of(self, of: Object, call: str) -> Steps[Scope]:
         require_object(of, call)
         scope = yield from self._scope(type(of), of._field.key() if of._dunlin_sharded else None)
         came_from = origin(of)[0]
-        if isinstance(scope, _native.Space) and came_from not in (scope, None):
-            is_same = isinstance(came_from, _native.Space) and came_from.name() == scope.name()
+        if (space := origin_in(scope)) and came_from not in (space, None):
+            is_same = isinstance(came_from, _native.Space) and came_from.name() == space.name()
             if not is_same:
-                raise error("bad_call", f"this {type(of).__name__} is no object of the space '{scope.name()}'")
+                raise error("bad_call", f"this {type(of).__name__} is no object of the space '{space.name()}'")
         return scope
 
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
@@ -367,7 +379,7 @@ class Space:
                 key = cls._forms[field].codec.sought(value)
             elif type(key) is not str:
                 return None
-            if isinstance(of, Part) and of.life.node and not cls._dunlin_sharded:
+            if isinstance(of, Part) and of.life.node and not (cls._dunlin_sharded or (cls._dunlin_transactional and running())):
                 found: T | None = of.native.existing(cls, cls._type, field, key)
                 return found
         except (TypeError, AttributeError, KeyError, ValueError, OverflowError):

@@ -18,6 +18,7 @@ from uuid import UUID
 
 from . import _native
 from ._arguments import shown
+from ._attempt import running
 from ._caller import is_adding, warn
 from ._errors import error
 from ._plain import Marked, frozen
@@ -602,7 +603,7 @@ class Watched(Codec):
 
     def assigned(self, value: object) -> Any:
         """`to_native` for a value that replaces another."""
-        if type(value) is self._read._sum or (isinstance(value, _SUMS) and is_adding()):
+        if (type(value) is self._read._sum or (isinstance(value, _SUMS) and is_adding())) and not running():
             raise TypeError("+= and -= on a plain number would lose the additions of others; use a dunlin.Counter")
         return self._of.to_native(value)
 

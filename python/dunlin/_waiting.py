@@ -175,8 +175,10 @@ async def await_(steps: Steps[R]) -> R:
             step = steps.send(result)
             if isinstance(step, Pause):
                 await asyncio.sleep(step.seconds)
+            elif isinstance(step, Lasting):
+                await _suspend(*step)
             else:
-                await (_suspend(*step) if isinstance(step, Lasting) else _suspend(step))
+                await (take_turns() if step.is_done() else _suspend(step))
             result = step.result() if isinstance(step, _native.Operation) else None
     except StopIteration as end:
         return end.value  # type: ignore[no-any-return]

@@ -1,12 +1,14 @@
 // Bindings: the parts of the module dunlin._native. python/dunlin/_native.pyi describes it.
 #pragma once
 #include "mailbox.hpp"
+#include <dunlin/lib/sharded.hpp>
 
 namespace dunlin::python {
 
 void bind_fields(nb::module_& m);
 void bind_spaces(nb::module_& m);
 void bind_rules(nb::module_& m);
+void bind_transactions(nb::module_& m);
 void bind_nodes(nb::module_& m);
 void bind_siblings(nb::module_& m);
 
@@ -16,6 +18,14 @@ void raise_in_python() noexcept;
 /// Converts the result of an operation into a `held` of the same node as `of`.
 template <class T> auto holding(held<T> const& of) {
     return [of](auto value) { return later(of.with(std::move(value))); };
+}
+
+inline query_scope scope_in(dynamic_objects const& all) { return all.space(); }
+inline query_scope scope_in(sharded const& all) { return all.scope(); }
+inline query_scope scope_in(query_scope const& in) { return in; }
+
+template <class T> auto as_object(held<T> const& of, dynamic_type type) {
+    return [of, type](pinned object) { return later(of.with(dynamic_field(std::move(object), type.form()))); };
 }
 
 template <class T> nb::class_<T> bind_class(nb::module_& m, char const* name) { return {m, name, nb::is_final()}; }

@@ -106,6 +106,17 @@ void engine::mark_request() {
         ++unmarked_changes;
 }
 
+void engine::mark_transaction(bool is_part) {
+    PyObject* found = nullptr;
+    if (PyContextVar_Get(transaction_mark, nullptr, &found) < 0) throw nb::python_error();
+    auto const mark = nb::steal(found);
+    if (!found || !PyByteArray_Check(found) || !PyByteArray_Size(found)) return;
+    if (!is_part)
+        throw_bad_call("a transaction can change only objects of transactional classes, through fields that it has "
+                       "read itself, and while its function runs; change other objects afterwards, or in a job");
+    *PyByteArray_AsString(found) = 1;
+}
+
 // ---- the lock
 
 void engine::lock() {

@@ -61,6 +61,10 @@ public:
     }
     static inline constinit PyObject* request_mark = nullptr; // a ContextVar
     static inline constinit std::uint64_t unmarked_changes = 0;
+    /// If the caller is in a transaction (python/dunlin/_attempt.py), notes a change that is part of it, and refuses
+    /// any other.
+    static void mark_transaction(bool is_part);
+    static inline constinit PyObject* transaction_mark = nullptr; // a ContextVar, from the first transaction on
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
     void halt_python() { halts_python_ = true; }
     /// No handler runs after this, because the libraries of the process end next.
@@ -149,6 +153,8 @@ public:
     }
     template <class F> auto change(F f) const {
         engine::change const locked(box_->of);
+        if (engine::transaction_mark) [[unlikely]]
+            engine::mark_transaction(is_in_transaction());
         return f(box_->value);
     }
     /// For the engine's thread, for code under an access, and for what never changes.
@@ -162,6 +168,10 @@ private:
     };
     std::shared_ptr<box> box_;
 
+    bool is_in_transaction() const {
+        if constexpr (requires(T const& value) { value.is_in_transaction(); }) return box_->value.is_in_transaction();
+        return false;
+    }
     static void destroy(void* last) { delete static_cast<box*>(last); }
 };
 

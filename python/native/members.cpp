@@ -28,7 +28,10 @@ private:
 
     PyObject** place_in(nb::handle instance) {
         if (!found_ || !PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(found_))) {
-            auto descriptor = nb::getattr(instance.type(), name_, nb::none());
+            nb::object descriptor = nb::none();
+            for (auto const base : instance.type().attr("__mro__")) // a subclass may hide it behind a property
+                if (!Py_IS_TYPE(descriptor.ptr(), &PyMemberDescr_Type))
+                    descriptor = nb::getattr(base, name_, nb::none());
             if (!Py_IS_TYPE(descriptor.ptr(), &PyMemberDescr_Type)) return nullptr;
             if (!PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(descriptor.ptr()))) return nullptr;
             Py_XSETREF(found_, reinterpret_cast<PyMemberDescrObject*>(descriptor.release().ptr()));

@@ -77,6 +77,7 @@ NB_MODULE(_native, m) {
     bind_spaces(m);
     bind_rules(m);
     bind_nodes(m);
+    bind_transactions(m);
     bind_siblings(m);
     bind_inspector(m);
 }

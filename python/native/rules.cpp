@@ -28,20 +28,13 @@ service::draft draft_of(dynamic_type type, nb::dict const& states) {
     return all;
 }
 
-query_scope scope_in(dynamic_objects const& all) { return all.space(); }
-query_scope scope_in(sharded const& all) { return all.scope(); }
-
 /// Makes an operation of the coroutine make(scope).
 template <class T, class Make, class Convert> operation spawning(held<T> const& of, Make make, Convert convert) {
     auto const start = [&](T const& all, auto done) {
         auto const scope = scope_in(all);
         boost::asio::co_spawn(scope.executor(), make(scope), std::move(done));
     };
-    return operation(of, start, convert, std::same_as<T, sharded> ? run_by::caller : run_by::caller_with_disk);
-}
-
-template <class T> auto as_object(held<T> const& of, dynamic_type type) {
-    return [of, type](pinned object) { return later(of.with(dynamic_field(std::move(object), type.form()))); };
+    return operation(of, start, convert, std::same_as<T, dynamic_objects> ? run_by::caller_with_disk : run_by::caller);
 }
 
 template <class T> void bind_reads(nb::module_& m) {
@@ -73,6 +66,7 @@ template <class T> operation writing(held<T> const& of, dynamic_type type, life_
     r.declared = &static_cast<struct_ops const&>(type);
     r.condition.life = life;
     engine::mark_change();
+    if (engine::transaction_mark && !std::same_as<T, query_scope>) engine::mark_transaction(false);
     auto const make = [&](query_scope const& in) { return service::write(in, std::move(r)); };
     return spawning(of, make, [of, type](service::write_result done) -> for_python {
         return [object = done.object.is_empty() ? later() : as_object(of, type)(std::move(done.object)),
@@ -157,6 +151,7 @@ void bind_writes(nb::module_& m) {
     };
     bind("write", write_values<dynamic_objects>);
     bind("write", write_values<sharded>);
+    bind("write", write_values<query_scope>);
     bind("write_now", write_now);
     bind("call_method", call_method);
     m.def("offer_method", offer_method);
@@ -217,6 +212,7 @@ void bind_checks(nb::module_& m) {
 void bind_rules(nb::module_& m) {
     bind_reads<dynamic_objects>(m);
     bind_reads<sharded>(m);
+    bind_reads<query_scope>(m);
     bind_writes(m);
     bind_checks(m);
     m.def("freeze",

@@ -1,12 +1,13 @@
 // Fuzzes what the nodes send and store for decisions. What is accepted must be read back as it was written, and a batch
 // must make a valid proposal of any requests and any records.
 //
-//   input := mode u8 | ...     mode mod 3
+//   input := mode u8 | ...     mode mod 3; from 250 on: a commit, a batch of commits, or the head of their window
 //     0  piece record | call     every record has these bytes
 //     1  reply
 //     2  proposal
 #include "driver.hpp"
 #include <dunlin/lib/decide/batch.hpp>
+#include <dunlin/lib/decide/commit.hpp>
 
 namespace {
 using namespace dunlin::deciding;
@@ -24,17 +25,29 @@ int decide_call(std::string_view record, std::string_view bytes) {
 }
 
 template <class Content> int read_back(std::string_view bytes) {
-    auto const content = Content::read(bytes);
+    std::optional<Content> const content = Content::read(bytes);
     if (!content) return -1;
-    auto const again = Content::read(content->bytes());
+    std::optional<Content> const again = Content::read(content->bytes());
     fuzz::must(again && again->bytes() == content->bytes(), "what was written is not read back");
     return 0;
+}
+
+std::string empty_entry() {
+    dunlin::entry_builder builder;
+    dunlin::encoder body;
+    builder.begin(0);
+    builder.finish(0, body);
+    return body.take();
 }
 } // namespace
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
     fuzz::input in(data, size);
-    auto const mode = in.u8() % 3;
+    auto const first = in.u8();
+    if (first == 250) return read_back<commit>(in.rest());
+    if (first == 251) return read_back<commit_batch>(in.rest());
+    if (first > 251) return read_back<window_head>(in.rest());
+    auto const mode = first % 3;
     if (mode == 1) return read_back<reply_message>(in.rest());
     if (mode == 2) return read_back<proposal>(in.rest());
     auto const record = in.piece();
@@ -50,6 +63,12 @@ std::vector<std::string> fuzz_samples() {
     call.requests.back().second.deadline = 1'000'000;
     reply_message const reply{1, {{5, {outcome::yes, 300, "value"}}}};
     proposal const p{t, 8, true, 77, 1, {{1}, {2}}, {{3}}, "\3key\5value"};
-    return {'\0' + fuzz::piece("") + call.bytes(), '\0' + fuzz::piece(std::string(17, '\1')) + call.bytes(),
-            '\1' + reply.bytes(), '\2' + p.bytes()};
+    common_entry const empty{"main", dunlin::common_writer(1, 2), 1, 1, empty_entry()};
+    return {char(250) + commit{1, 2, 3, 4, {{5, 6}}, {7}, {empty}}.bytes(),
+            char(251) + commit_batch{1, {{2, {3}}}, {empty}}.bytes(),
+            char(252) + window_head{1, 9, {{2, 5}}}.bytes(),
+            '\0' + fuzz::piece("") + call.bytes(),
+            '\0' + fuzz::piece(std::string(17, '\1')) + call.bytes(),
+            '\1' + reply.bytes(),
+            '\2' + p.bytes()};
 }

@@ -15,7 +15,7 @@ install_test_packages() {
 }
 
 install_hosts() {
-    if command -v apt-get >/dev/null; then install_missing absent redis-tools; fi
+    if command -v apt-get >/dev/null; then install_missing absent redis-tools; command -v go >/dev/null || install_missing absent golang-go; fi
     "$environment/bin/pip" install -q --disable-pip-version-check ${DUNLIN_NO_INSTALL:+--no-index} -r tests/python/hosts/requirements.txt
 }
 

@@ -60,7 +60,7 @@ def visits(source, *words, **more):
 
 
 def content(folder):
-    return {file.name: (file.read_bytes(), file.stat().st_mtime_ns) for file in Path(folder).iterdir()}
+    return {file.name: (file.read_bytes(), file.stat().st_mtime_ns) for file in Path(folder).iterdir() if not file.is_socket()}
 
 
 class Worker:

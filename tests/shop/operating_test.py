@@ -149,7 +149,7 @@ class Operator:
         counts = self.dunlin("import many.csv --type customer")
         expect((counts["created"], counts["skipped"]) == (2000, 1000), f"the second import says {counts}")
         for file in ("x.csv", "x.jsonl"):
-            values = self.shell("dunlin set customer u7 cart/tea set 2 , orders/1 set 'a \"b\"'")
+            values = self.shell("dunlin set customer u7 cart/tea set 2 , password_hash set 'a \"b\"'")
             self.shell(f"dunlin export {file} --type customer; dunlin erase customer u7")
             expect(self.dunlin(f"import {file} --type customer")["created"] == 1, f"{file} has not brought u7 back")
             expect(self.dunlin("get customer u7") == json.loads(values), f"{file} has changed u7")

@@ -5,7 +5,6 @@
 The seed chooses the faults and the orders, but not their timing. After a failure, the files and logs are kept.
 """
 
-import contextlib
 import http.client
 import json
 import os
@@ -27,11 +26,10 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "soak"))
 from processes import NO_ANSWER, PATIENCE, Failure, Node
-from relays import Relays
+from relays import Relays, owner_of
 
 STOCK = {"mug": 100, "tea": 200}
 FAULTS = ["kill", "cut", "kill", "pause", "kill", "hold", "kill all"]
-OLD_AFTER = 3  # seconds, after which the shop ends an unfinished checkout
 BUYERS = 4
 Cart = dict[str, int]
 
@@ -81,19 +79,7 @@ class Shop:
     def __init__(self, program: str, folder: Path) -> None:
         self.program = program
         self.nodes = [Node(number, folder) for number in range(3)]
-        self.relays = Relays([node.port for node in self.nodes], self.dialler)
-
-    def dialler(self, _host: str, port: int) -> int:
-        """The node whose socket has this port. All nodes dial from one address, so the kernel must tell."""
-        rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
-        sockets = {f"socket:[{row[9]}]" for row in rows if row[1].endswith(f":{port:04X}")}
-        for node in self.nodes:
-            if process := node.process:
-                for file in Path(f"/proc/{process.pid}/fd").glob("*"):
-                    with contextlib.suppress(OSError):  # it has just been closed
-                        if os.readlink(file) in sockets:
-                            return node.number
-        raise OSError("the node has gone")  # the relay then closes the connection
+        self.relays = Relays([node.port for node in self.nodes], lambda _, port: owner_of(port, self.nodes))
 
     def start(self, node: Node) -> None:
         addresses = [f"127.0.0.1:{port}" for port in self.relays.ports]
@@ -104,7 +90,7 @@ class Shop:
             "DUNLIN_ANNOUNCE": addresses.pop(node.number),
             "DUNLIN_JOIN": ",".join(addresses),
         }
-        command = [self.program, f"127.0.0.1:{node.web_port}", str(OLD_AFTER)]
+        command = [self.program, f"127.0.0.1:{node.web_port}"]
         with node.log.open("a") as log:
             node.process = subprocess.Popen(command, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         wait_for(f"the start of {node.name}", lambda: node.check_alive() or node.ask("GET", "/livez")[0] == 200)
@@ -277,9 +263,7 @@ class Test:
 
         wait_for("a mail for each order", lambda: set(mails()) >= set(orders))
         expect(set(mails()) == set(orders), f"mails without an order: {set(mails()) - set(orders)}")
-        ended = self.shop.printed(r"^ended an old checkout: (.*)$")
         print(f"{len(orders)} orders, {len(mails())} mails, {len(outcomes) - len(numbers)} refused checkouts")
-        print(f"the periodic job ended {len(ended)} checkouts, and cancelled {ended.count('cancelled')} of them")
         print("answers to checkouts:", dict(Counter(answer.status for *_, answer in self.answers)))
         print("answers to sign-ups:", dict(Counter(one.result().status for s in self.sign_ups.values() for one in s)))
 

@@ -1,6 +1,7 @@
-// Random histories of claims, sequences, stock, owners and jobs on real nodes, with every fault that the guarantees
+// Random histories of claims, sequences, stock, owners, jobs and transactions on real nodes, with every fault that the
+// guarantees
 // cover. Each seed draws its faults and its thresholds. DUNLIN_SEED names the first seed.
-#include "decision_fixture.hpp"
+#include "ledger.hpp"
 #include "menu.hpp"
 #include <dunlin/lib/node/node_body.hpp>
 
@@ -10,7 +11,8 @@ namespace {
 constexpr std::int64_t stock_at_first = 150;
 
 struct history_counts {
-    std::uint64_t claims = 0, owners = 0, sales = 0, jobs = 0, terms = 0, old_files = 0, joins = 0, leaves = 0;
+    std::uint64_t claims = 0, owners = 0, sales = 0, jobs = 0, terms = 0, old_files = 0, joins = 0, leaves = 0,
+                  commits = 0;
 };
 
 /// Only voters that distrust their files promise anything for an old copy.
@@ -53,7 +55,8 @@ class decision_history {
     history_theme const theme_;
     cluster::adjuster settings_;
     std::optional<std::size_t> leaver_; // only this host leaves, so most join addresses always know the cluster
-    cluster c_;                         // last, because its coroutines use the members above
+    std::optional<ledger> ledger_;
+    cluster c_; // last, because its coroutines use the members above
 
     nanoseconds some_time(nanoseconds most) { return nanoseconds(chance_.below(std::uint64_t(most.count()))); }
     nanoseconds deadline() { return 1ms + some_time(chance_.happens(0.2) ? 20ms : 8s); }
@@ -119,6 +122,7 @@ class decision_history {
         seen_.done_jobs.insert(id);
         ++counts_.jobs;
     }
+    awaitable<void> transact(dunlin::node& n) { return ledger_->transact(n, deadline()); }
     using action = awaitable<void> (decision_history::*)(dunlin::node&);
     awaitable<void> repeat(dunlin::node& n, action act) {
         while (!is_ending_) {
@@ -136,6 +140,8 @@ class decision_history {
         for (auto const act :
              {&self::claim_and_release, &self::take_number, &self::buy, &self::own_and_store, &self::push_job})
             c_.spawn(i, [this, act](dunlin::node& n) { return repeat(n, act); });
+        for (int k = 0; ledger_ && k < 3; ++k)
+            c_.spawn(i, [this](dunlin::node& n) { return repeat(n, &self::transact); });
     }
     bool has_recovered(std::size_t i) { return c_.running(i) && figures(c_, i).is_ready; }
     /// A file from the time of a single voter has no other disk to recover from.
@@ -239,6 +245,7 @@ class decision_history {
         auto const all_done = [&] { return std::ranges::includes(seen_.done_jobs, seen_.confirmed_jobs); };
         for (int k = 0; k < 200 && !all_done(); ++k) c_.advance(10s);
         EXPECT_TRUE(all_done()) << "a job has never run";
+        if (ledger_) counts_.commits += ledger_->check();
         counts_.terms += figures(c_, 0).term;
     }
 
@@ -248,12 +255,15 @@ public:
         spreading_ = std::array{0U, 2U, 99U, 99U}.at(of_seed % 4);
     }
 
-    void run() {
+    void run(bool with_transactions) {
+        if (with_transactions) ledger_.emplace(c_, chance_, chance_.happens(0.5));
         auto const nodes = chance_.happens(0.6) ? 3 : 2 + chance_.below(4);
         auto const voters = chance_.happens(0.7) ? 3U : 5U;
         bool const is_small = chance_.happens(0.4);
         auto limits = chance_.happens(0.5) ? draw_thresholds(chance_) : dunlin::thresholds();
         if (chance_.happens(0.5)) limits.decision_bytes = 1 + chance_.below(200);
+        if (ledger_ && chance_.happens(0.5))
+            limits.commit_retention = std::chrono::milliseconds(100 + chance_.below(2000));
         c_.set_thresholds(limits);
         if (chance_.happens(0.3)) c_.close_runs(1, 5s);
         settings_ = [=](std::size_t, dunlin::options& o) {
@@ -265,6 +275,7 @@ public:
         if (theme_ == history_theme::changing_members && chance_.happens(0.5)) c_.partition({chance_.below(nodes)}, {});
         was_paused_.resize(nodes);
         c_.before_start([this](std::size_t i, dunlin::node& n) {
+            if (ledger_) ledger_->prepare(n);
             n.queue("mails").work([this, i](dunlin::queued_job job) { return run_job(i, std::move(job.payload)); },
                                   dunlin::job_options().attempts(0).pauses(100ms, 2s).spread(i < spreading_));
         });
@@ -294,12 +305,16 @@ public:
     }
 };
 
-void run_histories(std::uint64_t count) {
+void run_histories(std::uint64_t count, bool with_transactions = false) {
     auto const first = dunlin::sim::world::seed_from_env(1);
     history_counts counts;
     for (auto s = first; s < first + count && !testing::Test::HasFailure(); ++s) {
         SCOPED_TRACE("DUNLIN_SEED=" + std::to_string(s));
-        decision_history(s, counts).run();
+        decision_history(s, counts).run(with_transactions);
+    }
+    if (with_transactions) {
+        EXPECT_GT(counts.commits, 20 * count);
+        return;
     }
     for (auto const total : {counts.claims, counts.owners, counts.sales, counts.jobs}) EXPECT_GT(total, 5 * count);
     EXPECT_GT(counts.terms, 2 * count);
@@ -315,6 +330,11 @@ TEST(a_voter, that_is_about_to_lose_its_file_is_not_ready) {
     EXPECT_FALSE(figures(c, 1).is_ready);
 }
 TEST(heavy_decision_histories, break_no_promise) { run_histories(200); }
+TEST(transaction_histories, are_strictly_serializable) { run_histories(3, true); }
+TEST(heavy_transaction_histories, are_strictly_serializable) {
+    run_histories(40, true);
+    for (auto const* const path : {"commit: it", "commit: a call"}) expect_paths_reached(path);
+}
 
 } // namespace
 } // namespace decided

@@ -1,8 +1,11 @@
 """A TCP relay in front of each node, which can cut or hold back the traffic between any two nodes."""
 
 import asyncio
+import contextlib
+import os
 import threading
 from collections.abc import Callable, Coroutine
+from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 T = TypeVar("T")
@@ -19,6 +22,19 @@ def source_address(node: int) -> str:
 def by_source_address(host: str, _port: int) -> int:
     """The node that dials from this address."""
     return int(host.split(".")[3]) - FIRST_SOURCE
+
+
+def owner_of(port: int, nodes: list[Any]) -> int:
+    """The node whose `process` has a socket with this port, for nodes that all dial from one address."""
+    rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
+    sockets = {f"socket:[{row[9]}]" for row in rows if row[1].endswith(f":{port:04X}")}
+    for number, node in enumerate(nodes):
+        if process := node.process:
+            for file in Path(f"/proc/{process.pid}/fd").glob("*"):
+                with contextlib.suppress(OSError):  # it has just been closed
+                    if os.readlink(file) in sockets:
+                        return number
+    raise OSError("the node has gone")  # the relay then closes the connection
 
 
 class Relays:

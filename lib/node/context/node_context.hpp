@@ -12,6 +12,10 @@
 
 namespace dunlin {
 
+namespace deciding {
+class commit_feed;
+}
+
 struct node_context {
     struct real_seams;
 
@@ -26,6 +30,7 @@ struct node_context {
     std::chrono::nanoseconds started_at{};
     procedures tasks{executor, seams.clock};
     alarm_log alarms;
+    std::function<std::shared_ptr<deciding::commit_feed>()> commits; // gives null unless the cluster has transactions
 
     node_context(any_io_executor on, options o, std::optional<surroundings> simulated);
 

@@ -459,10 +459,11 @@ void node_roster::name_older_nodes(cluster_view& view) const {
     for (auto& p : roster_) {
         auto linked = linked_.find(p.node);
         auto kinds = linked == linked_.end() ? p.kinds : linked->second.kinds;
-        if (p.node == file_.id() || kinds >= kinds_with_lives) continue;
+        if (p.node == file_.id() || kinds >= kinds_with_commits) continue;
         auto const where = p.addresses.empty() ? hex_of(p.node) : "at " + p.addresses.front();
         auto const name = p.name.empty() ? where : p.name + " " + where;
-        if (view.without_lives.empty()) view.without_lives = name;
+        if (view.without_commits.empty()) view.without_commits = name;
+        if (kinds < kinds_with_lives && view.without_lives.empty()) view.without_lives = name;
         if (kinds < kinds_with_holders) view.older_nodes.insert(p.node);
         if (kinds < kinds_with_sequences && view.older.empty()) view.older = name;
     }

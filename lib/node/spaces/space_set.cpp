@@ -516,4 +516,9 @@ void space_set::drop() {
     open_.clear();
 }
 
+bool space_set::has_transactions() const {
+    auto const main = open_.find("main");
+    return main != open_.end() && main->second->types().registry.has_transactional_lines();
+}
+
 } // namespace dunlin

@@ -53,6 +53,8 @@ public:
     bool is_shard(std::string const& name) const { return shard_executor && shard_executor(name); }
     /// True if a space of the program has entries, or may have some.
     bool has_data() const;
+    /// True if the cluster has begun to use transactions. The schema of `main` shows that.
+    bool has_transactions() const;
     /// For a space on another executor, these are the figures that it has sent last.
     space_figures figures_of(space_body& s) {
         return s.executor() == node_.executor ? s.figures() : figures_[s.name()];

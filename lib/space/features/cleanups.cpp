@@ -47,6 +47,10 @@ bool is_hash_of(std::string const& hash, char kind, bytes_view value) {
 
 cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_type)
     : space_(parts), note_type_(std::move(note_type)) {
+    parts.turns.erase_later = [this](object const& o) {
+        if (auto& keys = due_.expired[o.type->name]; keys.size() < keys_max) keys.insert(o.key);
+        wake();
+    };
     parts.turns.before_ending = [this](object& o) {
         auto const* const life = o.made_by->life_in(o.value());
         names freed;
@@ -112,7 +116,7 @@ void cleanups::add(std::string_view key, bool is_remote) {
     else
         due_.has_more = true;
     finish_later();
-    if (!is_remote) return wake();
+    if (!is_remote || !space_.gossip.contact().links()) return wake(); // a commit comes without links, but no tick
     begin_at_ = std::min(begin_at_, space_.context.now() + std::chrono::milliseconds(500));
     space_.gossip.schedule();
 }
@@ -138,7 +142,7 @@ void cleanups::type_declared(object_type& type) {
     unchecked_.push_back(type.ops);
     auto const is_unique = [](struct_ops::member const& m) { return m.rules && m.rules->is_unique; };
     if (auto const& tell = space_.context.setup.needs_decisions;
-        tell && std::ranges::any_of(type.ops->members(), is_unique))
+        tell && (type.is_transactional || std::ranges::any_of(type.ops->members(), is_unique)))
         tell();
     if (has_started()) started();
 }
@@ -181,7 +185,8 @@ void cleanups::tick() {
 instant cleanups::tick_due() { return is_working_ ? instant::max() : std::min(finish_at_, begin_at_); }
 
 void cleanups::wake() {
-    bool const has_work = !due_.notes.empty() || due_.has_more || due_.finishes || !due_.types.empty();
+    bool const has_work =
+        !due_.notes.empty() || due_.has_more || due_.finishes || !due_.types.empty() || !due_.expired.empty();
     if (!has_work) begin_at_ = instant::max();
     if (has_work && space_.context.setup.clean_up && !std::exchange(is_working_, true)) space_.context.setup.clean_up();
 }
@@ -195,7 +200,7 @@ std::optional<cleanups::work> cleanups::take() {
     taken.finishes = taken.finishes || (has_notes && is_alone());
     begin_at_ = instant::max();
     if (taken.finishes) finish_at_ = instant::max();
-    is_working_ = has_notes || taken.finishes || !taken.types.empty();
+    is_working_ = has_notes || taken.finishes || !taken.types.empty() || !taken.expired.empty();
     if (is_working_) return taken;
     if (!space_.context.is_stopped()) space_.gossip.schedule();
     return std::nullopt;

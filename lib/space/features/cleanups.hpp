@@ -46,6 +46,7 @@ public:
         bool has_more = false;                // any note may be new
         bool finishes = false;                // the old notes are to be finished
         std::vector<struct_ops const*> types; // their unique fields are new, so their objects may have duplicates
+        std::map<std::string, std::set<std::string>> expired; // keys, by their transactional type
     };
     static constexpr std::chrono::seconds old_after{10};
 

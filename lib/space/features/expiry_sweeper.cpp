@@ -252,7 +252,7 @@ bool expiry_sweeper::take_away(object& o) {
     // The erase throws if the object has texts or lists, and some node runs a release that cannot read them.
     try {
         rare_path<"expiry: an object is erased">();
-        turns_.erase(o);
+        o.type->is_transactional ? turns_.erase_later(o) : turns_.erase(o);
     } catch (boost::system::system_error const&) { return false; }
     return true;
 }

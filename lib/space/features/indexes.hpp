@@ -16,7 +16,7 @@
 // or a run gets or loses its lease. Then the copies in memory and the patches are discarded, and made again when
 // needed.
 // If a read fails while a watch waits, it is tried again each second.
-// Bounds   The file keeps at most 32 indexes of a type. All copies in memory
+// Bounds   The file keeps at most 48 indexes of a type. All copies in memory
 //          together may use half of the memory setting. Beyond that, a query that needs one fails with `memory_full`.
 // Threads  Used only on the executor of the space.
 #pragma once
@@ -37,7 +37,7 @@ struct index_checks {
 
 class indexes final : public space_observer {
 public:
-    static constexpr std::size_t stored_max = 32;
+    static constexpr std::size_t stored_max = 48;
 
     explicit indexes(space_parts const& parts);
     ~indexes();

@@ -28,11 +28,11 @@ void indexes::store(field_index& x) {
     load_pending(x.of);
 }
 
-/// Half of the indexes that a type may have are left to the queries.
+/// It leaves 32 indexes to the queries, as programs of release 0.4 expect.
 void indexes::prepare(object_type& type, index_shape const& shape) {
     auto& x = of(type, shape);
     auto const count = std::ranges::count_if(x.of.all, [](auto const& one) { return exists(*one); });
-    if (!exists(x) && std::size_t(count) >= stored_max / 2) return;
+    if (!exists(x) && std::size_t(count) >= stored_max - 32) return;
     x.wanted = true;
     if (may_use_file(x)) store(x);
 }

@@ -1,8 +1,19 @@
 #include "entry_applier.hpp"
+#include "../../../net/explain.hpp"
 #include "../context/space_texts.hpp"
 #include "../core/entries/entry_delta.hpp"
 
 namespace dunlin {
+
+/// Its node has not known yet that the type is transactional.
+static void warn_of_direct_change(space_context& in, object_type const& type, writer_id const& by) {
+    if (!in.state.is(start_stage::done) || in.state.is_rebuilding() || !type.schema->names(type.name, ordered_line))
+        return;
+    in.setup.alarm({alarm_kind::entry,
+                    "the node " + hex_of(by.node) + " has changed the transactional type '" + printable(type.name) +
+                        "' without a transaction. The change was merged, so check the rules of your data",
+                    severity::error});
+}
 
 bool entry_applier::absorb(entry const& e, entry_body const& body) {
     turns_.seal();
@@ -38,6 +49,7 @@ void entry_applier::join(entry const& e, entry_body const& body, std::uint64_t p
     boost::container::small_vector<std::pair<object*, bytes_view>, 8> joined;
     each_object_delta(body.delta, [&](object_delta const& one) {
         auto& type = types_.registry.named(one.type);
+        if (type.is_transactional && !is_common(e.writer)) warn_of_direct_change(context_, type, e.writer);
         bool is_unknown = objects_.cold().needs(type, one.key, at);
         observer.delta_arrived(type, one.key, one.delta, e);
         auto o = cache.find(type, one.key);

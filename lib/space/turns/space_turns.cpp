@@ -15,6 +15,14 @@ constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one 
 [[noreturn]] void refuse_change(boost::system::error_code why, object const& o) {
     throw boost::system::system_error(why, object_text(*o.type, o.key));
 }
+
+[[noreturn]] void refuse_direct_change(object const& o) {
+    if (o.type->known && !o.type->ops->is_transactional())
+        throw_bad_call(object_text(*o.type, o.key) +
+                       ": its type has become transactional; declare it so in this program");
+    throw_bad_call(object_text(*o.type, o.key) + " is transactional, so only a transaction can change it: use " +
+                   "node.transact(function), node.update() or node.erase(), or in Python a method with @dunlin.method");
+}
 } // namespace
 
 space_turns::space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
@@ -44,6 +52,7 @@ void space_turns::touched(object& o) {
     if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
     if (!context_.state.allows(activity::change))
         refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason.code(), o);
+    if (o.type->is_transactional) refuse_direct_change(o);
     require_own_atomic();
     // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
@@ -73,12 +82,13 @@ void space_turns::take_in_turn(object& o) {
 /// A space that is shut out can still be read, and its expired objects must read as empty.
 bool space_turns::may_begin_anew(object& o) const {
     bool is_read = context_.state.allows(activity::change) || context_.state.is(run_stage::shut_out);
-    return is_read && !turn_.is_applying() && (!atomic_now || atomic_now == &context_) &&
+    return is_read && !o.type->is_transactional && !turn_.is_applying() && (!atomic_now || atomic_now == &context_) &&
            o.fields().may_erase(o.value()) && !has_too_many_writers(o.fields(), o.value());
 }
 
 void space_turns::erase(object& o) {
     thread_check::scope inside(context_.threads());
+    if (o.type->is_transactional) refuse_direct_change(o);
     if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
     if (o.fields().holds_sequence(o.value())) o.host.changes_sequence();
     if (!o.has_lives()) {
@@ -103,6 +113,7 @@ void space_turns::note_ending(object& o) {
 }
 
 template <class F> void space_turns::change_lives(object& o, F f) {
+    if (o.type->is_transactional) refuse_direct_change(o);
     require_lives_known();
     types_.schema.add_own_field(*o.type, erase_wins::name(), "I");
     with_new_lives_ = &o;
@@ -137,7 +148,8 @@ void space_turns::bar_life(object& o, std::uint64_t id) {
 void space_turns::seed_texts(object& o) {
     if (o.made_by->seeding_of(o.value()) == struct_ops::seeding::done || overloaded() || turn_.is_applying()) return;
     if ((atomic_now && atomic_now != &context_) || !context_.cluster.older.empty() || context_.is_forked()) return;
-    if (o.shows()) o.made_by->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
+    if (o.shows() && !o.type->is_transactional)
+        o.made_by->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
 }
 
 void space_turns::erase_fields(object& o) {
@@ -175,6 +187,15 @@ std::uint64_t space_turns::seal() {
     if (turn_.is_atomic())
         throw_bad_call("frozen(), seal() or snapshot() was called inside an atomic: call it before or after");
     return seal_turn(context_.setup.thresholds.entry_bytes);
+}
+
+void space_turns::seal_for_receipt() {
+    seal();
+    if (!owes_entry_ || !context_.state.allows(activity::change)) return;
+    thread_check::scope const inside(context_.threads());
+    std::size_t from = 0;
+    maker_.flush({}, from, entry_maker::one_entry, log_.stamps().next(), ephemerals_, {});
+    while (owes_entry_) publish(maker_.next());
 }
 
 void space_turns::try_seal() {
@@ -253,6 +274,7 @@ std::uint64_t space_turns::make_entry(std::vector<object*> const& changed, std::
 std::uint64_t space_turns::publish(entry_maker::made const& made) {
     auto& e = made.of;
     auto position = log_.append(e, made.prior);
+    owes_entry_ = owes_entry_ && !made.is_last;
     sent_.writer = e.writer;
     sent_.first = e.number;
     sent_.first_stamp = e.stamp;

@@ -56,6 +56,8 @@ public:
     void bar_life(object& o, std::uint64_t id);
     /// Called before an erase ends lives. It may change other objects, and may throw.
     std::function<void(object&)> before_ending;
+    /// Called for an expired object that only a transaction can erase.
+    std::function<void(object const&)> erase_later;
     /// While this is set, guarded fields (crdt/type/field_rules.hpp) may be changed.
     bool may_change_guarded = false;
 
@@ -81,6 +83,10 @@ public:
     }
     /// Seals if that is possible now, so that a reader sees the changes. A reader inside an atomic does not.
     void try_seal();
+    /// A transaction of this node has changed the space. So the next receipt needs an entry that depends on it.
+    void note_commit() { owes_entry_ = true; }
+    /// Seals, and makes that entry if it is still missing.
+    void seal_for_receipt();
     /// Seals. The entry is sent only when it is on disk, so that no peer sees what a crash could undo.
     void seal_and_hold();
     /// While this is set, all entries are held back in that way.
@@ -121,7 +127,7 @@ private:
     std::size_t tombstones_ = 0;
     dot last_of_program_; // our last entry with an object that is not dunlin's own
     stall_watch stalls_;
-    bool holds_entry_ = false;
+    bool holds_entry_ = false, owes_entry_ = false;
     bool is_erase_ = false; // erase() causes the next call of touched()
     bool is_favoured_ = false;
     enum class promise : std::uint8_t { none, given, used } promise_ = promise::none;

@@ -62,7 +62,8 @@ id_vector ended_runs(closing_view const& v) {
     auto last = present_runs(v.known);
     id_vector all;
     for (std::uint32_t s = 0; s < v.known.size(); ++s)
-        if (auto& w = v.known.table().id(s); v.known[s].number && (w.run < last[w.node] || is_gone(v, w.node)))
+        if (auto& w = v.known.table().id(s);
+            v.known[s].number && !is_common(w) && (w.run < last[w.node] || is_gone(v, w.node)))
             all.push_back({w, v.known[s].number});
     std::sort(all.begin(), all.end());
     // If a linked node has later entries of an ended run, the run may have been cloned, and its entries may differ from

@@ -94,8 +94,9 @@ struct cluster_view {
 
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked
-    std::uint64_t stays = 0; // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
-    bool is_founded = false; // false also while the view is not known
+    std::uint64_t stays = 0;       // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
+    bool is_founded = false;       // false also while the view is not known
+    std::string without_commits{}; // like `older`, for a release that lacks transactions
 
     /// How many disks these nodes have.
     template <class Nodes> std::size_t disks_of(Nodes const& nodes) const {

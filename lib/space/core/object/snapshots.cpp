@@ -5,44 +5,13 @@
 #include "../../../../crdt/type/register_ops.hpp"
 #include "../../../error.hpp"
 #include "../../../store/store_rows.hpp"
-#include <atomic>
 #include <boost/json/value.hpp>
 #include <numeric>
 
 namespace dunlin {
 
 namespace {
-class snapshot_host final : public object_host {
-public:
-    object_type type;
-    std::atomic<std::uint32_t> pins = 1;
-    bool allows_changes = false;
-
-    snapshot_host(struct_ops const& ops, std::int64_t now_ms) : now_ms_(now_ms) {
-        type.name = ops.name();
-        type.ops = &ops;
-    }
-    void touched(object& /*o*/) override {
-        if (!allows_changes) refuse_change_of_snapshot();
-    }
-    void take_in_turn(object& /*o*/) override {}
-    bool may_begin_anew(object& /*o*/) const override { return false; }
-    void rights_changed(object& /*o*/) override {}
-    std::int64_t now_ms() const override { return now_ms_; }
-    std::int64_t lease_ms(std::uint32_t /*writer*/, std::uint64_t /*stamp*/) const override { return never_ms; }
-    void announced() override {}
-    owner* read_only() const override;
-    writers& table() override { return table_; }
-    void show_undeclared_ephemerals(object const& /*o*/, boost::json::object& /*out*/) const override {}
-
-private:
-    std::int64_t now_ms_;
-    writers table_;
-};
-
 refusing_owner owner_of_shared_parts(refuse_change_of_snapshot);
-
-owner* snapshot_host::read_only() const { return allows_changes ? nullptr : &owner_of_shared_parts; }
 
 object* make_snapshot(struct_ops const& type, std::string_view key, std::uint64_t hash, std::int64_t now_ms) {
     auto* const host = new snapshot_host(type, now_ms);
@@ -50,8 +19,6 @@ object* make_snapshot(struct_ops const& type, std::string_view key, std::uint64_
     o->head().place = header::frozen;
     return o;
 }
-
-snapshot_host& host_of(object& snapshot) { return static_cast<snapshot_host&>(snapshot.host); }
 
 /// The field with this id, and its type. Both are null if the struct has no use for it.
 std::pair<type_ops const*, void*> place_for(object& o, std::uint32_t id) {
@@ -91,6 +58,8 @@ void show_earlier_strings(object& o) {
     }
 }
 } // namespace
+
+owner* snapshot_host::read_only() const { return allows_changes ? nullptr : &owner_of_shared_parts; }
 
 void refuse_change_of_snapshot() {
     throw_bad_call("this is a snapshot of an object, and cannot be changed; change the object itself, with update()");
@@ -144,15 +113,15 @@ object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view b
 }
 
 void allow_changes(object& snapshot) {
-    host_of(snapshot).allows_changes = true;
+    snapshot_host::of(snapshot).allows_changes = true;
     snapshot.head().place = 0;
 }
 
-void pin_snapshot(object& o) { host_of(o).pins.fetch_add(1, std::memory_order_relaxed); }
+void pin_snapshot(object& o) { snapshot_host::of(o).pins.fetch_add(1, std::memory_order_relaxed); }
 
 void unpin_snapshot(object& o) {
-    if (host_of(o).pins.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
-    std::unique_ptr<snapshot_host> const host(&host_of(o));
+    if (snapshot_host::of(o).pins.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
+    std::unique_ptr<snapshot_host> const host(&snapshot_host::of(o));
     object::destroy(&o);
 }
 

@@ -7,6 +7,7 @@
 // each field, because nobody asks for their names.
 #pragma once
 #include "object.hpp"
+#include <atomic>
 
 namespace dunlin {
 
@@ -23,5 +24,44 @@ void allow_changes(object& snapshot);
 void pin_snapshot(object& o);
 void unpin_snapshot(object& o);
 [[noreturn]] void refuse_change_of_snapshot();
+
+/// The last unpin of its object deletes it.
+class snapshot_host : public object_host {
+public:
+    object_type type;
+    std::atomic<std::uint32_t> pins = 1;
+    bool allows_changes = false;
+
+    snapshot_host(struct_ops const& ops, std::int64_t now_ms) : now_ms_(now_ms) {
+        type.name = ops.name();
+        type.ops = &ops;
+    }
+    snapshot_host(snapshot_host const&) = delete;
+    snapshot_host& operator=(snapshot_host const&) = delete;
+    virtual ~snapshot_host() = default;
+    static snapshot_host& of(object const& snapshot) { return static_cast<snapshot_host&>(snapshot.host); }
+
+    // The private copies of transactions override these three.
+    virtual bool is_open() const { return false; }
+    virtual bool exists(object const& /*o*/) const { return true; }
+    virtual void erase(object& /*o*/) { refuse_change_of_snapshot(); }
+
+    void touched(object& /*o*/) override {
+        if (!allows_changes) refuse_change_of_snapshot();
+    }
+    void take_in_turn(object& /*o*/) override {}
+    bool may_begin_anew(object& /*o*/) const override { return false; }
+    void rights_changed(object& /*o*/) override {}
+    std::int64_t now_ms() const override { return now_ms_; }
+    std::int64_t lease_ms(std::uint32_t /*writer*/, std::uint64_t /*stamp*/) const override { return never_ms; }
+    void announced() override {}
+    owner* read_only() const override;
+    writers& table() override { return table_; }
+    void show_undeclared_ephemerals(object const& /*o*/, boost::json::object& /*out*/) const override {}
+
+private:
+    std::int64_t now_ms_;
+    writers table_;
+};
 
 } // namespace dunlin

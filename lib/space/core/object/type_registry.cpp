@@ -30,6 +30,7 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
     t->name_hash = hash_bytes(name);
     t->by_hash = std::make_shared<hash_order>();
     t->holds_rights = with_rights_.contains(name);
+    t->is_transactional = transactional_.contains(name);
     if (ops)
         adopt(*t, *ops);
     else {
@@ -45,6 +46,7 @@ void type_registry::adopt(object_type& type, struct_ops const& ops) {
     type.known = true;
     type.described = false;
     type.has_lives = ops.has_lives();
+    type.is_transactional = type.is_transactional || ops.is_transactional();
     type.rights = bounded_counters_in(ops);
     type.holds_rights = type.holds_rights || !type.rights.empty();
     find_deadlines(type);
@@ -69,6 +71,8 @@ bool type_registry::add_line(bytes_view text) {
     if (l.kind == bounded_counter::of().kind() && with_rights_.emplace(l.type).second)
         if (auto t = find(l.type)) t->holds_rights = true;
     if (auto t = l.kind == "I" ? find(l.type) : nullptr; t && !t->known) t->has_lives = true;
+    if (l.name == transactional_line && transactional_.emplace(l.type).second)
+        if (auto t = find(l.type)) t->is_transactional = true;
     auto kind = kinds_.kind(l.kind);
     auto below = kind->nested();
     // Texts (kind A) and lists (kind L) keep markers. The search in the kind stops at '{', where a nested struct

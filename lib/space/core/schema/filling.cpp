@@ -66,10 +66,10 @@ class filler {
         }
     }
 
-    /// A text may be longer than the value of one operation.
+    /// A text may be longer than the value of one operation, or than one transaction.
     void fill_text(std::string_view text) const {
         while (!text.empty()) {
-            auto size = std::min(text.size(), value_bytes_max / 2);
+            auto size = std::min(text.size(), value_bytes_max / 8);
             while (size < text.size() && (std::uint8_t(text[size]) & 0xC0) == 0x80) ++size; // to the end of a character
             make("append", boost::json::string(text.substr(0, size)));
             text.remove_prefix(size);
@@ -98,6 +98,11 @@ class filler {
             return make("raise", value);
         case 'N':
             return make("lower", value);
+        case 'S':
+        case 'W':
+            // A large set may not fit into one transaction.
+            if (!value.is_array() || value.get_array().size() <= 100) return make("set", value);
+            [[fallthrough]];
         case 'G':
             for (auto const& element : list(value)) make("insert", element);
             return;

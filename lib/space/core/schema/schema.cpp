@@ -82,4 +82,15 @@ void kinds_json(kinds_of_fields const& all, boost::json::object& out) {
     }
 }
 
+void add_known_lines(kind_registry const& kinds, std::string const& type, std::vector<std::string>& lines,
+                     unsigned depth) {
+    kinds.each_field(type, [&](auto, kind_registry::line const& l) {
+        auto line = type + '\0' + l.name + '\0' + l.type->kind();
+        if (std::find(lines.begin(), lines.end(), line) != lines.end()) return;
+        lines.push_back(std::move(line));
+        auto below = depth < depth_max ? l.type->nested() : nullptr;
+        if (below) add_known_lines(kinds, below->name(), lines, depth + 1);
+    });
+}
+
 } // namespace dunlin

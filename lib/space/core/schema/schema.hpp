@@ -32,6 +32,10 @@ DUNLIN_OBJECT_AS("dunlin.schema", schema_object, lines)
 /// One schema line (type, field name, kind) for each field of a struct, and of all structs nested in it.
 std::vector<std::string> schema_lines(struct_ops const& ops);
 
+/// Adds a schema line to `lines` for each known field of `type` and of its nested structs, without duplicates.
+void add_known_lines(kind_registry const& kinds, std::string const& type, std::vector<std::string>& lines,
+                     unsigned depth = 0);
+
 /// True if the struct has a presence, at any depth.
 bool has_presence(struct_ops const& ops);
 

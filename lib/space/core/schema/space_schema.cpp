@@ -10,18 +10,6 @@ namespace dunlin {
 namespace {
 set<std::string> const& lines_of(object const& o) { return static_cast<schema_object const*>(o.value())->lines; }
 
-/// Adds a schema line to `lines` for each known field of `type` and of its nested structs, without duplicates.
-void add_known(kind_registry const& kinds, std::string const& type, std::vector<std::string>& lines,
-               unsigned depth = 0) {
-    kinds.each_field(type, [&](auto, kind_registry::line const& l) {
-        auto line = type + '\0' + l.name + '\0' + l.type->kind();
-        if (std::find(lines.begin(), lines.end(), line) != lines.end()) return;
-        lines.push_back(std::move(line));
-        auto below = depth < depth_max ? l.type->nested() : nullptr;
-        if (below) add_known(kinds, below->name(), lines, depth + 1);
-    });
-}
-
 /// A rollback brings an earlier description back. But two programs that differ for good must not add a line at each
 /// start. So in the end the description stays that came later for the first time.
 bool has_returned_too_often(set<std::string> const& lines, description_line const& wanted, std::string const& newest) {
@@ -93,7 +81,7 @@ void space_schema::describe(object_type& type, node_id const& self) {
     auto& lines = static_cast<schema_object*>(object_->value())->lines;
     auto all = schema_lines(*type.ops);
     // Also add the fields that the program's struct lacks, because the program can change them by their names.
-    add_known(types_.kinds(), type.name, all);
+    add_known_lines(types_.kinds(), type.name, all);
     for (auto& l : all) {
         if (lines.contains(l)) continue;
         note(l, hex_of(self), source::new_line);

@@ -1,0 +1,336 @@
+#include "commit_feed.hpp"
+#include "../../crdt/causal/stamp.hpp"
+#include "../../net/explain.hpp"
+#include "../call/awaited.hpp"
+#include "../call/run_on.hpp"
+
+namespace dunlin::deciding {
+
+using namespace std::chrono_literals;
+
+namespace {
+using shared_space = std::shared_ptr<space_body>;
+using shared_batch = std::shared_ptr<commit_batch const>;
+enum class intake : std::uint8_t { done, busy, stuck };
+
+template <class T> awaitable<T> on_executor_of(shared_space const& s, any_io_executor const& own, awaitable<T> work) {
+    return s->executor() == own ? std::move(work) : run_on(s->executor(), std::move(work));
+}
+
+bool takes_commits(space_body& s) { return s.context().state.is(start_stage::done) && !s.context().ended(); }
+
+/// An entry that does not connect is passed over: gossip brings the earlier ones, or its writer has been replaced.
+awaitable<intake> absorb_batches(shared_space s, std::vector<shared_batch> all) {
+    thread_check::scope const inside(s->context().threads());
+    entry_body body;
+    bool has_last = true;
+    if (!takes_commits(*s) || s->full()) co_return intake::busy;
+    for (auto const& batch : all)
+        for (auto const& one : batch->entries_of(s->name())) {
+            entry const e{one.writer, one.number, one.stamp, one.body};
+            has_last = s->known().covers(e.writer, e.number);
+            if (has_last || !body.read(e.body)) continue;
+            if (s->full()) co_return intake::busy;
+            has_last =
+                s->known().check(e, body, s->known().of(e.writer).prior()) == verdict::connects && s->absorb(e, body);
+        }
+    co_return has_last ? intake::done : intake::stuck;
+}
+
+/// True if most disks of the holders have the entries. Half are enough while a holder is away, because otherwise one of
+/// two holders could fill the window.
+awaitable<bool> is_safely_saved(shared_space s, shared_batch batch) {
+    thread_check::scope const inside(s->context().threads());
+    auto const& e = batch->entries_of(s->name()).back();
+    auto const& cluster = s->context().cluster;
+    if (!takes_commits(*s) || !s->known().covers(e.writer, e.number)) co_return false;
+    if (!s->file().exists()) co_return !s->context().has_links;
+    if (!s->log().is_saved(dot(s->table().find(e.writer), e.number))) co_return false;
+    if (!s->context().has_links) co_return true;
+    auto have = s->machine().holders(e.writer, e.number);
+    auto all = cluster.members;
+    all.insert(have.emplace_back(s->context().setup.node));
+    if (cluster.is_known && 2 * cluster.disks_of(have) + !cluster.absent.empty() > cluster.disks_of(all))
+        co_return true;
+    s->gossip().run([](auto& machine, auto& out) { machine.offer_all(out); });
+    co_return false;
+}
+
+/// True if two common writers have made entries in the last week, and neither has known all of the other's.
+awaitable<bool> has_two_orders(shared_space s) {
+    auto const& known = s->known();
+    std::vector<std::uint32_t> common;
+    for (std::uint32_t slot = 0; slot < known.size(); ++slot)
+        if (known[slot].number && is_common(known.table().id(slot))) common.push_back(slot);
+    auto const is_loose_end = [&, since = hybrid_clock::of(s->context().setup.clock->wall_now() - 7 * 24h)](auto slot) {
+        auto const follows = [&](auto other) { return known[other].dependencies[slot] >= known[slot].number; };
+        return known[slot].stamp > since && std::ranges::none_of(common, follows);
+    };
+    co_return std::ranges::count_if(common, is_loose_end) > 1;
+}
+} // namespace
+
+commit_feed::commit_feed(std::shared_ptr<decisions_body> decisions, space_finder find)
+    : decisions_(std::move(decisions)), find_(std::move(find)), timer_(decisions_->context().make_timer()) {}
+
+void commit_feed::drop() {
+    find_ = [](std::string const*) { return std::vector<shared_space>(); };
+    timer_->cancel();
+    for (auto const& one : std::exchange(waiters_, {})) one.done(node_errc::stopped);
+}
+
+commit_window const& commit_feed::window() const {
+    if (auto const why = decisions_->refusal()) throw boost::system::system_error(why);
+    return decisions_->commits()->window();
+}
+
+// ---- waits
+
+awaitable<bool> commit_feed::until(std::function<bool()> is_met, instant deadline) {
+    auto const self = shared_from_this();
+    auto const condition = std::make_shared<std::function<bool()>>(std::move(is_met));
+    auto const wait = [&](auto done) {
+        waiters_.push_back({condition, deadline, posted_to(decisions_->context().setup.executor, done)});
+        plan(deadline);
+    };
+    for (;;) {
+        if (auto const why = decisions_->refusal()) throw boost::system::system_error(why);
+        if ((*condition)()) co_return true;
+        if (now() >= deadline) co_return false;
+        co_await awaited(wait);
+    }
+}
+
+void commit_feed::plan(instant at) {
+    at = std::min<instant>(at, now() + 250ms); // no event tells of a refusal
+    if (at >= timer_at_) return;
+    timer_at_ = at;
+    timer_->expires_after(at - now(), [this] {
+        timer_at_ = instant::max();
+        look();
+    });
+}
+
+void commit_feed::notify() {
+    if (waiters_.empty() || std::exchange(is_posted_, true)) return;
+    boost::asio::post(decisions_->context().setup.executor, while_alive(weak_from_this(), [this] { look(); }));
+}
+
+void commit_feed::look() {
+    is_posted_ = false;
+    if (waiters_.empty()) return;
+    thread_check::scope const inside(decisions_->context().threads());
+    auto const time = decisions_->refusal() ? instant::max() : now();
+    std::erase_if(waiters_, [&](waiter const& one) {
+        auto const is_met = one.is_met.lock();
+        if (is_met && time < one.deadline && !(*is_met)()) return false;
+        one.done({});
+        return true;
+    });
+    if (!waiters_.empty()) plan(std::ranges::min_element(waiters_, {}, &waiter::deadline)->deadline);
+}
+
+awaitable<bool> commit_feed::reach(std::uint64_t position, instant deadline) {
+    return until([this, position] { return decisions_->commits() && window().last() >= position; }, deadline);
+}
+
+awaitable<result> commit_feed::ask(request what, instant deadline) {
+    auto const send = [&](auto done) {
+        decisions_->ask(std::move(what), deadline, posted_to(decisions_->context().setup.executor, done));
+    };
+    auto answer = co_await awaited<result>(send);
+    if (answer.outcome == outcome::invalid)
+        throw boost::system::system_error(
+            reworded(node_errc::older_member, "the decider has an older release; update it"));
+    co_await reach(answer.number, now() + 2s);
+    co_return answer;
+}
+
+bool commit_feed::is_open() const {
+    return !decisions_->refusal() && decisions_->commits() && decisions_->commits()->is_open() &&
+           decisions_->hears_decider() && window().bytes() < commit_window::bytes_max;
+}
+
+/// A question comes first, so that a transaction without a majority fails before its outcome can be in doubt.
+awaitable<void> commit_feed::open(instant deadline) {
+    request const nothing_new{operation::note_saved};
+    co_await ask(nothing_new, deadline);
+    auto const has_room = [this] {
+        return decisions_->commits()->is_open() && window().bytes() < commit_window::bytes_max;
+    };
+    bool const is_ready = co_await until(has_room, deadline);
+    if (is_ready) co_return;
+    throw boost::system::system_error(
+        reworded(node_errc::overloaded,
+                 decisions_->commits()->is_open()
+                     ? "32 MiB of commits wait for the disks of their holders; try again later, and see `dunlin health`"
+                     : "this node has not caught up with the recent commits; try again later"));
+}
+
+awaitable<common_stream> commit_feed::stream_at(std::string space, std::uint64_t position) {
+    std::optional<common_stream> found;
+    auto const is_known = [&] {
+        if (decisions_->commits() && window().last() >= position) found = decisions_->commits()->stream_of(space);
+        return found.has_value();
+    };
+    if (decisions_->refusal() || !is_known()) co_await until(is_known, now() + 5s);
+    if (found) co_return *found;
+    throw boost::system::system_error(
+        reworded(node_errc::timed_out, "a holder of '" + printable(space) + "' lacks the recent commits; try again"));
+}
+
+// ---- feeding
+
+void commit_feed::log_changed(commit_batch const* added) {
+    if (decisions_->refusal()) return;
+    if (added && on_batch) on_batch(*added);
+    if (added)
+        for (auto const& e : added->entries) hungry_.insert(e.space);
+    notify();
+    if ((!window().batches().empty() || now() >= next_order_check_) && !std::exchange(is_serving_, true))
+        boost::asio::co_spawn(
+            decisions_->context().setup.executor, serve(shared_from_this()),
+            while_alive(weak_from_this(), [this](std::exception_ptr const&) { is_serving_ = false; }));
+}
+
+awaitable<void> commit_feed::serve(std::shared_ptr<commit_feed> self) {
+    co_await boost::asio::post(self->decisions_->context().setup.executor, boost::asio::use_awaitable);
+    auto const has_news = [&] { return !self->hungry_.empty(); };
+    std::set<std::string> busy;
+    for (instant next_review{}; !self->decisions_->refusal();) {
+        self->hungry_.merge(std::exchange(busy, {}));
+        for (auto const due = std::exchange(self->hungry_, {}); auto const& name : due) {
+            bool const has_taken = co_await self->feed(name);
+            if (!has_taken) busy.insert(name);
+        }
+        if (self->now() >= next_review) {
+            next_review = self->now() + 1s;
+            co_await self->review();
+        }
+        if (self->now() >= self->next_order_check_) co_await self->check_order();
+        if (self->window().batches().empty()) break;
+        auto const next = busy.empty() ? next_review : self->now() + 10ms;
+        co_await self->until(has_news, next);
+    }
+}
+
+awaitable<bool> commit_feed::feed(std::string name) {
+    auto const open = find_(&name);
+    if (open.empty()) co_return true;
+    std::vector<shared_batch> due;
+    auto const last = window().last();
+    if (auto const own = window().spaces().find(name); own != window().spaces().end())
+        for (auto it = own->second.upper_bound(spaces_[name].fed); it != own->second.end(); ++it)
+            due.push_back(window().batches().at(*it).content);
+    auto const taken =
+        co_await on_executor_of(open[0], decisions_->context().setup.executor, absorb_batches(open[0], std::move(due)));
+    if (taken != intake::busy) spaces_[name].fed = last; // review() begins anew for a space that is stuck
+    co_return taken != intake::busy;
+}
+
+awaitable<bool> commit_feed::feed_again(std::string space) {
+    spaces_[space].fed = 0;
+    return feed(std::move(space));
+}
+
+/// A space may have been opened, or replaced by the state of a peer, since it was fed.
+awaitable<void> commit_feed::review() {
+    std::erase_if(spaces_, [&](auto const& one) { return !window().spaces().contains(one.first); });
+    std::vector<std::string> names;
+    for (auto const& one : window().spaces()) names.push_back(one.first);
+    encoder report;
+    for (auto const& name : names) {
+        auto const open = find_(&name);
+        auto const positions = window().spaces().find(name);
+        if (open.empty() || positions == window().spaces().end()) continue;
+        auto const newest = *positions->second.rbegin();
+        auto const watched = positions->second.contains(spaces_[name].watched) ? spaces_[name].watched : newest;
+        auto asking = is_safely_saved(open[0], window().batches().at(watched).content);
+        bool const is_saved = co_await on_executor_of(open[0], decisions_->context().setup.executor, std::move(asking));
+        auto& own = spaces_[name];
+        if (is_saved) own.saved = watched;
+        // The entries of a writer that was replaced may never be saved, so it does not wait for one for ever.
+        bool const moves_on = is_saved || decisions_->context().setup.chance->below(8) == 0;
+        own.watched = moves_on ? newest : watched;
+        if (own.saved) report.bytes(name), report.u(own.saved);
+        if (!is_saved) co_await feed_again(name);
+    }
+    if (window().batches().empty() || std::exchange(is_reporting_, true)) co_return;
+    decisions_->ask_until_answered({.operation = operation::note_saved, .value = report.take()},
+                                   while_alive(weak_from_this(), [this](result const&) { is_reporting_ = false; }));
+}
+
+awaitable<void> commit_feed::check_order() {
+    next_order_check_ = now() + 15s;
+    for (auto const all = find_(nullptr); auto const& s : all) {
+        bool const is_broken = co_await on_executor_of(s, decisions_->context().setup.executor, has_two_orders(s));
+        if (!is_broken || decisions_->refusal() || !alarmed_.insert(s->name()).second) continue;
+        decisions_->context().setup.alarm(
+            {alarm_kind::membership,
+             "transactions in the space '" + printable(s->name()) +
+                 "' have run in two orders, because voters were forced or founded twice, or commits were lost. Their "
+                 "changes were merged, so check the rules of your data",
+             severity::error});
+    }
+}
+
+// ---- backups and purges
+
+awaitable<std::shared_ptr<void>> commit_feed::pause() {
+    constexpr std::uint64_t any_backup = 1, longest_us = 8'000'000;
+    commit const all{
+        0, decisions_->context().setup.chance->next(), any_backup, 0, {read_name{reservations::all_names}}};
+    request const reserving{.operation = operation::reserve, .value = all.bytes(), .amount = longest_us};
+    auto const release = [decisions = decisions_, bytes = reserving.value](void*) {
+        decisions->ask_until_answered({.operation = operation::commit, .value = bytes}, [](result const&) {});
+    };
+    std::shared_ptr<void> held(this, release);
+    try {
+        co_await ask(reserving, now() + 3s);
+        for (auto const open = find_(nullptr); auto const& s : open)
+            for (auto const end = now() + 2s; window().spaces().contains(s->name());) {
+                if (now() >= end) co_return nullptr;
+                bool const has_taken = co_await feed_again(s->name());
+                if (has_taken) break;
+                co_await sleep(10ms);
+            }
+    } catch (boost::system::system_error const&) { held.reset(); } // a backup is needed most when the voters are gone
+    co_return held;
+}
+
+awaitable<bool> commit_feed::drain() {
+    request const nothing_new{operation::note_saved};
+    auto const present = co_await ask(nothing_new, now() + 10s);
+    auto const is_dropped = [&] {
+        auto const& all = window().batches();
+        return window().last() >= present.number && (all.empty() || all.begin()->first > present.number);
+    };
+    co_return co_await until(is_dropped, now() + 20s);
+}
+
+awaitable<void> commit_feed::forget(std::vector<std::string> spaces) {
+    request const nothing_new{operation::note_saved};
+    auto present = co_await ask(nothing_new, now() + 10s);
+    for (auto const& name : spaces) {
+        auto const stream = co_await stream_at(name, present.number);
+        encoder old;
+        write_writer(old, stream.writer);
+        request const ending{.operation = operation::renew_writer, .value = old.take() + name, .amount = 1};
+        if (stream.number) present = co_await ask(ending, now() + 10s);
+    }
+    for (auto const end = now() + 1min; now() < end;) {
+        encoder report;
+        for (auto const& name : spaces)
+            if (auto const it = window().spaces().find(name);
+                it != window().spaces().end() && *it->second.begin() <= present.number)
+                report.bytes(name), report.u(present.number);
+        if (!report.size()) co_return;
+        request const saved{.operation = operation::note_saved, .value = report.take()};
+        co_await ask(saved, end);
+        co_await sleep(500ms);
+    }
+    throw boost::system::system_error(
+        reworded(node_errc::timed_out, "the decisions still keep its last commits; see `dunlin health`"));
+}
+
+} // namespace dunlin::deciding

@@ -1,0 +1,55 @@
+// Commit order: the part of the decider that checks commits, numbers their entries, and drops old batches.
+//
+//   operation       value                        what it does
+//   commit          a commit                     adds it if its reads are current; without entries, only checks them
+//   reserve         a commit with only reads     see reservations.hpp; `amount` is the time in microseconds
+//   note_saved      {bytes space, u position}    the holders have saved the entries of that space up to there
+//   renew_writer    writer 24, space             gives the space a new common writer, because entries were lost
+//
+// The number of each result is the position that the caller should reach. A `no` has: u8 standing_of_reads, 8 name.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "batch.hpp"
+#include "commit_log.hpp"
+#include "reservations.hpp"
+
+namespace dunlin::deciding {
+
+class commit_order {
+public:
+    commit_order(commit_log& log, space_context const& context) : log_(log), context_(context) {}
+
+    /// Begins the part of the proposal that follows the one with this index. False while records are being loaded.
+    bool begin(std::uint64_t index);
+    /// Nothing if the request must wait.
+    std::optional<result> decide(request const& r);
+    std::size_t bytes() const { return bytes_; }
+    void finish(batch& next);
+
+private:
+    commit_log& log_;
+    space_context const& context_;
+    reservations reserved_;
+    std::map<std::string, std::uint64_t> saved_; // by space
+    bool may_trim_ = false;
+
+    // Of the present proposal:
+    window_head head_;
+    commit_batch made_;
+    write_marks marks_;
+    std::map<std::string, common_stream> streams_;
+    std::vector<ref<record_entry>> pins_; // its records stay in memory until it is applied
+    std::size_t bytes_ = 0;
+
+    std::uint64_t position() const { return head_.last + !made_.entries.empty(); }
+    result refusal(commit_window::finding found) const;
+    std::optional<result> decide_commit(commit& c);
+    std::optional<result> renew_writer(bytes_view value);
+    common_stream* stream_of(std::string const& space);
+    void begin_writer(std::string const& space, common_stream& stream, bool follows_old);
+    void append(common_entry e, common_stream& stream);
+    void trim(batch& next);
+    void put(batch& next, std::string const& key, std::string value);
+};
+
+} // namespace dunlin::deciding

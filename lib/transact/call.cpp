@@ -1,0 +1,228 @@
+#include "call.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
+#include "../decide/names.hpp"
+#include "../node/node_body.hpp"
+#include "../service/in_space.hpp"
+#include "../transaction.hpp"
+#include "kept_result.hpp"
+
+namespace dunlin::transacting {
+
+using namespace std::chrono_literals;
+using boost::system::system_error;
+using cause = attempt::loss::cause;
+
+namespace {
+space main_space_for(query_scope const& in) {
+    auto const node = (in.shards() ? in.shards()->node : rules::insider::node_of(in.in())).lock();
+    if (!node || node->context.state.has_ended()) throw system_error(node_errc::stopped);
+    return {node->spaces.at("main"), node};
+}
+
+awaitable<void> ignoring(awaitable<std::string> work) { co_await std::move(work); }
+
+/// Other decisions are always safe to repeat, and their errors say so.
+std::string reason_in(boost::system::error_code const& ec) {
+    auto const text = ec.message().substr(0, ec.message().find(". The call may still"));
+    return text.starts_with("dunlin.") ? text.substr(text.find(' ') + 1) : text;
+}
+
+[[noreturn]] void rethrow_without_effect(system_error const& e) {
+    if (e.code() != node_errc::no_majority && e.code() != node_errc::timed_out) throw;
+    auto const bare = e.code() == node_errc::no_majority ? node_errc::no_majority
+                                                         : node_errc::timed_out; // a code keeps its first text
+    throw system_error(reworded(bare, reason_in(e.code()) + ". The transaction has changed nothing"));
+}
+
+[[noreturn]] void throw_unknown_outcome(std::string const& why) {
+    throw system_error(
+        reworded(node_errc::unknown_outcome,
+                 why + ". The transaction may have taken effect; only one with an id is safe to repeat"));
+}
+} // namespace
+
+call::call(query_scope const& any, std::optional<std::string> const& id, std::chrono::nanoseconds deadline)
+    : main_(main_space_for(any)), shared_(flights::of(*rules::living_node(main_))),
+      key_(id ? deciding::hashed_key("", "", *id) : ""), number_(shared_->random()),
+      deadline_(feed().decisions().deadline_after(deadline)) {
+    if (id) deciding::require_name("the id of a transaction", *id);
+}
+
+// ---- before an attempt
+
+/// Each loss takes a stronger remedy: a line on this node, a reservation for this node, and one for this call alone.
+awaitable<attempt::terms> call::recover() {
+    constexpr unsigned own_losses_max = 8;
+    auto const lost = attempt_->lost().value();
+    auto const type = attempt_->type_of(lost.name);
+    if (!type.empty()) feed().decisions().count_conflict(type);
+    if (feed().now() >= deadline_)
+        throw system_error(reworded(
+            node_errc::conflict,
+            "other transactions have changed " + (type.empty() ? "its data" : "objects of '" + printable(type) + "'") +
+                " each time until the deadline, so this one has changed nothing; make it shorter, or try again"));
+    needs_numbers_ = needs_numbers_ || lost.by == cause::unknown_number;
+    if (lost.by == cause::commit || ++own_losses_ > own_losses_max) {
+        auto const time = std::min<instant>((feed().now() - began_ + 20ms) * (2 << std::min(losses_++, 6U)), 3s);
+        auto names = header();
+        names.reads = attempt_->reads();
+        deciding::request const reserving{
+            .operation = deciding::operation::reserve, .value = names.bytes(), .amount = deciding::clock_number(time)};
+        co_await feed().ask(reserving, std::max<instant>(deadline_, feed().now() + 2s));
+    }
+    attempt::terms next{needs_numbers_ ? attempt::manner::waits : attempt::manner::follows, deadline_};
+    if (rare_path<"commit: a call goes alone">(goes_alone()))
+        next.with_flights = attempt::manner::ignores;
+    else if (lost.by == cause::own_flight)
+        next.turn = co_await shared_->take_turn(lost.name, deadline_);
+    co_return next;
+}
+
+awaitable<std::optional<std::string>> call::begin() {
+    auto const& kept_type = struct_of<kept_result>();
+    do try {
+            if (!rules::serves_at_once(main_)) co_await service::in_space::ready(main_);
+            require_no_older_node(main_.body()->context());
+            attempt::terms next{.deadline = deadline_};
+            if (attempt_) next = co_await recover();
+            attempt_.reset();
+            if (!feed().is_open()) co_await feed().open(std::max<instant>(deadline_, feed().now() + 2s));
+            admit_type(*main_.body(), kept_type.name());
+            began_ = feed().now();
+            attempt_ = std::make_shared<attempt>(shared_, main_, std::move(next));
+            query_scope const in(main_);
+            if (!key_.empty()) kept_ = co_await attempt_->copy_of(in, kept_type.name(), &kept_type, key_);
+        } catch (system_error const& e) {
+            if (e.code() != node_errc::conflict || feed().now() >= deadline_) rethrow_without_effect(e);
+            attempt_->close();
+        }
+    while (attempt_->lost());
+    if (!kept_ || !kept_->object.exists()) co_return std::nullopt;
+    attempt_->close();
+    main_.body()->turns().note_commit();
+    ref<kept_result> const kept{pinned(kept_->object)};
+    if (kept->is_purged.value())
+        throw system_error(reworded(
+            node_errc::taken, "the transaction with this id has taken effect, but a purge has erased its result"));
+    co_return kept->bytes.value();
+}
+
+// ---- after an attempt
+
+awaitable<bool> call::end(std::optional<std::string> result) {
+    std::exception_ptr failure;
+    try {
+        if (result && kept_) {
+            attempt_->create(*kept_);
+            ref<kept_result> const kept{pinned(kept_->object)};
+            kept->bytes = *result;
+            kept->ends(24h);
+        }
+        if (result) co_await attempt_->keep_rules();
+    } catch (std::exception const&) { failure = std::current_exception(); }
+    try {
+        co_await submit(result && !failure);
+    } catch (system_error const& e) {
+        attempt_->close();
+        if (e.code() != node_errc::conflict || !attempt_->lost()) rethrow_without_effect(e);
+        co_return false;
+    }
+    if (failure) std::rethrow_exception(failure);
+    co_return true;
+}
+
+awaitable<void> call::submit(bool with_changes) {
+    attempt_->advance();
+    auto made = header();
+    made.position = attempt_->position();
+    made.reads = attempt_->reads();
+    for (auto const& one : made.reads)
+        if (auto const other = goes_alone() ? nullptr : shared_->writing(one.name); other && other->id != one.after)
+            attempt_->lose({cause::own_flight, one.name});
+    auto const sent = std::make_shared<flight>(flight{made.id});
+    auto const written = with_changes ? attempt_->write_to(made, *sent) : std::vector<attempt::copy>();
+    attempt_->close();
+    if (made.reads.empty() && made.entries.empty()) co_return;
+    deciding::request const what{.operation = deciding::operation::commit, .value = made.bytes()};
+    if (what.value.size() > deciding::commit_bytes_max)
+        throw system_error(reworded(node_errc::turn_too_large, "the changes of this transaction have " +
+                                                                   std::to_string(what.value.size() >> 10) +
+                                                                   " KiB, and the limit is 384 KiB; divide the work"));
+    shared_->add(sent);
+    std::uint64_t position = 0;
+    try {
+        position = co_await decide(what, *sent);
+    } catch (system_error const& e) {
+        shared_->end(*sent, attempt_->lost() ? flight::stage::refused : flight::stage::unknown);
+        bool const is_cancelled = e.code() == boost::asio::error::operation_aborted;
+        if (attempt_->lost() || made.entries.empty() || is_cancelled) throw;
+        if (sent->at != flight::stage::committed) throw_unknown_outcome(reason_in(e.code()));
+    }
+    shared_->end(*sent, flight::stage::committed);
+    if (made.entries.empty()) co_return;
+    attempt_->note_committed_types();
+    feed().decisions().count_commit();
+    co_await show(written, position);
+}
+
+/// Returns a position that has the commit. It lets the attempt lose only if no copy of the request can ever commit.
+awaitable<std::uint64_t> call::decide(deciding::request what, flight& sent) {
+    using deciding::standing_of_reads;
+    auto const followed_at = [&](flight::stage at) {
+        return std::ranges::count(attempt_->followed(), at, &flight::at) > 0;
+    };
+    auto const are_decided = [&] { return followed_at(flight::stage::refused) || !followed_at(flight::stage::sent); };
+    constexpr auto beat = 3ms; // the commits of a busy node leave together, so that they share messages and syncs
+    if (shared_->undecided() > 2 || !attempt_->followed().empty()) co_await feed().sleep(beat - feed().now() % beat);
+    for (auto const until = std::max<instant>(deadline_, feed().now() + 5s);;) {
+        auto const answer = co_await feed().ask(what, until);
+        if (answer.is_yes() || sent.at == flight::stage::committed) co_return answer.number;
+        decoder in(answer.value);
+        auto const found = standing_of_reads(in.u8());
+        attempt::loss const lost{cause::commit, in.u64()};
+        if (found == standing_of_reads::conflict) attempt_->lose(lost);
+        if (rare_path<"commit: it is too old">(found == standing_of_reads::too_old)) {
+            auto const& window = feed().window();
+            if (window.last() >= answer.number && window.has_seen_all_after(attempt_->position())) attempt_->lose(lost);
+            throw system_error(reworded(node_errc::timed_out, "this node has missed the decision"));
+        }
+        co_await feed().until(are_decided, until);
+        if (followed_at(flight::stage::refused)) attempt_->lose(lost);
+        if (followed_at(flight::stage::unknown) && feed().now() < until) co_await feed().sleep(50ms);
+        if (feed().now() >= until)
+            throw system_error(reworded(node_errc::timed_out, "no decision came before the deadline"));
+    }
+}
+
+/// The file of a lone voter may be read without its decisions, as by an export. So it waits for that disk too.
+awaitable<void> call::show(std::vector<attempt::copy> written, std::uint64_t position) {
+    try {
+        auto const arguments = sharding::encoded(position, feed().decisions().voters().size() == 1);
+        std::vector<awaitable<void>> all;
+        all.reserve(written.size());
+        for (auto const& one : written)
+            all.push_back(ignoring(rules::run_step(main_, one.in, show_step, one.object.key(), arguments)));
+        auto showing = all.size() == 1 ? std::move(all[0]) : sharding::run_together(main_.executor(), std::move(all));
+        co_await std::move(showing);
+    } catch (system_error const&) {} // the commit holds all the same
+}
+
+awaitable<std::optional<std::string>> run(query_scope in, body f, std::optional<std::string> id,
+                                          std::chrono::nanoseconds deadline) {
+    for (call one(in, id, deadline);;) {
+        auto kept = co_await one.begin();
+        if (kept) co_return kept;
+        std::optional<std::string> result;
+        std::exception_ptr failure;
+        try {
+            auto running = f(transaction(one.scope()));
+            result = co_await std::move(running);
+        } catch (...) { failure = std::current_exception(); }
+        bool const has_ended = co_await one.end(std::move(result));
+        if (has_ended && failure) std::rethrow_exception(failure);
+        if (has_ended) co_return std::nullopt;
+    }
+}
+
+} // namespace dunlin::transacting

@@ -1,0 +1,48 @@
+// Call: one transaction, from its first attempt to its result. A binding takes these steps itself:
+//
+//   do { if (kept = begin()) return kept;  result = function(scope()); } while (!end(result));
+//
+// An attempt works on private copies (attempt.hpp). The decider checks that nothing which it has read was changed, and
+// puts its changes in order (lib/decide/commit_order.hpp). Every holder then applies them (lib/decide/commit_feed.hpp).
+// A failure and a result without changes are checked too. tests/python/test_transactions_model.py is a model of this.
+// Threads  Used only on the executor of the node.
+//
+// Folder lib/transact/: transactions at their caller. Read next: attempt.hpp.
+#pragma once
+#include "attempt.hpp"
+
+namespace dunlin::transacting {
+
+class call {
+public:
+    call(query_scope const& any, std::optional<std::string> const& id, std::chrono::nanoseconds deadline);
+
+    /// Returns the result of the earlier call with this id, if there was one.
+    awaitable<std::optional<std::string>> begin();
+    std::shared_ptr<attempt> const& present() const { return attempt_; }
+    query_scope scope() const { return query_scope(main_).within(attempt_); }
+    /// Without a result, the changes are undone. Returns false if the function must run again.
+    awaitable<bool> end(std::optional<std::string> result);
+
+private:
+    space main_;
+    std::shared_ptr<flights> shared_;
+    std::string key_; // of its kept_result; empty without an id
+    std::uint64_t number_;
+    instant deadline_, began_{};
+    std::shared_ptr<attempt> attempt_;
+    attempt::copy* kept_ = nullptr;
+    unsigned losses_ = 0, own_losses_ = 0; // against decided commits, and against undecided ones of this node
+    bool needs_numbers_ = false;
+
+    deciding::commit_feed& feed() const { return *shared_->feed; }
+    /// Then the other transactions of this node wait too.
+    bool goes_alone() const { return losses_ >= 3; }
+    deciding::commit header() const { return {shared_->random(), number_, goes_alone() ? number_ : shared_->owner}; }
+    awaitable<attempt::terms> recover();
+    awaitable<void> submit(bool with_changes);
+    awaitable<std::uint64_t> decide(deciding::request what, flight& sent);
+    awaitable<void> show(std::vector<attempt::copy> written, std::uint64_t position);
+};
+
+} // namespace dunlin::transacting

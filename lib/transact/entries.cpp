@@ -1,0 +1,144 @@
+// Entries: turns the changed copies of a transaction into one entry for each space, or two if a key gets a new life.
+#include "../../crdt/causal/stamp.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
+#include "../space/core/schema/schema.hpp"
+#include "attempt.hpp"
+#include "kept_result.hpp"
+
+namespace dunlin::transacting {
+
+namespace {
+/// An entry in the form of entry_delta.hpp.
+class entry_draft {
+public:
+    entry_writers named;
+
+    explicit entry_draft(copied_space& in) : in_(in) {
+        named.begin(in.self());
+        builder_.begin(in.self());
+    }
+    bool is_empty() const { return types_.empty(); }
+    /// True if a delta names an entry that has no number yet.
+    bool needs_numbers() const { return !greatest_.empty() && greatest_[0] >= provisional_numbers; }
+
+    /// A holder would refuse a bad delta, and with it all later commits. So it is checked here.
+    void add(private_copy const& of, bytes_view delta) {
+        if (delta.empty()) return;
+        greatest_.resize(named.slots().size(), 1);
+        decoder in(delta);
+        delta_validator check{in, greatest_.size(), dot::number_max, 0, &of.kinds(), nullptr, greatest_.data()};
+        of.type.ops->check(check);
+        if (!in.finished())
+            throw_bad_call("the change of " + printable(of.type.name) + " '" + printable(of.get().key) +
+                           "' cannot be encoded");
+        auto& out = builder_.delta();
+        auto const known = std::size_t(std::ranges::find(types_, of.type.name) - types_.begin());
+        out.u(known == types_.size() ? 0 : known + 1);
+        if (known == types_.size()) out.bytes(types_.emplace_back(of.type.name));
+        out.bytes(of.get().key);
+        out.bytes(delta);
+    }
+
+    /// It depends only on what its deltas name, because later entries of those writers may still get lost.
+    deciding::common_entry finish() {
+        for (std::size_t k = 1; k < greatest_.size(); ++k)
+            require(builder_.depend(named.slots()[k], greatest_[k], in_.table),
+                    "a commit has no room for a dependency");
+        encoder body;
+        builder_.finish(0, body);
+        return {in_.name, in_.table.id(in_.self()), 0, 0, body.take()};
+    }
+
+private:
+    copied_space& in_;
+    entry_builder builder_;
+    std::vector<std::string> types_;
+    std::vector<std::uint64_t> greatest_; // the entry that is named, for each of `named`
+};
+} // namespace
+
+void attempt::add_written_names(std::uint64_t name, copy const& one, std::vector<std::uint64_t>& to) const {
+    auto const& type = *one->type.ops;
+    to.push_back(name);
+    to.push_back(name_of(one.in, type.name(), 't'));
+    for (auto const& m : type.members()) {
+        if (!m.is_guarded()) continue;
+        auto const value_in = [&](object const& o) {
+            return o.live() ? std::optional(rules::value_in(o.value(), m)) : std::nullopt;
+        };
+        auto const old = value_in(one->before()), now = value_in(one->get());
+        for (auto const& value : {old, now})
+            if (value && (old != now || type.may_end()))
+                std::ranges::copy(names_of_value(one.in, type, m, *value), std::back_inserter(to));
+    }
+}
+
+/// A holder may lack the entry in which some node has described a type. So the common writer does that too.
+pinned attempt::schema_for(std::shared_ptr<copied_space> const& in, std::vector<private_copy*> const& all) {
+    std::vector<std::string> lines;
+    for (auto const* const one : all) {
+        decltype(described_)::value_type const type{in.get(), one->type.ops};
+        if (shared_->spaces[in->name].committed.contains({in->common.value_or(writer_id()), type.second}) ||
+            std::ranges::count(described_, type))
+            continue;
+        described_.push_back(type);
+        if (one->type.is_transactional)
+            for (auto const* const mark : {transactional_line, ordered_line})
+                one->kinds().add(one->type.name, mark, "F");
+        add_known_lines(one->kinds(), one->type.name, lines);
+    }
+    if (lines.empty()) return {};
+    auto made = private_copy::make(in, struct_of<schema_object>(), space_schema::key, {}, now_ms_);
+    for (ref<schema_object> const schema{pinned(made)}; auto const& line : lines) schema->lines.insert(line);
+    return made;
+}
+
+void attempt::note_committed_types() {
+    for (auto const& [in, type] : described_)
+        shared_->spaces[in->name].committed.emplace(in->common.value_or(writer_id()), type);
+}
+
+std::vector<attempt::copy> attempt::write_to(deciding::commit& to, flight& sent) {
+    std::map<std::string, std::vector<private_copy*>> changes;
+    std::map<std::string, copy> examples;
+    for (auto const& [name, one] : copies_) {
+        if (!one->is_changed()) continue;
+        changes[one->from().name].push_back(one.operator->());
+        if (one->type.is_transactional || !one.in.shards()) examples.emplace(one->from().name, one);
+        if (!one->type.is_transactional) continue;
+        add_written_names(name, one, to.writes);
+        sent.objects[name].common = one->from().common.value();
+    }
+    std::ranges::sort(to.writes);
+    to.writes.erase(std::unique(to.writes.begin(), to.writes.end()), to.writes.end());
+
+    auto const number = shared_->next_number(), stamp = hybrid_clock::of(std::chrono::milliseconds(now_ms_));
+    for (auto const& [name, all] : changes) {
+        auto const& in = spaces_.at(name);
+        entry_draft first(*in), second(*in);
+        if (auto const schema = schema_for(in, all); !schema.is_empty())
+            first.add(private_copy::of(schema), private_copy::of(schema).flush(first.named, number, stamp));
+        for (auto* const one : all) {
+            first.add(*one, one->ending());
+            auto& next = one->ending().empty() ? first : second;
+            next.add(*one, one->flush(next.named, number, stamp));
+        }
+        if (rare_path<"commit: it needs the number of an undecided one">(first.needs_numbers()))
+            lose({loss::cause::unknown_number});
+        for (auto* const draft : {&first, &second})
+            if (!draft->is_empty()) to.entries.push_back(draft->finish());
+    }
+    if (to.entries.empty()) sent.objects.clear();
+    // Nearly each change of a text or a list names the entry before.
+    for (auto& [name, version] : sent.objects)
+        if (auto const& one = copies_.at(name);
+            !one->type.ops->holds_sequence(one->get().value()) && one->type.ops != &struct_of<kept_result>())
+            version.state = one->state();
+    std::vector<copy> written;
+    written.reserve(examples.size());
+    for (auto& [name, one] : examples) written.push_back(std::move(one));
+    return written;
+}
+
+} // namespace dunlin::transacting

@@ -1,0 +1,131 @@
+// Guards: unique fields and cascades inside a transaction. They are ordinary reads and writes, so they need no
+// holdings. An erase still leaves a note (lib/space/features/cleanups.hpp), for the children that it cannot reach.
+#include "../../crdt/type/register_ops.hpp"
+#include "../../net/explain.hpp"
+#include "../rules/references.hpp"
+#include "../space/core/schema/schema.hpp"
+#include "../space/features/cleanups.hpp"
+#include "attempt.hpp"
+
+namespace dunlin::transacting {
+
+namespace {
+/// Null if the program does not declare it there. Await it on the executor of `in`.
+awaitable<struct_ops const*> struct_in(query_scope in, std::string type) {
+    if (in.shards()) co_return sharding::declared_type(*in.shards(), type);
+    auto& known = in.in().body()->types().registry.named(type);
+    co_return known.known || known.is_transactional ? known.ops : nullptr;
+}
+} // namespace
+
+awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t> lives) {
+    constexpr std::size_t children_max = 1000; // the note sees to the others
+    auto const& type = parent->type.name;
+    auto const& key = parent->get().key;
+    if (type.starts_with("dunlin")) co_return;
+    auto const home = beside(parent.in);
+    auto const children = co_await rules::run_at(main_, home.executor(), rules::followers_of(home, type));
+    auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, type));
+    for (auto const& of : children.known) {
+        if (!of.type->is_transactional() || places.size() > 1) continue; // while a type moves, this may be only a copy
+        auto const found = co_await keys_with(of.in, *of.type, *of.member, rules::reference_to(*of.member, key),
+                                              children_max - erased_children_);
+        for (auto const& one : found) {
+            if (erased_children_ == children_max) break;
+            erased_children_ = std::min(
+                children_max,
+                erased_children_ + 1 + (one.size() + of.type->name().size()) / 64); // long keys fill the commit sooner
+            auto* const child = co_await copy_of(of.in, of.type->name(), of.type, one);
+            child->is_child = true;
+            child->object.erase();
+        }
+    }
+    advance();
+    if (parent.is_child && children.known.empty() && children.undeclared.empty() &&
+        !has_cascade_in(parent->kinds(), type))
+        co_return;
+    auto const& from = space_of(parent.in, key);
+    auto const& note_type = struct_of<cleanup_note>();
+    for (auto const& line : schema_lines(note_type)) from->schema->add_line(line);
+    auto const made = private_copy::make(from, note_type, new_key(main_.body()->context()), {}, now_ms_);
+    copies_.emplace(shared_->random(), copy{made, parent.in});
+    ref<cleanup_note> const note{pinned(made)};
+    note->type = type;
+    note->key = key;
+    note->made_ms = now_ms_;
+    for (auto const life : lives) note->lives.insert(life);
+    for (auto const& member : main_.body()->features().cleanups.away()) note->away.insert(member);
+}
+
+awaitable<void> attempt::cascade() {
+    auto const take_mark = [](auto& one) { return std::exchange(one.second->has_erases, false); };
+    if (std::exchange(is_cascading_, true)) co_return;
+    try {
+        while (std::ranges::count_if(spaces_, take_mark))
+            for (auto& one : copies_)
+                if (auto lives = one.second->take_ended_lives(); !lives.empty()) {
+                    co_await erase_children(one.second, std::move(lives));
+                }
+    } catch (std::exception const&) {
+        spoil(std::current_exception());
+        throw;
+    }
+    is_cascading_ = false;
+}
+
+/// An ordinary parent may be erased meanwhile. The note of that erase lasts long enough to find the child.
+awaitable<void> attempt::bind_to_parent(copy& child, struct_ops::member const& field, std::string key) {
+    auto const& type = field.rules->cascade_from;
+    auto const home = beside(child.in);
+    auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, type));
+    std::optional<rules::holding> life;
+    std::string place;
+    for (auto it = places.begin(); it != places.end() && !life && rules::can_be_key(key); ++it) {
+        place = rules::name_of(*it);
+        auto const* const ops = co_await rules::run_at(main_, it->executor(), struct_in(*it, type));
+        if (ops && (ops->is_transactional() || ops->members().empty())) {
+            auto const* const declared = ops->is_transactional() ? ops : nullptr;
+            auto const* const parent = co_await copy_of(*it, type, declared, key);
+            if (parent->object.exists()) life = rules::holding{.key = key, .life = object_in(parent->object).life()};
+        } else {
+            life = co_await rules::find_life(main_, *it, type, key);
+        }
+    }
+    if (!key.empty() && !life && !child.is_import) throw_not_found(type, key);
+    rules::bind_to_life(child->kinds(), child->get(), field, place, life);
+}
+
+awaitable<void> attempt::check_guards(copy& one) {
+    auto& o = one->get();
+    for (auto const& m : o.made_by->members()) {
+        if (!m.is_guarded() || !one->is_dirty() || !o.shows()) continue;
+        auto const& ops = *static_cast<register_ops const*>(m.type);
+        auto* const field = rules::field_in(o.value(), m);
+        auto const value = ops.shown(field);
+        if (auto const it = one.checked.find(m.id); it != one.checked.end() && it->second == value) continue;
+        if (!ops.live(field) && !ops.default_value() && (one.is_import || ops.kind() == "Ra")) continue;
+        if (!ops.live(field) && !ops.default_value())
+            throw_bad_call(printable(o.type->name + "." + m.name) +
+                           " needs a value; set it, or make the field optional");
+        if (!ops.live(field)) ops.offer(field, value);
+        if (!m.rules->cascade_from.empty()) co_await bind_to_parent(one, m, rules::target_key(m, value));
+        if (m.rules->is_unique && !hash_of_name(m, value).empty()) {
+            auto const holders = co_await keys_with(one.in, *o.made_by, m, value, 2);
+            if (holders.size() > 1)
+                throw boost::system::system_error(node_errc::taken, printable(o.type->name + "." + m.name) + " " +
+                                                                        rules::value_text(m, value));
+        }
+        one.checked[m.id] = value;
+    }
+}
+
+awaitable<void> attempt::keep_rules() {
+    advance();
+    if (spoiled_by_) std::rethrow_exception(spoiled_by_);
+    if (is_cascading_) throw_bad_call("a call of this transaction still runs; await it before the function returns");
+    co_await cascade();
+    for (auto& one : copies_)
+        if (one.second->is_dirty()) co_await check_guards(one.second);
+}
+
+} // namespace dunlin::transacting

@@ -1,0 +1,80 @@
+#include "private_copy.hpp"
+#include "../../crdt/erase_wins.hpp"
+#include "../../net/explain.hpp"
+#include "../space/core/object/object_state.hpp"
+
+namespace dunlin::transacting {
+
+pinned private_copy::make(std::shared_ptr<copied_space> from, struct_ops const& type, std::string const& key,
+                          std::string const& state, std::int64_t now_ms) {
+    auto* const host = new private_copy(type, now_ms);
+    host->allows_changes = true;
+    host->from_ = std::move(from);
+    host->type.schema = &host->kinds();
+    host->type.is_transactional = type.is_transactional() || type.members().empty();
+    host->read_state_ = state;
+    pinned made(nullptr, host->object_ = object::make(*host, host->type, key));
+    bool const is_read = state.empty() || decode_object(host->get(), state, full_names(host->table()),
+                                                        host->from_->self(), host->kinds());
+    return is_read ? made : pinned();
+}
+
+object const& private_copy::before() {
+    if (before_.is_empty()) before_ = make(from_, *type.ops, object_->key, read_state_, now_ms());
+    return object_in(before_);
+}
+
+void private_copy::touched(object& o) {
+    if (!is_open_)
+        throw_bad_call("this is a copy from a transaction that has ended; get the object again in a new one");
+    if (type.is_transactional && !changes_lives_ && !o.shows()) throw_not_found(type.name, o.key);
+}
+
+void private_copy::create(std::uint64_t life) {
+    auto& o = get();
+    if (o.shows())
+        throw boost::system::system_error(node_errc::taken, printable(type.name) + " '" + printable(o.key) + "'");
+    erase(o); // it may have expired
+    changes_lives_ = true;
+    o.made_by->begin_life(o.value(), life);
+    changes_lives_ = false;
+}
+
+/// It is flushed at once, so that later changes are refused. The end of a life names no entries.
+void private_copy::erase(object& o) {
+    if (!is_open_) touched(o);
+    if (o.made_by->is_blank(o.value()) && !is_dirty()) return;
+    changes_lives_ = true;
+    auto const* const lives = o.made_by->life_in(o.value());
+    for (auto const life : lives ? lives->all() : std::vector<std::uint64_t>{0}) ended_lives_.push_back(life);
+    from_->has_erases = true;
+    if (!lives) o.made_by->bar_life(o.value(), 0);
+    o.made_by->erase(o.value());
+    changes_lives_ = false;
+    entry_writers named;
+    named.begin(from_->self());
+    if (auto delta = flush(named, provisional_numbers, 0); ending_.empty()) ending_ = std::move(delta);
+}
+
+std::string private_copy::flush(entry_writers& named, std::uint64_t number, std::uint64_t stamp) {
+    encoder out;
+    delta_writer to(out, named, dot(from_->self(), number), stamp);
+    return is_dirty() && type.ops->flush(object_->value(), to) ? out.take() : std::string();
+}
+
+std::string private_copy::state() const {
+    return type.ops->vacant(object_->value()) ? std::string()
+                                              : encode_object(*object_, from_->table, full_names(from_->table));
+}
+
+/// A field asks its host only before its first change since the last flush.
+void private_copy::close() {
+    entry_writers named;
+    named.begin(from_->self());
+    flush(named, dot::number_max, 0);
+    is_open_ = false;
+    before_ = {};
+    read_state_ = {};
+}
+
+} // namespace dunlin::transacting

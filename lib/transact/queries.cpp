@@ -1,0 +1,155 @@
+// Queries of a transaction: the holders answer without its changes, and the private copies correct that answer.
+#include "../../crdt/type/index_values.hpp"
+#include "../space/core/index/index_shape.hpp"
+#include "../space/features/cleanups.hpp"
+#include "attempt.hpp"
+
+namespace dunlin::transacting {
+
+namespace {
+std::size_t with_more(std::size_t limit, std::size_t more) { return std::min(limit, SIZE_MAX - more - 1) + more + 1; }
+
+std::set<std::string> keys_of(std::vector<private_copy*> const& all) {
+    std::set<std::string> keys;
+    for (auto const* const one : all) keys.insert(one->get().key);
+    return keys;
+}
+
+bool is_listed_by(service::keys_request const& r, object const& o) {
+    return o.shows() && o.key.starts_with(r.prefix) && o.key > r.after;
+}
+
+/// `page` has the first rows behind `after`, and so many that it is full also without the changed objects.
+index_page corrected(index_page page, sharding::index_query const& r, std::vector<private_copy*> const& changed) {
+    auto const& range = r.range;
+    index_shape shape;
+    for (auto const& name : r.index.fields) shape.fields.push_back(indexed_field_named(*changed[0]->type.ops, name));
+    for (auto const& name : r.index.filters) shape.filters.push_back(indexed_field_named(*changed[0]->type.ops, name));
+    index_order const is_before{range.descending};
+    auto const is_passed = [&](index_row const& row) { return range.after && !is_before(*range.after, row); };
+    auto const row_of = [&](object const& o) { return o.shows() ? selected_row(o, shape, range) : std::nullopt; };
+    std::erase_if(page.rows, [keys = keys_of(changed)](index_row const& row) { return keys.contains(row.key); });
+    for (auto* const one : changed) {
+        auto const old = row_of(one->before()), now = row_of(one->get());
+        page.total = page.total + bool(now) - bool(old);
+        page.first = page.first + (now && is_passed(*now)) - (old && is_passed(*old));
+        if (now && !is_passed(*now)) page.rows.push_back(*now);
+    }
+    std::ranges::sort(page.rows, is_before);
+    if (!range.wants_total) {
+        page.first = 0;
+        page.total = std::min(page.rows.size(), with_more(rows_needed(range), 0));
+    }
+    auto const skipped = std::min(range.skip, page.rows.size());
+    page.rows.erase(page.rows.begin(), page.rows.begin() + std::ptrdiff_t(skipped));
+    page.rows.resize(std::min(range.limit, page.rows.size()));
+    page.first += skipped;
+    return page;
+}
+
+void require_exact(index_page const& page) {
+    if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
+}
+} // namespace
+
+std::vector<private_copy*> attempt::changed(query_scope const& in, std::string const& type) const {
+    std::vector<private_copy*> all;
+    for (auto const place = rules::name_of(in); auto const& [name, one] : copies_)
+        if (one->is_changed() && one->type.name == type && rules::name_of(one.in) == place)
+            all.push_back(one.operator->());
+    return all;
+}
+
+template <class Result, class Request> awaitable<Result>
+attempt::ask(service::operation_of<Result, Request> const& read, query_scope in, std::string type, Request r) {
+    auto there = in.within(nullptr);
+    co_await rules::run_at(main_, in.executor(), at_position(there, position_, type));
+    auto found = co_await rules::run_at(main_, in.executor(), read(there, std::move(r)));
+    advance();
+    co_return found;
+}
+
+/// A holder does not show the undecided commits that this run follows, so it waits for them.
+awaitable<void> attempt::read_type(query_scope in, std::string type) {
+    co_await cascade();
+    auto const are_decided = [this] { return !std::ranges::count(followed_, flight::stage::sent, &flight::at); };
+    co_await shared_->feed->until(are_decided, terms_.deadline);
+    advance();
+    note_read(name_of(in, type, 't'), type);
+}
+
+std::vector<std::uint64_t> attempt::names_of_value(query_scope const& in, struct_ops const& type,
+                                                   struct_ops::member const& field, bytes_view value) {
+    std::vector<std::uint64_t> all;
+    for (auto const& hash : hashes_of_name(field, value))
+        all.push_back(name_of(in, type.name(), 'v', hash + field.name));
+    return all;
+}
+
+awaitable<std::vector<std::string>> attempt::keys_with(query_scope in, struct_ops const& type,
+                                                       struct_ops::member const& field, std::string value,
+                                                       std::size_t limit) {
+    advance();
+    for (auto const name : names_of_value(in, type, field, value)) note_read(name, type.name());
+    if (in.shards()) sharding::declare(*in.shards(), type);
+    if (!in.shards() && in.executor() == main_.executor()) in.in().body()->type_of(type);
+    auto const kind = field.type->kind()[1];
+    auto const sortable = sortable_value(kind, std::move(value));
+    sharding::index_query const equal{
+        {type.name(), {field.name}},
+        {.from = sortable, .to = sortable, .limit = limit + copies_.size(), .wants_total = false}};
+    auto const page = co_await ask(service::query, in, type.name(), equal);
+    require_exact(page);
+    std::vector<std::string> found;
+    for (auto const& row : page.rows)
+        if (auto const it = copies_.find(name_of(in, type.name(), 'o', row.key));
+            it == copies_.end() || !it->second->is_changed())
+            found.push_back(row.key);
+    for (auto const* const one : changed(in, type.name()))
+        if (auto const& o = one->get(); o.shows() && field.type->live(rules::field_in(o.value(), field)) &&
+                                        sortable_value(kind, rules::value_in(o.value(), field)) == sortable)
+            found.push_back(o.key);
+    found.resize(std::min(found.size(), limit));
+    co_return found;
+}
+
+awaitable<index_page> attempt::query(query_scope in, sharding::index_query r) {
+    co_await read_type(in, r.index.type);
+    auto const own = changed(in, r.index.type);
+    auto wider = r;
+    if (!own.empty()) {
+        if (r.range.result != index_result::rows) refuse_in_transaction("count_by() after a change of its type");
+        wider.range.skip = 0;
+        wider.range.limit = with_more(rows_needed(r.range), own.size());
+    }
+    auto page = co_await ask(service::query, in, r.index.type, wider);
+    require_exact(page);
+    if (own.empty()) co_return page;
+    co_return corrected(std::move(page), r, own);
+}
+
+awaitable<key_page> attempt::keys(query_scope in, service::keys_request r) {
+    if (r.with_objects) refuse_in_transaction("a listing as JSON");
+    co_await read_type(in, r.type);
+    auto const own = changed(in, r.type);
+    auto wider = r;
+    wider.limit = with_more(r.limit, own.size());
+    auto page = co_await ask(service::keys, in, r.type, wider);
+    std::erase_if(page.keys, [all = keys_of(own)](std::string const& key) { return all.contains(key); });
+    for (auto const* const one : own)
+        if (is_listed_by(r, one->get())) page.keys.push_back(one->get().key);
+    std::ranges::sort(page.keys);
+    page.has_more = page.has_more || page.keys.size() > r.limit;
+    page.keys.resize(std::min(page.keys.size(), r.limit));
+    co_return page;
+}
+
+awaitable<std::size_t> attempt::count(query_scope in, service::keys_request r) {
+    co_await read_type(in, r.type);
+    auto sum = co_await ask(service::count, in, r.type, r);
+    for (auto* const one : changed(in, r.type))
+        sum = sum + is_listed_by(r, one->get()) - is_listed_by(r, one->before());
+    co_return sum;
+}
+
+} // namespace dunlin::transacting

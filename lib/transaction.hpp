@@ -1,0 +1,118 @@
+// Transactions: a check and its change as one step, for objects whose struct has a `transactional` member.
+// docs/transactions.md explains them.
+//
+//   bool const paid = co_await node.transact([&](dunlin::transaction t) -> dunlin::awaitable<bool> {
+//       auto ada = co_await t.get<account>("ada");
+//       if (ada->balance.value() < price) co_return false;
+//       ada->balance = ada->balance.value() - price;
+//       co_return true;
+//   });
+//
+// The function may run several times, so it must have no other effects. An exception or `false` undoes its changes.
+// Errors   After unknown_outcome or a cancellation, the transaction may have taken effect. After any other, it has not.
+// Threads  Use it on the executor of the node.
+#pragma once
+#include "../crdt/transactional.hpp"
+#include "rules.hpp"
+
+namespace dunlin {
+
+/// One run of the function. Its objects are private copies, which refuse changes once the function has returned.
+class transaction {
+public:
+    /// node::transact() calls this.
+    explicit transaction(query_scope in) : scope_(std::move(in)) {}
+
+    ///@{
+    /// The same transaction, for the objects of another space than `main`.
+    transaction in(space const& other) const { return transaction(query_scope(other).within(scope_.transaction())); }
+    transaction in(sharded const& other) const { return transaction(other.scope().within(scope_.transaction())); }
+    ///@}
+
+    ///@{
+    /// As the functions of a space. An object of an ordinary type is a snapshot, and the transaction does not check it.
+    template <class T> awaitable<ref<T>> get(object_key key) const {
+        return rules::as_ref<T>(rules::get(scope_, struct_of<T>(), std::move(key)));
+    }
+    template <class T> awaitable<ref<T>> find(object_key key) const {
+        return rules::as_ref<T>(rules::unless_missing(rules::get(scope_, struct_of<T>(), std::move(key))));
+    }
+    template <class T = void, class M, class B> auto get(M B::*member, typename M::value_type const& value) const {
+        return rules::as_ref<named_or<T, B>>(rules::get_by<named_or<T, B>, M>(scope_, member, value));
+    }
+    template <class T = void, class M, class B> auto find(M B::*member, typename M::value_type const& value) const {
+        return rules::as_ref<named_or<T, B>>(
+            rules::unless_missing(rules::get_by<named_or<T, B>, M>(scope_, member, value)));
+    }
+    template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const {
+        return as_refs<T>(rules::load(scope_, struct_of<T>(), std::move(keys)));
+    }
+    template <class T, class F> awaitable<ref<T>> create(F fill) const {
+        return rules::as_ref<T>(rules::create(scope_, struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
+    }
+    template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const {
+        if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
+        return rules::as_ref<T>(
+            rules::create(scope_, struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
+    }
+    ///@}
+    /// Queries show the changes of this transaction, and page() gives its copies.
+    template <class T> objects_of<T> all() const { return objects_of<T>(scope_); }
+    /// As job_queue::push(). The job exists only if the transaction commits.
+    template <class... A> std::string push(job_queue const& to, A&&... a) const {
+        return to.within(scope_.transaction()).push(std::forward<A>(a)...);
+    }
+    /// For bindings, and for queries of dynamic types.
+    query_scope const& scope() const { return scope_; }
+
+private:
+    query_scope scope_;
+};
+
+namespace transacting {
+
+/// Returns what a repeat with the same id should get, or nothing to undo the changes.
+using body = std::function<awaitable<std::optional<std::string>>(transaction)>;
+/// Returns the result of the earlier call with this id, if there was one. `in` is any space of the node.
+awaitable<std::optional<std::string>> run(query_scope in, body f, std::optional<std::string> id,
+                                          std::chrono::nanoseconds deadline);
+
+template <bool Keeps, class F, class Result>
+awaitable<std::optional<std::string>> run_once(F& f, transaction t, std::optional<Result>& result) {
+    auto running = f(t);
+    if constexpr (std::same_as<Result, nothing>) {
+        co_await std::move(running);
+    } else {
+        auto value = co_await std::move(running);
+        result.emplace(std::move(value));
+        if constexpr (std::same_as<Result, bool>)
+            if (!*result) co_return std::nullopt;
+        if constexpr (Keeps) co_return sharding::encoded(*result);
+    }
+    co_return std::string();
+}
+
+template <bool Keeps, class F> std::invoke_result_t<F&, transaction>
+run_typed(space in, F f, std::optional<std::string> id, std::chrono::nanoseconds deadline) {
+    using value = typename std::invoke_result_t<F&, transaction>::value_type;
+    std::optional<std::conditional_t<std::is_void_v<value>, nothing, value>> result;
+    auto running = run(
+        in, [&](transaction t) { return run_once<Keeps>(f, std::move(t), result); }, std::move(id), deadline);
+    auto const earlier = co_await std::move(running);
+    if constexpr (!std::is_void_v<value>) {
+        if constexpr (Keeps)
+            if (earlier) co_return std::get<0>(sharding::decoded<value>(*earlier));
+        co_return std::move(*result);
+    }
+}
+
+} // namespace transacting
+
+template <class F> auto node::transact(F f, time_span<std::chrono::nanoseconds> deadline) const {
+    return transacting::run_typed<false>(main_, std::move(f), std::nullopt, deadline);
+}
+template <class F> auto node::transact_once(std::string id, F f, time_span<std::chrono::nanoseconds> deadline) const {
+    return transacting::run_typed<true>(main_, std::move(f), std::move(id), deadline);
+}
+
+} // namespace dunlin

@@ -1,0 +1,94 @@
+"""Attempt: one run of the function of a transaction, which the calls inside of it find through their context."""
+
+import contextlib
+from collections.abc import Callable, Iterator
+from contextvars import ContextVar
+from typing import Any, TypeAlias
+
+from . import _native
+from ._errors import error
+from ._waiting import Steps
+
+Place: TypeAlias = _native.Space | _native.Sharded
+Scope: TypeAlias = Place | _native.Scope
+
+
+class Attempt(bytearray):
+    """Each change sets its one byte (python/native/engine.cpp). It is empty once it has committed.
+
+    The tasks of an attempt that has failed stay in it. So they get errors, and do not commit on their own.
+    """
+
+    def __init__(self, call: _native.Call) -> None:
+        super().__init__(1)
+        self.call: _native.Call | None = call
+        self.copies: dict[_native.Field, _native.Field] = {}  # of the objects that were opened outside
+        self.spoiled_by: BaseException | None = None
+        self.open_parts = self._changes = 0
+        self._scopes: dict[Place, _native.Scope] = {}
+
+    def open_call(self) -> _native.Call:
+        if not self.call:
+            raise error("bad_call", "this transaction has ended; await all its calls before its function returns")
+        return self.call
+
+    def scope(self, place: Place) -> _native.Scope:
+        call = self.open_call()
+        if not (found := self._scopes.get(place)):
+            found = self._scopes[place] = call.scope(place)
+            found.origin = origin_in(place)
+        return found
+
+    def note_change(self) -> None:
+        self[0] = 1
+
+    @contextlib.contextmanager
+    def nested(self) -> Iterator[None]:
+        """A part cannot be undone alone. So if it fails after a change, the whole fails."""
+        self.open_call()
+        before = self._count_changes()
+        self.open_parts += 1
+        try:
+            yield
+        except BaseException as failure:
+            if self._count_changes() != before:
+                self.spoiled_by = failure
+            raise
+        finally:
+            self.open_parts -= 1
+
+    def _count_changes(self) -> int:
+        if any(self):
+            self[0] = 0
+            self._changes += 1
+        return self._changes
+
+
+current: ContextVar[Attempt | None] = ContextVar("dunlin.attempt", default=None)
+running = current.get
+
+
+def origin_in(scope: Scope) -> _native.Space | None:
+    """What its objects have as their parent (_origins.py)."""
+    return scope if isinstance(scope, _native.Space) else getattr(scope, "origin", None)
+
+
+def within(place: Place) -> Scope:
+    attempt = running()
+    return attempt.scope(place) if attempt else place
+
+
+def scope_for(cls: Any, place: Callable[[], Steps[Place]]) -> Callable[[], Steps[Scope]]:
+    """A query joins the transaction that runs when it is read."""
+    if not cls._dunlin_transactional:
+        return place
+
+    def scope() -> Steps[Scope]:
+        return within((yield from place()))
+
+    return scope
+
+
+def refuse_in_transaction(call: str, advice: str = "call it afterwards, or from a job") -> None:
+    if running():
+        raise error("bad_call", f"{call} is not possible in a transaction; {advice}")

@@ -1,0 +1,129 @@
+"""Transactions: runs a function until it commits. lib/transact/call.hpp decides what happens after a conflict."""
+
+import asyncio
+import functools
+import inspect
+import json
+import weakref
+from collections.abc import Callable
+from typing import Any
+
+from . import _native
+from ._arguments import shown
+from ._attempt import Attempt, Place, current, running
+from ._caller import warn
+from ._errors import error
+from ._waiting import Steps, await_, wait
+
+USUAL_TIMEOUT = 10
+_busy_loops: weakref.WeakSet[asyncio.AbstractEventLoop] = weakref.WeakSet()  # they run transactions
+
+
+@functools.cache
+def _watch_changes() -> None:
+    """Programs without transactions do not pay for that."""
+    _native.mark_transactions_in(current)
+
+
+class _Call:
+    """Each attempt is a with block, which sets `result`."""
+
+    def __init__(self, place: Callable[[], Steps[Place]], once: str | None, timeout: float) -> None:
+        self.result: Any = None
+        self._place, self._once, self._timeout = place, once, timeout
+        self._call: _native.Call | None = None
+        self._failure: Exception | None = None
+
+    def must_run(self) -> Steps[bool]:
+        """Ends the last attempt, and begins another if that has lost a conflict."""
+        if not self._call:
+            _watch_changes()
+            self._call = _native.new_call((yield from self._place()), self._once, self._timeout)
+        elif (yield self._call.end(self._kept())):
+            if self._failure:
+                raise self._failure
+            self._attempt.clear()
+            return False
+        if (earlier := (yield self._call.begin())) is not None:
+            self.result = json.loads(earlier or "null")
+        return earlier is None
+
+    def __enter__(self) -> None:
+        assert self._call
+        self._attempt = Attempt(self._call)
+        self._outside = current.set(self._attempt)
+
+    def __exit__(self, _: object, failure: BaseException | None, __: object) -> bool:
+        """An exception counts only if what the function has read was current."""
+        call, self._attempt.call = self._attempt.open_call(), None
+        if not isinstance(failure, GeneratorExit):  # the garbage collector has another context
+            current.reset(self._outside)
+        if failure is None or isinstance(failure, Exception):
+            self._failure = failure
+            return True
+        call.close()
+        return False
+
+    def _kept(self) -> str | None:
+        """What a repeat gets. None undoes the changes."""
+        if not self._failure and self._attempt.open_parts:
+            self._failure = error("bad_call", "the transaction was undone, because a method inside of it still runs; await it first")
+        if not self._failure and (cause := self._attempt.spoiled_by):
+            self._failure = error(
+                "bad_call",
+                f"the transaction was undone, because a method inside of it has raised {type(cause).__name__} after a change; "
+                "let that method check before it changes, or catch the exception outside",
+            )
+            self._failure.__cause__ = cause
+        if self._failure or self._once is None:
+            return None if self._failure else ""
+        try:
+            self.result = json.loads(text := json.dumps(self.result))
+        except (TypeError, ValueError):
+            self._failure = TypeError(f"a transaction with an id keeps its result as JSON, which cannot hold {shown(self.result)}; return strings, numbers, lists or dicts")
+            return None
+        return text
+
+
+def _outer(once: str | None) -> Attempt | None:
+    if (attempt := running()) and once is not None:
+        raise error("bad_call", f"id={shown(once)}: this call is part of another transaction; give the id to that one")
+    return attempt
+
+
+def _finished(result: object) -> object:
+    if inspect.iscoroutine(result) or inspect.isgenerator(result):
+        result.close()
+        raise TypeError("the function of a transaction must have done its work when it returns; for an async one, use atransact()")
+    return result
+
+
+async def _awaited(result: object) -> object:
+    return _finished(await result if inspect.isawaitable(result) else result)
+
+
+def transact(place: Callable[[], Steps[Place]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT) -> Any:
+    if outer := _outer(once):
+        with outer.nested():
+            return _finished(function())
+    call = _Call(place, once, timeout)
+    if asyncio._get_running_loop() in _busy_loops:
+        warn("this transaction blocks the event loop, and may wait for others of that loop; use await node.atransact(lambda: ...)")
+    while wait(call.must_run()):
+        with call:
+            call.result = _finished(function())
+    return call.result
+
+
+async def atransact(
+    place: Callable[[], Steps[Place]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT
+) -> Any:
+    if outer := _outer(once):
+        with outer.nested():
+            return await _awaited(function())
+    call = _Call(place, once, timeout)
+    _busy_loops.add(asyncio.get_running_loop())
+    while await await_(call.must_run()):
+        with call:
+            call.result = await _awaited(function())
+    return call.result

@@ -1,0 +1,411 @@
+"""What docs/transactions.md promises. tests/sim/ledger.hpp and tests/python/hosts/test_histories.py add faults."""
+
+import asyncio
+import contextlib
+import json
+import subprocess
+import types
+import urllib.error
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+
+import dunlin
+import pytest
+from conftest import PROGRAMS, ask, eventually, free_port, listens
+
+
+class Visitors(dunlin.Object):
+    count: dunlin.Counter
+
+
+def bank_on(node, *, is_sharded=False):
+    options = {"transactional": True, "sharded": node.sharded("bank", shards=4) if is_sharded else None}
+
+    class Saver(dunlin.Object, **options):
+        balance: dunlin.Indexed[int]
+        email: dunlin.Unique[str | None]
+        fees: Decimal
+        visits: dunlin.Counter
+        tags: dunlin.Set[str]
+        limits: dunlin.Map[str, int]
+        lines: dunlin.List[str]
+        story: dunlin.Text
+
+        @dunlin.method
+        def transfer(self, to, amount):
+            if self.balance < amount:
+                raise ValueError("too little")
+            self.balance -= amount
+            node.queue("mails").push(to)
+            node.get(Saver, to).balance += amount
+
+        @dunlin.method
+        async def deposit(self, amount):
+            before = self.balance
+            await asyncio.sleep(0)
+            self.balance = before + amount
+
+    class Slip(dunlin.Object, **options):
+        of: dunlin.Ref[Saver] = dunlin.field(cascade=True)
+
+    class Scribble(dunlin.Object):
+        of: dunlin.Ref[Saver] = dunlin.field(cascade=True)
+
+    def balances():
+        return node.transact(lambda: [one.balance for one in node.all(Saver).objects()])
+
+    return types.SimpleNamespace(node=node, Saver=Saver, Slip=Slip, Scribble=Scribble, get=lambda key: node.get(Saver, key), balances=balances)
+
+
+def fill(bank):
+    bank.node.transact(lambda: [bank.node.create(bank.Saver, key, balance=n) for key, n in {"x": 10, "y": 20}.items()])
+    return bank
+
+
+@pytest.fixture(params=["memory", "file", "shards"])
+def bank(request):
+    with dunlin.Node(**({} if request.param == "memory" else {"data": "state"})) as node:
+        yield fill(bank_on(node, is_sharded=request.param == "shards"))
+
+
+@pytest.fixture(params=["main", "shards"])
+def banks(request, pair):
+    both = [bank_on(node, is_sharded=request.param == "shards") for node in pair]
+    fill(both[0])
+    return both
+
+
+def elsewhere(function):
+    with ThreadPoolExecutor() as pool:
+        return pool.submit(function).result()
+
+
+def tool(node, command, *words):
+    done = subprocess.run([PROGRAMS / "dunlin", *command.split(), node.address, *words], capture_output=True, text=True, check=False)
+    assert not done.returncode, done.stderr
+    return done.stdout
+
+
+# ---- the anomalies of Hermitage. The second function commits while the first run of the first one pauses.
+
+
+def put(bank, **balances):
+    for key, balance in balances.items():
+        bank.get(key).balance = balance
+
+
+def read(bank, keys="xy"):
+    return [bank.get(key).balance for key in keys]
+
+
+def rich(bank):
+    return bank.node.all(bank.Saver).where(balance__gte=30).count()
+
+
+def add_rich(bank, key):
+    bank.node.create(bank.Saver, key, balance=30)
+
+
+def abort():
+    raise ZeroDivisionError
+
+
+ANOMALIES = {  # what the first does before and after the pause, the second, their results, and the final balances
+    "G0": (lambda b: put(b, x=11), lambda b, _: put(b, y=21), lambda b: put(b, x=12, y=22), [None, None], [11, 21]),
+    "G1a": (lambda b: put(b, x=101), lambda *_: abort(), read, [[10, 20]], [10, 20]),
+    "G1b": (lambda b: put(b, x=101), lambda b, _: put(b, x=11), read, [[10, 20], None], [11, 20]),
+    "G1c": (lambda b: put(b, x=11), lambda b, _: read(b, "y"), lambda b: put(b, y=22) or read(b, "x"), [[10], [22]], [11, 22]),
+    "OTV": (lambda b: read(b, "x"), lambda b, x: x + read(b, "yx"), lambda b: put(b, x=12, y=18), [None, [12, 18, 12]], [12, 18]),
+    "PMP": (rich, lambda b, n: [n, rich(b)], lambda b: add_rich(b, "z"), [None, [1, 1]], [10, 20, 30]),
+    "P4": (read, lambda b, old: put(b, x=old[0] + 1), lambda b: put(b, x=read(b)[0] + 1), [None, None], [12, 20]),
+    "G-single": (lambda b: read(b, "x"), lambda b, x: sum(x + read(b, "y")) == 30 or abort(), lambda b: put(b, x=12, y=18), [None, True], [12, 18]),
+    "G2-item": (read, lambda b, old: all(old) and put(b, x=0), lambda b: all(read(b)) and put(b, y=0), [None, False], [10, 0]),
+    "G2": (rich, lambda b, n: n or add_rich(b, "w"), lambda b: rich(b) or add_rich(b, "z"), [None, 1], [10, 20, 30]),
+}
+
+
+@pytest.mark.parametrize("name", ANOMALIES)
+def test_there_is_no_anomaly(banks, name):
+    (one, other), (before, after, second, expected, balances), results = banks, ANOMALIES[name], []
+
+    def first():
+        found = before(one)
+        if not results:
+            results.append(elsewhere(lambda: other.node.transact(lambda: second(other))))
+        return after(one, found)
+
+    with contextlib.suppress(ZeroDivisionError):
+        results.append(one.node.transact(first))
+    assert (results, other.balances()) == (expected, balances)
+
+
+# ---- one caller
+
+
+def test_a_method_commits_with_its_job_and_an_exception_undoes_both(bank):
+    mails, x = [], bank.get("x")
+    with pytest.raises(dunlin.NotFound):
+        x.transfer("nobody", 3)
+    x.transfer("y", 7)
+    with pytest.raises(ValueError, match="too little"):
+        x.transfer("y", 7)
+    assert (x.balance, bank.get("y").balance) == (3, 27)
+    bank.node.queue("mails").work(concurrency=1)(lambda job: mails.append(job.payload))
+    assert eventually(lambda: mails) == ["y"]
+
+
+def test_each_kind_of_field_works_also_on_an_object_from_outside(bank):
+    def edit():
+        x.fees += Decimal("1.5")
+        x.visits += 1
+        x.tags.clear()
+        x.tags.add(str(x.visits))
+        x.limits["day"] = x.limits.get("day", 0) + 1
+        x.lines.insert(0, str(x.visits))
+        x.story += "ab"
+        assert {x: True}[bank.get("x")]
+
+    x = bank.get("x")
+    with ThreadPoolExecutor(3) as pool:
+        list(pool.map(bank.node.transact, [edit] * 6))
+    expected = {"fees": 9, "visits": 6, "tags": {"6"}, "limits": {"day": 6}, "lines": list("654321"), "story": "ab" * 6}
+    assert dunlin.plain(bank.get("x")) == {"balance": 10, "email": None, **expected}
+
+
+def test_there_is_no_way_around_it(bank):
+    node, x, visitors = bank.node, bank.get("x"), bank.node.open(Visitors, "all")
+    ended = node.transact(lambda: bank.get("x"))
+    with pytest.raises(dunlin.BadCall, match=r"node\.transact"):
+        x.balance -= 1
+    for change in (lambda: x.tags.add("a"), lambda: ended.tags.add("a"), lambda: dunlin.erase(x)):
+        with pytest.raises(dunlin.BadCall):
+            change()
+    for inside in (lambda: dunlin.erase(visitors), lambda: node.create(Visitors), lambda: node.create(Visitors, "b"), node.atomic):
+        with pytest.raises(dunlin.BadCall, match="transaction"):
+            node.transact(inside)
+    with pytest.raises(dunlin.BadCall, match="transaction"):
+        node.transact(lambda: node.claim("email", "ada@example.org", "ada"))
+    before = dunlin.snapshot(x)
+    assert node.update(x, balance=5).balance == 5
+    assert node.transact(lambda: (before.balance, x.balance)) == (10, 5)
+    node.erase(bank.get("y"))
+    assert bank.balances() == [5]
+
+
+def test_a_caught_exception_of_an_inner_method_never_leaves_half_of_it(bank):
+    def try_transfer(to, amount):
+        put(bank, y=amount)
+        with contextlib.suppress(ValueError, dunlin.NotFound):
+            bank.get("x").transfer(to, amount)
+
+    bank.node.transact(lambda: try_transfer("y", 99))
+    with pytest.raises(dunlin.BadCall, match="undone"):
+        bank.node.transact(lambda: try_transfer("nobody", 1))
+    assert bank.balances() == [10, 99]
+
+
+def test_a_task_that_outlives_a_failed_transaction_commits_nothing(bank):
+    async def function():
+        tasks.append(asyncio.create_task(x.deposit(1)))
+        abort()
+
+    async def main():
+        with pytest.raises(ZeroDivisionError):
+            await bank.node.atransact(function)
+        with pytest.raises(dunlin.BadCall):
+            await tasks[0]
+        await asyncio.gather(*(x.deposit(1) for _ in range(40)))
+
+    x, tasks = bank.get("x"), []
+    asyncio.run(main())
+    assert bank.balances() == [50, 20]
+
+
+def test_concurrent_transactions_remove_what_undecided_ones_have_added():
+    class Switch(dunlin.Object, transactional=True):
+        tags: dunlin.Set[str]
+        count: int
+
+    def toggle():
+        one.tags ^= {"on"}
+        one.count += 1
+
+    async def main():
+        await asyncio.gather(*(node.atransact(toggle) for _ in range(11)))
+
+    with dunlin.Node(data="state") as node:
+        one = node.create(Switch)
+        asyncio.run(main())
+        assert dunlin.plain(one) == {"tags": {"on"}, "count": 11}
+
+
+@pytest.mark.parametrize("waits", [True, False])
+def test_concurrent_inner_calls_never_leave_a_half(bank, waits):
+    async def half():
+        put(bank, x=0)
+        await asyncio.sleep(0)
+        abort()
+
+    async def function():
+        both = asyncio.gather(bank.node.atransact(half), bank.node.atransact(lambda: asyncio.sleep(0)), return_exceptions=True)
+        await (both if waits else asyncio.sleep(0))
+
+    with pytest.raises(dunlin.BadCall, match="undone"):
+        asyncio.run(bank.node.atransact(function))
+    assert bank.balances() == [10, 20]
+
+
+def test_unique_values_can_be_swapped_and_queries_show_own_changes(bank):
+    def swap():
+        x, y = bank.get("x"), bank.get("y")
+        x.email, y.email, x.balance = y.email, x.email, 50
+        return [dunlin.key(one) for one in (node.get(bank.Saver, email="x@"), *node.all(bank.Saver).order_by("balance").page())]
+
+    node = bank.node
+    for key in "xy":
+        node.update(bank.get(key), email=key + "@")
+    with pytest.raises(dunlin.Taken):
+        node.create(bank.Saver, email="x@")
+    assert node.transact(swap) == ["y", "y", "x"]
+
+
+def test_a_parent_and_its_children_come_and_go_in_one_step(bank):
+    node = bank.node
+    node.transact(lambda: node.create(bank.Slip, of=node.create(bank.Saver, "z")))
+    node.create(bank.Scribble, of="z")
+    old = bank.get("z")
+    assert node.transact(lambda: dunlin.erase(bank.get("z")) or node.all(bank.Slip).count()) == 0
+    eventually(lambda: node.all(bank.Scribble).count() == 0)
+    node.create(bank.Saver, "z", balance=9)
+    with pytest.raises(dunlin.NotFound):
+        old.transfer("x", 1)
+
+
+def test_an_ordinary_parent_and_an_expiry_erase_by_transactions(node):
+    class Hall(dunlin.Object, erase_wins=True):
+        name: str
+
+    class Hold(dunlin.Object, transactional=True):
+        hall: dunlin.Ref[Hall] = dunlin.field(cascade=True)
+        seat: dunlin.Unique[int]
+        expires: dunlin.Expiry
+
+    hall = node.create(Hall)
+    node.transact(lambda: node.create(Hold, "a", hall=hall, seat=1).expires.after(0.05))
+    eventually(lambda: node.all(Hold).count() == 0)
+    node.create(Hold, "a", hall=hall, seat=1)
+    node.erase(hall)
+    eventually(lambda: node.all(Hold).count() == 0)
+
+
+def test_it_takes_a_thousand_objects_and_names_its_limit(bank):
+    node = bank.node
+    node.transact(lambda: [node.create(bank.Saver, balance=1, email=str(n)) for n in range(1000)])
+    with pytest.raises(dunlin.Error, match="384 KiB"):
+        node.update(bank.get("x"), story="a" * 400_000)
+    assert node.all(bank.Saver).count() == 1002
+
+
+# ---- several nodes, and other writers
+
+
+def test_a_repeat_at_another_node_counts_once_and_conflicts_are_counted(banks):
+    def pay(bank):
+        return bank.node.transact(lambda: bank.get("x").transfer("y", 1) or tuple(read(bank)), id="order 1")
+
+    with ThreadPoolExecutor(6) as pool:
+        assert list(pool.map(pay, banks * 3)) == [[9, 21]] * 6
+    (one, other), runs = banks, []
+    one.node.transact(lambda: read(one) and (runs or runs.append(elsewhere(lambda: other.get("x").transfer("y", 1)))))
+    assert one.balances() == [8, 22]
+    assert 'dunlin_conflicts_total{type="Saver"' in one.node.metrics()
+
+
+def test_conditions_and_repeats_hold_across_gateways_without_the_class(start):
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as node:
+        bank, ports = fill(bank_on(node)), [free_port(), free_port()]
+        for port in ports:
+            start(PROGRAMS / "dunlin", "serve", "--http", f"127.0.0.1:{port}", DUNLIN_DATA=f"{port}.db", DUNLIN_JOIN=node.address)
+            eventually(lambda port=port: listens(port))
+        urls = [f"http://127.0.0.1:{port}/v1/main/Saver/x" for port in ports]
+
+        def add(url, header):
+            try:
+                return bool(ask("PATCH", url, [{"path": "/visits", "op": "add", "value": 1}], **header))
+            except urllib.error.HTTPError as refusal:
+                with refusal:
+                    return refusal.code
+
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(urls[0]) as answer, ThreadPoolExecutor(4) as pool:
+            assert sorted(pool.map(add, urls * 2, [{"If-Match": answer.headers["ETag"]}] * 4)) == [True, 412, 412, 412]
+            assert list(pool.map(add, urls * 2, [{"Idempotency-Key": "a"}] * 4)) == [True] * 4
+        assert node.transact(lambda: bank.get("x").visits) == 2
+
+
+@pytest.mark.parametrize("space", ["main", "bank"])
+def test_the_tool_imports_purges_and_restores(tmp_path, space):
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as node:
+        bank = fill(bank_on(node, is_sharded=space != "main"))
+        (tmp_path / "more.csv").write_text("key,balance\nz,5\nw,1\n")
+        tool(node, "import", "more.csv", "--type", "Saver", "--space", space)
+        tool(node, "set", "Saver", "x", "balance", "set", "11", "--space", space)
+        node.update(bank.get("w"), email="forget-me")
+        tool(node, "erase", "Saver", "w", "--space", space)
+        tool(node, "purge")
+        tool(node, "backup", "kept")
+        bank.get("x").transfer("y", 5)
+    assert (tmp_path / "a/0.db").read_bytes()[63] == 3, "release 0.4 would open the file"
+    assert not any(b"forget-me" in one.read_bytes() for one in tmp_path.glob("a/*.db*"))
+    subprocess.run([PROGRAMS / "dunlin", "restore", "kept", "b/", "--new-cluster"], check=True, capture_output=True)
+    with dunlin.Node(data="b") as node:
+        bank = bank_on(node, is_sharded=space != "main")
+        bank.get("x").transfer("z", 1)
+        assert bank.balances() == [10, 20, 6]
+
+
+def test_an_existing_class_shows_its_data_and_one_command_converts_it(pair):
+    def declared(**options):
+        class Crate(dunlin.Object, **options):
+            tags: dunlin.Set[str]
+
+        return Crate
+
+    (old, new), before, after = pair, declared(), declared(transactional=True)
+    old.open(before, "b").tags.add("first")
+    old.receipt()
+    old.open(before, "a").tags |= {"a", "b"}
+    new.reach(old.receipt().token)
+    crate = new.get(after, "a")
+    assert crate.tags == {"a", "b"}
+    with pytest.raises(dunlin.BadCall, match="dunlin transactional"):
+        new.transact(lambda: crate.tags.remove("a"))
+    for _ in range(2):
+        tool(new, "transactional", "Crate")
+    new.transact(lambda: crate.tags.remove("a"))
+    old.reach(new.receipt().token)
+    assert old.open(before, "a").tags == {"b"}
+    with pytest.raises(dunlin.BadCall, match="transactional"):
+        old.open(before, "a").tags.add("c")
+
+
+def test_a_large_object_can_be_imported_and_dropped_shards_stay_empty(tmp_path):
+    large = {"story": "é" * 300_000, "tags": [f"{n:01000}" for n in range(500)]}
+    (tmp_path / "large.jsonl").write_text(json.dumps({"key": "z", **large}))
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as node:
+        bank = fill(bank_on(node, is_sharded=True))
+        tool(node, "import", "large.jsonl", "--type", "Saver", "--space", "bank")
+        assert {"story": bank.get("z").story, "tags": sorted(bank.get("z").tags)} == large
+        tool(node, "shards drop", "bank", "--force")
+    with dunlin.Node(data="a") as node:
+        assert fill(bank_on(node, is_sharded=True)).balances() == [10, 20]
+
+
+def test_holders_need_not_have_a_new_class(pair):
+    for node in pair:
+        shards = node.sharded("bank", shards=8, copies=1)
+
+    class Coin(dunlin.Object, transactional=True, sharded=shards):
+        value: int
+
+    assert [node.create(Coin, str(n), value=n).value for n in range(30)] == list(range(30))

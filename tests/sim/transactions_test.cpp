@@ -1,0 +1,137 @@
+// Transactions where the network or the voters matter. tests/python/test_transactions.py has their other promises.
+#include "decision_fixture.hpp"
+
+namespace transacted {
+using namespace decided;
+using dunlin::transaction;
+
+struct purse {
+    dunlin::latest<std::int64_t> coins;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(purse, coins, rule)
+
+namespace {
+
+awaitable<bool> add_coins(transaction t, std::string key, std::int64_t amount, bool counts_first) {
+    auto const all = t.all<purse>().keys();
+    if (counts_first) co_await all.count();
+    auto one = co_await t.find<purse>(key);
+    auto const as_it_is = [](purse&) {};
+    if (!one) one = co_await t.create<purse>(key, as_it_is);
+    one->coins = one->coins.value() + amount;
+    co_return one->coins.value() >= 0;
+}
+
+awaitable<bool> adding(dunlin::node& n, std::string const& key, std::int64_t amount, bool counts_first = false) {
+    return n.transact([=](transaction t) { return add_coins(std::move(t), key, amount, counts_first); });
+}
+bool add(cluster& c, std::size_t i, std::int64_t amount, std::string const& key = "a") {
+    return c.run(i, [&](dunlin::node& n) { return adding(n, key, amount); });
+}
+dunlin::ref<purse> purse_at(cluster& c, std::size_t i, std::string const& key = "a") {
+    return c.run(i, [&](dunlin::node& n) { return n.get<purse>(key); });
+}
+std::string failure_of(std::function<void()> const& f) {
+    try {
+        f();
+    } catch (boost::system::system_error const& e) { return e.what(); }
+    return "";
+}
+
+awaitable<void> keep_adding(dunlin::node& n, std::int64_t& count, bool const& ends) {
+    for (std::string const key = "a"; !ends; ++count) co_await adding(n, key, 1);
+}
+
+TEST(a_transaction, shows_at_its_node_when_it_returns_and_false_undoes_it) {
+    cluster c(3, seed(1));
+    c.advance(2s);
+    for (std::size_t i = 0; i < 3; ++i) {
+        EXPECT_TRUE(add(c, i, 10));
+        EXPECT_FALSE(add(c, i, -100));
+        EXPECT_EQ(purse_at(c, i)->coins.value(), 10 * std::int64_t(i + 1));
+    }
+    EXPECT_NE(failure_of([&] { purse_at(c, 0)->coins = 1; }).find("node.transact("), std::string::npos);
+}
+
+TEST(a_transaction, outlasts_a_power_cut_of_all_nodes) {
+    for (std::size_t const nodes : {1U, 3U}) {
+        voting_cluster c(nodes, seed(2));
+        add(c, 0, 10);
+        for (std::size_t i = 0; i < nodes; ++i) c.crash(i);
+        for (std::size_t i = nodes / 2; i < nodes; ++i) c.restart(i);
+        c.advance(20s);
+        EXPECT_EQ(purse_at(c, nodes - 1)->coins.value(), 10);
+    }
+}
+
+TEST(a_transaction, fails_without_a_majority_while_all_else_goes_on) {
+    voting_cluster c(3, seed(3));
+    add(c, 0, 10);
+    c.cut_off(0);
+    c.advance(10s);
+    EXPECT_NE(failure_of([&] { add(c, 0, 1); }).find("has changed nothing"), std::string::npos);
+    change(
+        c, 0, "ada", [](player& p) { p.score += 1; }, true);
+    EXPECT_EQ(purse_at(c, 0)->coins.value(), 10);
+    EXPECT_TRUE(add(c, 1, 5));
+    c.heal();
+    c.advance(1min);
+    EXPECT_EQ(purse_at(c, 0)->coins.value(), 15);
+}
+
+TEST(a_transaction, of_a_distant_node_does_not_starve_on_a_hot_object_or_with_a_query) {
+    std::int64_t count = 0;
+    bool ends = false;
+    voting_cluster c(3, seed(4));
+    dunlin::sim::faults slow;
+    slow.delay_min = 40ms;
+    auto const far = (decider(c) + 1) % 3;
+    for (auto const near : {(far + 1) % 3, (far + 2) % 3}) {
+        c.wire().set_faults(voting_cluster::name(near), voting_cluster::name(far), slow);
+        c.wire().set_faults(voting_cluster::name(far), voting_cluster::name(near), slow);
+        for (int k = 0; k < 4; ++k) c.spawn(near, [&](dunlin::node& n) { return keep_adding(n, count, ends); });
+    }
+    for (int k = 0; k < 3; ++k) {
+        add(c, far, 1);
+        c.run(far, [](dunlin::node& n) { return adding(n, "b", 1, true); });
+    }
+    ends = true;
+    c.advance(10s);
+    EXPECT_GT(count, 100);
+    EXPECT_EQ(purse_at(c, far)->coins.value(), count + 3);
+}
+
+TEST(transactions, leave_nothing_behind) {
+    voting_cluster c(3, seed(5));
+    for (std::size_t k = 0; k < 300; ++k) add(c, k % 3, 1);
+    EXPECT_GT(figures(c, 0).commit_bytes, 0U);
+    c.advance(1min);
+    for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(figures(c, i).commit_bytes, 0U);
+}
+
+TEST(transactions, go_on_after_force_and_two_orders_converge_with_an_alarm) {
+    for (bool const others_commit : {false, true}) {
+        voting_cluster c(3, seed(6));
+        add(c, 0, 10);
+        c.advance(1s);
+        c.cut_off(0);
+        c.advance(10s);
+        if (others_commit) add(c, 1, 7, "b");
+        value_of(call<bool>(c, 0, [](dunlin::node& n, auto done) { n.force_decisions(done); }));
+        add(c, 0, 5);
+        c.heal();
+        c.advance(2min);
+        add(c, 2, 1);
+        add(c, 0, 1, "b");
+        c.advance(1min);
+        for (std::size_t i = 0; i < 3; ++i) {
+            EXPECT_EQ(purse_at(c, i)->coins.value(), 16);
+            EXPECT_EQ(purse_at(c, i, "b")->coins.value(), others_commit ? 8 : 1);
+            EXPECT_EQ(has_alarm(c, i, "two orders"), others_commit);
+        }
+    }
+}
+
+} // namespace
+} // namespace transacted
