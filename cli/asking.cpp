@@ -53,8 +53,9 @@ boost::system::error_code about_link(boost::system::error_code ec, std::string c
 
 /// The space and the type of a question about objects. The older forms name no space.
 std::optional<std::pair<std::string, std::string>> type_in_question(std::vector<std::string> const& words) {
-    constexpr std::pair<std::string_view, std::size_t> with_space[] = {
-        {"get", 4}, {"set", 6}, {"watch", 5}, {"erase", 4}, {"keys", 6}, {"fields", 3}, {"usage", 4}, {"query", 4}};
+    constexpr std::pair<std::string_view, std::size_t> with_space[] = {{"get", 4},   {"set", 6},   {"watch", 5},
+                                                                       {"erase", 4}, {"keys", 6},  {"fields", 3},
+                                                                       {"usage", 4}, {"query", 4}, {"query#2", 4}};
     for (auto const& [name, size] : with_space)
         if (words.size() >= 3 && words[0] == name)
             return words.size() == size ? std::pair(words[1], words[2]) : std::pair(std::string("main"), words[1]);

@@ -46,11 +46,13 @@ bool database::is_dump(std::string const& path) {
     return head.starts_with(R"({"model":")") && head.find(R"(,"fields":{)") != head.npos;
 }
 
-database::database(std::string const& path) : file_(nullptr, sqlite3_close_v2), has_json_cells_(!is_sqlite(path)) {
+database::database(std::string const& path, bool is_new)
+    : file_(nullptr, sqlite3_close_v2), has_json_cells_(!is_new && !is_sqlite(path)) {
     sqlite3* opened = nullptr;
     auto const name = has_json_cells_ ? "" : std::filesystem::absolute(path).string(); // so it is no URI
-    auto const status =
-        sqlite3_open_v2(name.c_str(), &opened, has_json_cells_ ? SQLITE_OPEN_READWRITE : SQLITE_OPEN_READONLY, nullptr);
+    auto const status = sqlite3_open_v2(
+        name.c_str(), &opened,
+        has_json_cells_ || is_new ? SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE : SQLITE_OPEN_READONLY, nullptr);
     file_.reset(opened);
     check(status);
     sqlite3_busy_timeout(opened, 10'000);
@@ -64,20 +66,36 @@ void database::check(int status) const {
         throw std::runtime_error(std::string("SQLite says: ") + sqlite3_errmsg(file_.get()));
 }
 
-void database::run(std::string const& sql, std::vector<std::string_view> const& parameters,
-                   std::function<void(database_row const&)> const& take) {
+sqlite3_stmt* database::prepared(std::string const& sql) {
     auto& kept = statements_[sql];
     if (sqlite3_stmt* made = nullptr; !kept) {
         check(sqlite3_prepare_v2(file_.get(), sql.c_str(), -1, &made, nullptr));
         kept.reset(made, sqlite3_finalize);
     }
-    std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> const running(kept.get(), sqlite3_reset);
+    return kept.get();
+}
+
+void database::write(std::string const& sql, database_row const& cells) {
+    using storage = database_cell::storage;
+    std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> const running(prepared(sql), sqlite3_reset);
+    auto* const s = running.get();
+    for (int k = 0; auto const& [is, text, real] : cells)
+        check(is == storage::null   ? sqlite3_bind_null(s, ++k)
+              : is == storage::real ? sqlite3_bind_double(s, ++k, real)
+              : is == storage::blob ? sqlite3_bind_blob64(s, ++k, text.data(), text.size(), nullptr)
+                                    : sqlite3_bind_text64(s, ++k, text.data(), text.size(), nullptr, SQLITE_UTF8));
+    check(sqlite3_step(s));
+}
+
+void database::run(std::string const& sql, std::vector<std::string_view> const& parameters,
+                   std::function<void(database_row const&)> const& take) {
+    std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> const running(prepared(sql), sqlite3_reset);
     for (int k = 0; auto const one : parameters)
-        check(sqlite3_bind_text(kept.get(), ++k, one.data(), int(one.size()), nullptr));
-    database_row row(std::size_t(sqlite3_column_count(kept.get())));
-    auto status = sqlite3_step(kept.get());
-    for (; status == SQLITE_ROW; status = sqlite3_step(kept.get())) {
-        for (int k = 0; auto& one : row) one = cell_at(kept.get(), k++);
+        check(sqlite3_bind_text(running.get(), ++k, one.data(), int(one.size()), nullptr));
+    database_row row(std::size_t(sqlite3_column_count(running.get())));
+    auto status = sqlite3_step(running.get());
+    for (; status == SQLITE_ROW; status = sqlite3_step(running.get())) {
+        for (int k = 0; auto& one : row) one = cell_at(running.get(), k++);
         if (take) take(row);
     }
     check(status);

@@ -39,19 +39,25 @@ public:
     static bool is_sqlite(std::string const& path);
     static bool is_dump(std::string const& path);
 
-    explicit database(std::string const& path);
+    explicit database(std::string const& path) : database(path, false) {}
+    /// Makes a new file, for an export. It is complete after COMMIT.
+    static database create(std::string const& path) { return {path, true}; }
 
     bool has_json_cells() const { return has_json_cells_; }
     std::vector<database_table> tables();
     /// Runs a statement with texts as its parameters. `take` may run other statements.
     void run(std::string const& sql, std::vector<std::string_view> const& parameters = {},
              std::function<void(database_row const&)> const& take = {});
+    /// The same with cells as its parameters.
+    void write(std::string const& sql, database_row const& cells);
 
 private:
     std::unique_ptr<sqlite3, int (*)(sqlite3*)> file_;
     std::map<std::string, std::shared_ptr<sqlite3_stmt>> statements_;
     bool const has_json_cells_;
 
+    database(std::string const& path, bool is_new);
+    sqlite3_stmt* prepared(std::string const& sql);
     void check(int status) const;
     void load_dump(std::string const& path);
 };

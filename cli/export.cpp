@@ -1,6 +1,7 @@
-// Export: writes the objects of one moment as JSON Lines or CSV. It reads them from a copy of the data file, so the
+// Export: writes the objects of one moment as JSON Lines, CSV or SQLite. It reads them from a copy of the data file, so the
 // node only has to send that file.
 #include "copy.hpp"
+#include "sql_export.hpp"
 #include "stopped_files.hpp"
 #include "stored_objects.hpp"
 #include "table/cells.hpp"
@@ -21,6 +22,7 @@ class exporter {
     std::string const space_ = call_.option("--space", is_csv_ ? "main" : ""), type_ = call_.option("--type");
     std::vector<field_shape> columns_; // of a CSV file
     std::uint64_t written_ = 0;
+    std::optional<sql_export> tables_;
 
     void write(std::string const& line) {
         if (out_ << line) return;
@@ -38,6 +40,7 @@ class exporter {
 
     void write(stored_object& o) {
         ++written_;
+        if (tables_) return tables_->add(o);
         write(is_csv_          ? csv_line(o.key, columns_, o.value)
               : has_snapshots_ ? snapshot_line(o)
                                : exported_line(o.name, o));
@@ -46,7 +49,9 @@ class exporter {
 public:
     exporter(call const& c, std::ostream& out, bool is_csv) : call_(c), out_(out), is_csv_(is_csv) {}
 
-    std::uint64_t run() {
+    /// `path` is that of an SQLite file.
+    std::uint64_t run(std::string const& path = "") {
+        if (!path.empty()) tables_.emplace(path);
         auto const& from = call_.words[0];
         std::optional<connection> node;
         if (from != "-" && !is_file(from)) node.emplace(from, call_.key);
@@ -64,8 +69,9 @@ public:
         auto const parts = node ? parts_of_cluster(from, call_.key, space_, nullptr, call_.other_workers)
                            : has_data_files(from) ? part_of_files(from, file_purpose::objects, space_)
                                                   : parts_of_backup(from, space_);
-        read_objects({parts, name_of, type_, node ? &*node : nullptr, begin_type},
-                     [this](stored_object& o) { write(o); });
+        object_source source{parts, name_of, type_, node ? &*node : nullptr, begin_type};
+        if (tables_) source.describe_type = std::bind_front(&sql_export::begin_type, &*tables_);
+        read_objects(source, [this](stored_object& o) { write(o); });
         if (!has_space)
             throw std::runtime_error("there is no space '" + space_ + "'; `dunlin status` lists the spaces");
         if (!has_type)
@@ -73,6 +79,7 @@ public:
                 "no object of the type '" + type_ +
                 "' was ever written in this space; `dunlin ls` lists the types, and --space names another space");
         if (!out_.flush()) write("");
+        if (tables_) tables_->finish();
         return written_;
     }
 };
@@ -80,9 +87,11 @@ public:
 
 int export_objects(call const& c) {
     auto const& path = c.words[1];
-    auto const format = c.choice("--format", {"jsonl", "csv", "snapshots"});
+    auto const format = c.choice("--format", {"jsonl", "csv", "sqlite", "snapshots"});
     bool const is_csv = format.empty() ? path.ends_with(".csv") || path.ends_with(".CSV") : format == "csv";
     if (is_csv && !c.has("--type")) throw wrong_arguments{"a CSV file has one type; name it with --type"};
+    if (format == "sqlite" && path == "-")
+        throw wrong_arguments{"an SQLite export needs a file; name one in place of -"};
     catch_interrupts();
     if (path == "-") return exporter(c, std::cout, is_csv).run(), 0;
     if (std::filesystem::exists(std::filesystem::symlink_status(path)))
@@ -91,7 +100,7 @@ int export_objects(call const& c) {
     private_folder const folder(path + ".partial-");
     auto const partial = folder.file("export");
     std::ofstream out(partial, std::ios::binary);
-    auto const written = exporter(c, out, is_csv).run();
+    auto const written = exporter(c, out, is_csv).run(format == "sqlite" ? std::string(partial) : "");
     std::filesystem::permissions(partial, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
     put_in_place(partial, path);
     if (c.wants_json) return print_json(json::object{{"exported", written}});

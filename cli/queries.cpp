@@ -2,7 +2,10 @@
 #include "commands.hpp"
 #include "terminal.hpp"
 #include <boost/json.hpp>
+#include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/crdt/json/parse_json.hpp>
 #include <iostream>
+#include <sstream>
 #include <thread>
 
 namespace cli {
@@ -28,20 +31,46 @@ void add_condition(std::string const& word, boost::json::array& to) {
     }
 }
 
+/// Such a condition has no word of its own, so it becomes part of the filter. Returns false for any other.
+bool add_to_filter(std::string const& word, boost::json::array& to) {
+    auto const name = word.substr(0, word.find('='));
+    auto const cut = name.find("__");
+    std::string value = name == word ? "true" : word.substr(name.size() + 1);
+    if (cut == name.npos || (name == word && (!name.ends_with("__isnull") || cut == name.rfind("__")))) return false;
+    for (auto const* const ending : {"__in", "__gte", "__gt", "__lte", "__lt"})
+        if (name.substr(cut) == ending) return false;
+    boost::json::value given(value);
+    if (name.ends_with("__in") || name.ends_with("__range")) {
+        auto& list = given.emplace_array();
+        for (std::istringstream all(value); std::getline(all, value, ',');) list.emplace_back(value);
+    }
+    to.push_back(boost::json::object{{name, given}});
+    return true;
+}
+
 boost::json::object query_in(call const& c) {
-    if (c.words.size() == 2 && !c.has("--order") && !c.has("--count-by"))
+    if (c.words.size() == 2 && !c.has("--order") && !c.has("--count-by") && !c.has("--filter") && !c.has("--aggregate"))
         throw wrong_arguments{"'query' needs an address, a type, and then a condition, --order or --count-by; `ls` and "
                               "`count` take all objects"};
-    for (auto const* const counts : {"--count", "--count-by"})
-        for (auto const* const other : {"--objects", "--descending", "--count"})
+    for (auto const* const counts : {"--count", "--count-by", "--aggregate"})
+        for (auto const* const other : {"--objects", "--descending", "--count", "--aggregate", "--explain"})
             if (c.has(counts) && c.has(other) && std::string_view(counts) != other)
                 throw wrong_arguments{std::string("give either ") + counts + " or " + other};
     if (c.has("--scan") && c.has("--build")) throw wrong_arguments{"give either --scan or --build"};
     if (c.has("--count-by") && c.has("--order")) throw wrong_arguments{"give either --count-by or --order"};
+    if (c.has("--by") && !c.has("--aggregate")) throw wrong_arguments{"--by needs --aggregate"};
+    if (c.has("--aggregate") && c.has("--limit")) throw wrong_arguments{"give either --aggregate or --limit"};
     boost::json::object asked;
     auto& conditions = asked["conditions"].emplace_array();
-    for (std::size_t k = 2; k < c.words.size(); ++k) add_condition(c.words[k], conditions);
-    for (std::string const name : {"order", "descending", "objects", "count", "count-by", "scan", "build"})
+    boost::json::array filters;
+    for (std::size_t k = 2; k < c.words.size(); ++k)
+        if (!add_to_filter(c.words[k], filters)) add_condition(c.words[k], conditions);
+    boost::system::error_code no_json;
+    if (c.has("--filter")) filters.push_back(dunlin::parse_json(c.option("--filter"), no_json));
+    if (no_json) throw wrong_arguments{R"(--filter takes JSON, such as '{"not":{"city":"Oslo"}}')"};
+    if (!filters.empty()) asked["filter"] = dunlin::json_text(boost::json::object{{"and", filters}});
+    for (std::string const name :
+         {"order", "descending", "objects", "count", "count-by", "scan", "build", "aggregate", "by", "explain"})
         if (c.has("--" + name)) asked[name] = c.option("--" + name);
     return asked;
 }
@@ -53,6 +82,17 @@ int print_counts(call const& c, boost::json::value const& counts) {
     values.print();
     return std::cout ? 0 : 1;
 }
+
+int print_groups(call const& c, boost::json::value const& groups) {
+    table sums({"GROUP", "OBJECTS", "SUM", "MIN", "MAX", "AVERAGE"});
+    for (auto const& one : groups.as_array()) {
+        auto const cell = [&](char const* name) { return plain_text(one.at(name)); };
+        c.wants_json ? void(print_json(one))
+                     : sums.add({cell("by"), cell("objects"), cell("sum"), cell("min"), cell("max"), cell("average")});
+    }
+    sums.print();
+    return std::cout ? 0 : 1;
+}
 } // namespace
 
 int query(call const& c) {
@@ -62,9 +102,11 @@ int query(call const& c) {
     auto node = c.connect();
     auto const ask = [&] {
         asked["limit"] = left;
-        return node.json({"query", c.space(), c.words[1], boost::json::serialize(asked)});
+        bool const is_new = asked.contains("filter") || asked.contains("aggregate") || asked.contains("explain");
+        return node.json({is_new ? "query#2" : "query", c.space(), c.words[1], boost::json::serialize(asked)});
     };
-    if (c.has("--count")) return print_json(ask());
+    if (c.has("--count") || c.has("--explain")) return print_json(ask());
+    if (c.has("--aggregate")) return print_groups(c, ask());
     if (counts) return print_counts(c, ask());
     table rows({"KEY", "VALUE", c.has("--objects") ? "OBJECT" : ""});
     do {

@@ -173,6 +173,7 @@ class object_reader {
             for (auto const was : now.converts_to ? now.was : std::string())
                 std::erase_if(fields, [&](field_shape const& f) { return f.name == earlier_name(now, was); });
         if (from_.begin_type) from_.begin_type(fields);
+        if (from_.describe_type) from_.describe_type(space, name, fields, shapes, in.body()->types().registry);
         node.each_object(in, &type, [&](dunlin::object const& o) {
             if (!o.shows()) return;
             stored_object found{in.name(), space, name, o.key, values_of(o, fields, shapes), o.has_lives()};

@@ -19,6 +19,10 @@ struct object_source {
     /// Called before the objects of each type in each space. It may choose other fields.
     std::function<void(std::vector<dunlin::field_shape>&)> begin_type{};
     bool compares = false;
+    /// Called after that, with the names of the space and of the type.
+    std::function<void(std::string const&, std::string const&, std::vector<dunlin::field_shape> const&,
+                       dunlin::struct_shapes const&, dunlin::type_registry const&)>
+        describe_type{};
 };
 
 struct stored_object {

@@ -93,4 +93,27 @@ public:
     }
 };
 
+/// The field F of an indexed<F>, or any other field itself.
+template <class M> struct without_index { using type = M; };
+template <class F> struct without_index<indexed<F>> { using type = F; };
+template <class M> using field_in = typename without_index<M>::type;
+
+/// A string or a text whose words have an index, for search() and words() of a query. Unlike indexed<F>, it does not
+/// put its whole value into one.
+template <class F> class searchable : public F {
+public:
+    using F::operator=;
+    static field_rules const& rules() {
+        static auto const& one = *new field_rules([] {
+            field_rules all;
+            if constexpr (requires { F::rules(); }) all = F::rules();
+            all.is_searchable = true;
+            return all;
+        }());
+        return one;
+    }
+};
+class text;
+template <class F> constexpr bool has_own_value<searchable<F>> = has_own_value<F> && !std::same_as<F, text>;
+
 } // namespace dunlin

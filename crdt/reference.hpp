@@ -3,26 +3,26 @@
 //   struct comment {
 //       dunlin::reference<user> author;
 //       dunlin::reference<article, dunlin::cascade> on;      the comment is erased with its article
+//       dunlin::optional_reference<user, dunlin::on_erase::set_none> editor;
 //       dunlin::erase_wins life;
 //   };
 //
 // It has the bytes and the kind of latest<std::string>. An empty key names no object. An optional_reference has
 // those of latest<std::optional<std::string>>, like `Ref[T] | None` in Python.
-// Errors  Setting one with `cascade` outside of create() and update() throws bad_call.
+// Errors  Setting one with a rule for erases outside of create() and update() throws bad_call.
 #pragma once
+#include "transactional.hpp"
 #include "unique.hpp"
 
 namespace dunlin {
 
-/// What the erase of the target does to the object that refers to it.
-enum class on_erase : bool { nothing, cascade };
 inline constexpr auto cascade = on_erase::cascade;
 
 template <class T> class ref;
 
 template <class T, on_erase Then, class Key = std::string> class key_of
-    : public std::conditional_t<Then == cascade, guarded_latest<Key>, latest<Key>> {
-    using base = std::conditional_t<Then == cascade, guarded_latest<Key>, latest<Key>>;
+    : public std::conditional_t<Then != on_erase::nothing, guarded_latest<Key>, latest<Key>> {
+    using base = std::conditional_t<Then != on_erase::nothing, guarded_latest<Key>, latest<Key>>;
 
 public:
     using target = T;
@@ -37,9 +37,11 @@ public:
         else
             return {};
     }
-    static field_rules const& rules() requires(Then == cascade) {
+    static field_rules const& rules() requires(Then != on_erase::nothing) {
         static_assert(holds<erase_wins, T>(), "the target of a cascade needs a member dunlin::erase_wins");
-        static auto const& one = *new field_rules{.cascade_from = public_name<T>()};
+        static_assert(Then != on_erase::protect || (holds<transactional, T>() && !holds<expiry, T>()),
+                      "a protected target must be transactional, and must not expire");
+        static auto const& one = *new field_rules{.cascade_from = public_name<T>(), .with_target = Then};
         return one;
     }
 };

@@ -21,130 +21,110 @@ call_start<std::optional<dynamic_change>> dynamic_watch::waiting() const {
 
 // ---- queries
 
-static std::string sortable_for(indexed_field const& field, dynamic_value const& v) {
-    char const kind = index_kind(*field.type);
+static std::string sortable_for(char kind, dynamic_value const& v) {
     return sortable_value(kind, v.bytes_of_kind(kind));
 }
 
-indexed_field dynamic_query::field_named(std::string_view field) const {
-    if (is_ordered_) throw_bad_call("where() and order_by() cannot follow order_by()");
-    if (!type_.form().at(field).is_indexed && conditions_.origin != row_origin::scan)
-        throw boost::system::system_error(node_errc::not_indexed,
-                                          "declare '" + printable(field) + "' as indexed, or ask for a scan");
-    return indexed_field_named(type_, type_.form().at(field).stored_name);
+indexed_field dynamic_query::field_of(dynamic_type type, std::string_view name) {
+    if (name == "$key" || name == "$number") return indexed_field_named(type, name);
+    auto const& member = type.form().at(name);
+    auto field = indexed_field_named(type, member.stored_name);
+    field.is_indexed = member.is_indexed;
+    field.is_searchable = member.rules && member.rules->is_searchable;
+    return field;
+}
+
+query_expression dynamic_query::test(dynamic_type type, std::string_view field, std::string_view lookup,
+                                     std::vector<dynamic_value> const& values) {
+    auto const named = field_of(type, field);
+    char const kind = query_expression::takes_text(lookup) ? 's' : kind_of_terms(named);
+    std::vector<std::string> bytes;
+    bytes.reserve(values.size());
+    for (auto const& v : values) bytes.push_back(sortable_for(kind, v));
+    return query_expression::test(named, lookup, std::move(bytes));
 }
 
 template <class Change> dynamic_query dynamic_query::with(Change change) const {
     auto other = *this;
-    change(other);
+    change(other.built_);
     return other;
-}
-
-/// What concerns the page, and not the values, stays.
-dynamic_query dynamic_query::planned(query_plan plan) const {
-    plan.range.skip = plan_.range.skip;
-    plan.range.limit = plan_.range.limit;
-    plan.range.wants_total = plan_.range.wants_total;
-    return with([&](dynamic_query& q) { q.plan_ = std::move(plan); });
-}
-
-template <class Add> dynamic_query dynamic_query::narrowed(Add add) const {
-    auto const other = with([&](dynamic_query& q) { add(q.conditions_); });
-    return other.planned(other.conditions_.plan());
 }
 
 dynamic_query dynamic_query::scan() const {
-    return with([](dynamic_query& q) { q.conditions_.origin = q.plan_.origin = row_origin::scan; });
+    return with([](query_builder& q) { q.wish.origin = row_origin::scan; });
+}
+
+dynamic_query dynamic_query::where(query_expression condition) const {
+    return with([&](query_builder& q) { q.where(std::move(condition)); });
 }
 
 dynamic_query dynamic_query::where(std::string_view field, dynamic_value const& v) const {
-    auto const named = field_named(field);
-    return narrowed([&](conditions& all) { all.add_equal(named, sortable_for(named, v)); });
+    return where(test(type_, field, "exact", {v}));
 }
 
 dynamic_query dynamic_query::where(std::string_view field, comparison_with how, dynamic_value const& v) const {
-    auto const named = field_named(field);
-    return narrowed([&](conditions& all) { all.add_bound(named, how, sortable_for(named, v)); });
+    return where(test(type_, field, std::array{"gte", "gt", "lte", "lt"}.at(std::size_t(how)), {v}));
 }
 
 dynamic_query dynamic_query::where_any(std::string_view field, std::vector<dynamic_value> const& values) const {
-    auto const named = field_named(field);
-    std::vector<std::string> bytes;
-    bytes.reserve(values.size());
-    for (auto const& v : values) bytes.push_back(sortable_for(named, v));
-    return narrowed([&](conditions& all) { all.add_one_of(named, std::move(bytes)); });
+    return where(test(type_, field, "in", values));
 }
 
 dynamic_query dynamic_query::order_by(std::string_view field, order by) const {
-    auto other = planned(conditions_.plan_order(field_named(field), by == descending));
-    other.is_ordered_ = true;
-    return other;
+    return with([&](query_builder& q) { q.order_by({field_of(type_, field), by == descending}); });
+}
+
+dynamic_query dynamic_query::then_by(std::string_view field, order by) const {
+    return with([&](query_builder& q) { q.then_by({field_of(type_, field), by == descending}); });
 }
 
 dynamic_query dynamic_query::count_by(std::string_view field) const {
-    auto unordered = *this;
-    unordered.is_ordered_ = false;
-    auto other = planned(conditions_.plan_counts(unordered.field_named(field)));
-    other.is_ordered_ = true;
-    return other;
+    return with([&](query_builder& q) { q.count_by(field_of(type_, field)); });
 }
 
-char dynamic_query::value_kind() const {
-    if (plan_.shape.fields.empty()) throw_bad_call("this query needs where() or order_by() first");
-    return plan_.kind;
-}
+char dynamic_query::value_kind() const { return built_.value_kinds()[0]; }
 
 std::string dynamic_query::bytes_of(dynamic_value const& v) const {
     if (!value_kind()) throw_bad_call("the rows of this query have no values: call order_by() first");
-    return sortable_for(plan_.shape.fields.back(), v);
+    return sortable_for(value_kind(), v);
 }
 
 dynamic_query dynamic_query::at_least(dynamic_value const& v) const {
-    return with([&](dynamic_query& q) { q.plan_.range.from = bytes_of(v); });
+    return with([&](query_builder& q) { q.wish.page.from = bytes_of(v); });
 }
 
 dynamic_query dynamic_query::at_most(dynamic_value const& v) const {
-    return with([&](dynamic_query& q) { q.plan_.set_greatest(bytes_of(v)); });
+    return with([&](query_builder& q) { q.wish.page.to = bytes_of(v); });
+}
+
+dynamic_query dynamic_query::after_values(std::string key, std::vector<dynamic_value> const& values) const {
+    auto const kinds = built_.value_kinds();
+    std::vector<std::string> bytes(values.size());
+    for (std::size_t k = 0; k < std::min(values.size(), kinds.size()); ++k)
+        bytes[k] = sortable_for(kinds[k], values[k]);
+    return with([&](query_builder& q) { q.after(std::move(key), bytes); });
 }
 
 dynamic_query dynamic_query::after(std::string key, dynamic_value const& v) const {
-    return with([&](dynamic_query& q) { q.plan_.set_after(std::move(key), bytes_of(v)); });
+    return after_values(std::move(key), {v});
 }
 
-dynamic_query dynamic_query::after(std::string key) const {
-    if (value_kind()) throw_bad_call("the rows of this query have values: pass that of the last row too");
-    return with([&](dynamic_query& q) { q.plan_.set_after(std::move(key), {}); });
-}
+dynamic_query dynamic_query::after(std::string key) const { return after_values(std::move(key), {}); }
 
 dynamic_query dynamic_query::skip(std::size_t n) const {
-    return with([&](dynamic_query& q) { q.plan_.range.skip = n; });
+    return with([&](query_builder& q) { q.wish.page.skip = n; });
 }
 
 dynamic_query dynamic_query::limit(std::size_t n) const {
-    return with([&](dynamic_query& q) {
-        q.plan_.range.limit = n;
-        q.has_limit_ = true;
-    });
+    return with([&](query_builder& q) { q.limit(n); });
 }
 
 dynamic_query dynamic_query::without_total() const {
-    return with([](dynamic_query& q) { q.plan_.range.wants_total = false; });
+    return with([](query_builder& q) { q.wish.page.wants_total = false; });
 }
 
 dynamic_query dynamic_query::with_json() const {
-    return with([](dynamic_query& q) { q.with_json_ = true; });
-}
-
-query_body dynamic_query::body() const {
-    value_kind();
-    return body_or_all();
-}
-
-query_body dynamic_query::body_or_all() const {
-    query_body what(in_, type_, plan_);
-    what.has_limit = has_limit_;
-    what.with_json = with_json_;
-    return what;
+    return with([](query_builder& q) { q.with_json = true; });
 }
 
 // ---- objects
@@ -173,7 +153,7 @@ static awaitable<std::vector<dynamic_ref>> with_form(dynamic_type type, awaitabl
 }
 
 awaitable<std::vector<dynamic_ref>> dynamic_query::load(std::vector<std::string> keys) const {
-    return with_form(type_, only_selected(plan_, rules::load(in_, type_, std::move(keys))));
+    return with_form(type_, only_selected(built_.plan(), rules::load(built_.scope(), type_, std::move(keys))));
 }
 
 std::vector<dynamic_ref> dynamic_objects::local_many(dynamic_type type, std::span<std::string const> keys) const {
@@ -218,7 +198,7 @@ dynamic_watch dynamic_objects::watch(dynamic_ref const& object, object_watch::wh
 receipt dynamic_objects::atomic::commit() {
     if (!scope_) throw_bad_call("this atomic has ended already");
     try {
-        receipt made(in_.body(), scope_->commit());
+        auto made = scope_->commit();
         scope_.reset();
         return made;
     } catch (...) {

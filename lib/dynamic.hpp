@@ -44,21 +44,28 @@ private:
 /// Selects and orders objects by their indexed fields.
 class dynamic_query {
 public:
-    dynamic_query(query_scope in, dynamic_type type) : in_(std::move(in)), type_(type) {}
+    dynamic_query(query_scope in, dynamic_type type) : built_(std::move(in), type), type_(type) {}
 
-    /// Call it first. The fields of a scan need not be indexed.
+    /// The fields of a scan need not be indexed.
     dynamic_query scan() const;
-    /// These throw not_indexed.
+    /// For a query_expression. `name` may be "$key", or "$number" for a key that is one. Throws not_indexed.
+    static indexed_field field_of(dynamic_type type, std::string_view name);
+    /// query_expression::test() for a field of the type.
+    static query_expression test(dynamic_type type, std::string_view field, std::string_view lookup,
+                                 std::vector<dynamic_value> const& values);
+    dynamic_query where(query_expression condition) const;
     dynamic_query where(std::string_view field, dynamic_value const& v) const;
     dynamic_query where(std::string_view field, comparison_with how, dynamic_value const& v) const;
     dynamic_query where_any(std::string_view field, std::vector<dynamic_value> const& values) const;
     dynamic_query order_by(std::string_view field, order by = ascending) const;
+    dynamic_query then_by(std::string_view field, order by = ascending) const;
     /// The rows are counts then, see count_in().
     dynamic_query count_by(std::string_view field) const;
     /// These need a field: call them behind where() or order_by().
     dynamic_query at_least(dynamic_value const& v) const;
     dynamic_query at_most(dynamic_value const& v) const;
     dynamic_query after(std::string key, dynamic_value const& v) const;
+    dynamic_query after_values(std::string key, std::vector<dynamic_value> const& values) const;
     /// For rows without values.
     dynamic_query after(std::string key) const;
     dynamic_query skip(std::size_t n) const;
@@ -69,6 +76,8 @@ public:
     /// That of the field that was named last. It is 0 behind where_any(), whose rows have no values. plain_value()
     /// turns the bytes of a row into those of a dynamic_value.
     char value_kind() const;
+    /// For the functions of query_builder.hpp.
+    query_builder const& builder() const { return built_; }
     dynamic_type type() const { return type_; }
     std::optional<std::size_t> rank(std::string_view key) const { return body().rank(key); }
     template <class Token = default_token> auto read_rank(std::string key, Token&& token = Token()) const {
@@ -88,34 +97,27 @@ public:
                                                                                     body().next(last));
     }
     /// These two iterate over the selected objects, or over all if nothing is selected.
-    std::shared_ptr<iteration_place> begin_iteration() const { return body_or_all().begin_iteration(); }
+    std::shared_ptr<iteration_place> begin_iteration() const { return built_.body_for_loop().begin_iteration(); }
     template <class Token = default_token>
     auto next_objects(std::shared_ptr<iteration_place> const& place, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, opened_objects)>(std::forward<Token>(token),
-                                                                         body_or_all().next_objects(place));
+                                                                         built_.body_for_loop().next_objects(place));
     }
     /// Snapshots of the objects with these keys, as far as they still meet the conditions. Await it on executor().
     awaitable<std::vector<dynamic_ref>> load(std::vector<std::string> keys) const;
     awaitable<loaded_page> page() const { return load_page(body()); }
-    any_io_executor executor() const { return in_.executor(); }
-    bool is_sharded() const { return bool(in_.shards()); }
+    any_io_executor executor() const { return built_.scope().executor(); }
+    bool is_sharded() const { return bool(built_.scope().shards()); }
     /// Of all objects of the type, whatever this query selects.
-    key_query keys() const { return {in_, type_}; }
+    key_query keys() const { return {built_.scope(), type_}; }
 
 private:
-    query_scope in_;
+    query_builder built_;
     dynamic_type type_;
-    conditions conditions_;
-    query_plan plan_;
-    bool is_ordered_ = false, has_limit_ = false, with_json_ = false;
 
-    indexed_field field_named(std::string_view field) const;
     template <class Change> dynamic_query with(Change change) const;
-    template <class Add> dynamic_query narrowed(Add add) const;
-    dynamic_query planned(query_plan plan) const;
     std::string bytes_of(dynamic_value const& v) const;
-    query_body body() const;
-    query_body body_or_all() const;
+    query_body body() const { return built_.body(); }
 };
 
 class dynamic_objects {

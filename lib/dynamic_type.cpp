@@ -117,8 +117,19 @@ private:
             auto const next = word();
             if (next == "unique")
                 rules.is_unique = true;
-            else if (next == "cascade")
-                rules.cascade_from = word();
+            else if (next == "cascade" || next == "set_none" || next == "protect")
+                std::tie(rules.cascade_from, rules.with_target) =
+                    std::pair(word(), next == "cascade"   ? on_erase::cascade
+                                      : next == "protect" ? on_erase::protect
+                                                          : on_erase::set_none);
+            else if (next == "ignore_case")
+                rules.ignores_case = true;
+            else if (next == "unique_with")
+                rules.add_partners(word());
+            else if (next == "paired")
+                rules.is_paired = true;
+            else if (next == "searchable")
+                rules.is_searchable = true;
             else if (next == "as")
                 of.stored_name = word();
             else if (next == "was" || next == "was_raw")
@@ -126,7 +137,8 @@ private:
             else
                 fail("its type has more text behind its end");
         }
-        bool const has_rules = rules.is_guarded() || !rules.earlier.empty();
+        bool const has_rules =
+            rules.is_guarded() || !rules.earlier.empty() || rules.ignores_case || rules.is_searchable;
         if (!form.members.empty() && (has_rules || said_.has_rules()))
             fail("a struct has no rules; give them to its fields");
         if (!has_rules) return;
@@ -140,7 +152,8 @@ private:
                 return guarded;
             });
         }
-        identity.bytes((rules.is_unique ? "+" : "-") + rules.cascade_from);
+        identity.bytes((rules.is_unique ? "+" : "-") + rules.cascade_from + rules.name_words());
+        identity.raw(std::string{char(rules.with_target), char(rules.is_paired), char(rules.is_searchable)});
         of.rules = store_.keep(identity.take(), std::move(rules));
     }
     earlier_type earlier(field_form const& now, bool converts, encoder& identity) {

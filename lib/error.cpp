@@ -84,6 +84,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
     {node_errc::taken, "dunlin.node.taken: another object has this value; choose a different one"},
     {node_errc::conflict, "dunlin.node.conflict: another transaction has changed what this one has read, so it has "
                           "changed nothing; try again"},
+    {node_errc::is_protected,
+     "dunlin.node.is_protected: another object refers to this one, and protects it; change or erase that first"},
 };
 
 class category final : public boost::system::error_category {

@@ -46,6 +46,7 @@ enum class node_errc {
     not_found,        // the object does not exist, as far as this node knows
     taken,            // another object has this key, or this value of a unique field
     conflict,         // another transaction has changed what this one has read
+    is_protected,     // a reference protects the object, so it was not erased
 };
 
 /// The category of node errors. Errors of values have crdt_category().

@@ -126,9 +126,6 @@ job_queue::job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::str
     if (name_.find('/') != std::string::npos)
         throw boost::system::system_error(
             reworded(node_errc::bad_name, "the queue '" + printable(name_) + "' has a slash; choose another name"));
-    // A type cannot be declared inside an atomic if peers have used it. This fails in all cases, so tests find it.
-    if (main_.body()->turns().in_atomic())
-        throw_bad_call("queue() was called inside an atomic: get the queue before it");
     main_.body()->type_of(struct_of<job_entry>(), true);
 }
 

@@ -13,6 +13,9 @@
 //   node.all<article>().where_any(&article::author, followed).where(&article::tags, "cpp").count()
 //   node.all<article>().count_by(&article::tags).limit(10).read()
 //
+// query_condition.hpp has "or", "not", tests of text and references. With these, or with a field that has no index, one
+// index narrows the query, and its objects are then examined. If none does, it fails with not_indexed, unless it is a scan().
+//
 // A query object is cheap to create and to copy. The first read builds the index, and waits for that. Then the index
 // stays in the data file, and follows every change, made here or at peers (indexes.hpp). Objects with equal values are
 // ordered by their keys; descending is the exact reverse of ascending. A row contains the key and the value of the
@@ -25,11 +28,11 @@
 // Shards      In a sharded space, a query merges the rows of all shards. local() and rank() give nothing there.
 // Threads     Use it on the executor of the space.
 #pragma once
-#include "../crdt/indexed.hpp"
-#include "key_query.hpp"
 #include "node.hpp"
-#include "space/core/index/query_plan.hpp"
-#include <variant>
+#include "query_builder.hpp"
+#include "query_condition.hpp"
+#include <charconv>
+#include <map>
 
 namespace dunlin {
 
@@ -41,26 +44,6 @@ template <class V> struct ranked {
     V value;
     friend bool operator==(ranked const&, ranked const&) = default;
 };
-
-/// In place of a field, for rows that are ordered only by their keys. Their value is a std::monostate.
-struct no_field {};
-template <class F> struct query_value { using type = typename indexed<F>::value_type; };
-template <> struct query_value<no_field> { using type = std::monostate; };
-
-/// Converts between values and the bytes that an index sorts.
-template <class F> std::string index_bytes_of(typename query_value<F>::type const& v) {
-    encoder out;
-    if constexpr (!std::same_as<F, no_field>) indexed<F>::put_value(v, out);
-    return out.take();
-}
-template <class V> V index_value_in(std::string const& bytes) {
-    V v{};
-    if constexpr (is_optional_with_order<V>)
-        value_codec<V>::get(plain_value('a', bytes), v);
-    else
-        value_codec<V>::get(bytes, v);
-    return v;
-}
 
 /// The rows that a query returns, in its order.
 template <class V> class ranking {
@@ -99,94 +82,6 @@ public:
     bool is_exact() const { return exact_; }
     friend bool operator==(ranking const& a, ranking const& b) { return a.rows_ == b.rows_; }
 };
-
-namespace sharding {
-struct index_name;
-class page_watch;
-} // namespace sharding
-
-/// The page that the watch of a query returned last.
-struct reported_page {
-    index_page page;
-    bool waits = false;
-    std::shared_ptr<sharding::page_watch> of_shards{};
-};
-
-/// Where an iteration over objects goes on.
-struct iteration_place {
-    std::optional<index_row> row{}; // of a query
-    std::int64_t hash = -1;         // of all objects
-    std::size_t left = SIZE_MAX;
-};
-
-/// The next objects of an iteration. It moves on when they are taken, so a cancelled call loses none.
-struct opened_objects {
-    std::vector<pinned> objects{};
-    iteration_place next{};
-    std::shared_ptr<iteration_place> of{};
-
-    std::vector<pinned> take() {
-        if (of) *of = std::move(next);
-        return std::move(objects);
-    }
-};
-
-/// Rows, and snapshots of those of their objects that still meet the conditions.
-struct loaded_page {
-    index_page rows;
-    std::vector<pinned> objects;
-};
-
-/// The part of a query that does not depend on its types.
-class query_body {
-    query_scope scope_;
-    field_index* index_ = nullptr;                     // null in a sharded space, and for a scan
-    std::shared_ptr<sharding::index_name const> name_; // null unless index_ is
-    struct_ops const* type_;
-    query_plan plan_;
-
-public:
-    bool has_limit = false, with_json = false;
-
-    query_body(query_scope in, struct_ops const& type, query_plan plan);
-    query_body(query_scope in, struct_ops const& type, indexed_fields const& fields)
-        : query_body(std::move(in), type, query_plan{{fields}}) {}
-    query_scope const& scope() const { return scope_; }
-    struct_ops const& type() const { return *type_; }
-    query_plan& plan() { return plan_; }
-    query_plan const& plan() const { return plan_; }
-    index_range& range() { return plan_.range; }
-    index_range const& range() const { return plan_.range; }
-
-    std::optional<index_page> local() const;
-    /// Like local(), but it never blocks.
-    std::optional<index_page> at_once() const;
-    std::optional<std::size_t> rank(std::string_view key) const;
-    call_start<index_page> reading() const;
-    /// These three fail with object_unknown if the answer would not be exact.
-    call_start<index_page> reading_exactly() const;
-    call_start<std::size_t> counting() const;
-    call_start<std::optional<std::size_t>> ranking_of(std::string key) const;
-    call_start<std::optional<index_page>> next(std::shared_ptr<reported_page> const& last) const;
-    /// True if the object meets the conditions now.
-    bool selects(object const& o) const;
-    sharding::index_name name() const;
-    /// Like at_once(), but only if read() would give the same without waiting.
-    std::optional<index_page> answer_now() const;
-    /// Without fields, it iterates over all objects.
-    std::shared_ptr<iteration_place> begin_iteration() const;
-    call_start<opened_objects> next_objects(std::shared_ptr<iteration_place> const& place) const;
-
-private:
-    space_body& body() const { return *scope_.in().body(); }
-    /// With `last`, it waits for other rows.
-    void read(std::shared_ptr<index_page> last, page_handler handler) const;
-    void read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const;
-};
-
-awaitable<loaded_page> load_page(query_body of);
-/// Leaves out the snapshots that are empty, or do not meet the conditions.
-awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading);
 
 /// Snapshots of the objects of one page. It lacks those that were erased or have left the selection meanwhile.
 template <class T, class V> struct snapshot_page : std::vector<ref<T>> {
@@ -234,101 +129,6 @@ public:
     }
 };
 
-template <class T, class F> class query {
-    query_body what_;
-    using page_of_objects = snapshot_page<T, typename query_value<F>::type>;
-    static awaitable<page_of_objects> read_page(query of) {
-        page_of_objects page;
-        auto found = co_await load_page(of.what_);
-        page.rows = rows(found.rows);
-        for (auto& one : found.objects) page.emplace_back(std::move(one));
-        co_return page;
-    }
-
-    template <class Set> query with(Set set) const {
-        auto other = *this;
-        set(other.what_);
-        return other;
-    }
-
-public:
-    using value_type = typename query_value<F>::type;
-    using rows = ranking<value_type>;
-    /// Deprecated: limit() takes any number.
-    static constexpr std::size_t limit_max = 10'000;
-
-    explicit query(query_body what) : what_(std::move(what)) {}
-
-    /// Returns at most `n` rows. The default is 100.
-    query limit(std::size_t n) const {
-        return with([&](query_body& q) {
-            q.range().limit = n;
-            q.has_limit = true;
-        });
-    }
-    /// Leaves out the first `n` rows.
-    query skip(std::size_t n) const {
-        return with([&](query_body& q) { q.range().skip = n; });
-    }
-    /// Begins behind this row, also if it has moved or was erased since. For the next page, pass the last row of a
-    /// page. Then each row that does not move is returned exactly once, whatever happens to the others.
-    query after(ranked<value_type> const& row) const {
-        return with([&](query_body& q) { q.plan().set_after(row.key, index_bytes_of<F>(row.value)); });
-    }
-    /// Only rows whose value is `v` or greater, in ascending and in descending order.
-    query at_least(value_type const& v) const {
-        return with([&](query_body& q) { q.range().from = index_bytes_of<F>(v); });
-    }
-    /// Only rows whose value is `v` or less.
-    query at_most(value_type const& v) const {
-        return with([&](query_body& q) { q.plan().set_greatest(index_bytes_of<F>(v)); });
-    }
-    /// Does not count the rows outside of the page. Then only has_more() is of use, and not first() and total().
-    query without_total() const {
-        return with([](query_body& q) { q.range().wants_total = false; });
-    }
-    /// read() also returns the objects as JSON. A page then ends early if they have more than 4 MiB.
-    query with_json() const {
-        return with([](query_body& q) { q.with_json = true; });
-    }
-
-    /// Returns the rows from the memory. Its first call may block to copy the index there. Returns nothing before the
-    /// first read() or watch of this index in this run, while an object is being loaded, and if the indexes would need
-    /// more than half of the memory.
-    std::optional<rows> local() const {
-        auto p = what_.local();
-        return p ? std::optional<rows>(*p) : std::nullopt;
-    }
-    /// Returns the position of an object among the rows, counted from 0 and ignoring the page. Returns nothing if
-    /// the object is not among them, or if the answer would not be exact: see local() and ranking::is_exact().
-    std::optional<std::size_t> rank(std::string_view key) const { return what_.rank(key); }
-    /// Like rank(), but for an index of any size.
-    template <class Token = default_token> auto read_rank(object_key key, Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, std::optional<std::size_t>)>(std::forward<Token>(token),
-                                                                                     what_.ranking_of(std::move(key)));
-    }
-    /// How many rows there are, whatever after(), skip() and limit() say.
-    template <class Token = default_token> auto count(Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), what_.counting());
-    }
-    /// The objects of all rows, or of as many as limit() says. Throws bad_call in a sharded space: use page().
-    object_cursor<T> objects() const { return object_cursor<T>(what_); }
-    /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
-    /// started, and waits for the first synchronisation, as open() does.
-    template <class Token = default_token> auto read(Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what_.reading());
-    }
-    ///@{
-    /// Like read(), but returns a snapshot_page. It also works in a sharded space.
-    awaitable<page_of_objects> page() const { return read_page(*this); }
-    template <class Token> auto page(Token&& token) const {
-        return with_token(what_.scope().executor(), page(), std::forward<Token>(token));
-    }
-    ///@}
-    /// Reports the rows now, and again whenever they have changed.
-    query_watch<value_type> watch() const { return query_watch<value_type>(what_); }
-};
-
 template <class V> struct counted {
     V value;
     std::size_t count;
@@ -362,131 +162,340 @@ public:
     }
 };
 
-/// The field F of an indexed<F>, or any other field itself.
-template <class M> struct without_index { using type = M; };
-template <class F> struct without_index<indexed<F>> { using type = F; };
-template <class M> using field_in = typename without_index<M>::type;
+/// The result of aggregate() for a field with values of the type V.
+template <class V> class field_aggregate {
+    using value = typename decltype(std::optional(std::declval<V>()))::value_type;
+    value_sums sums_;
 
-/// Describes a field for the code that does not know its type.
-template <class T, class M> indexed_field indexed_field_of(M T::*member) {
-    using F = field_in<M>;
-    alignas(T) static char place[sizeof(T)];
-    auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
-    auto& known = struct_of<T>().at_offset(at);
-    indexed_field made{at, known.number, known.type, nullptr, !has_own_value<F>};
-    if constexpr (!is_set_field<F>)
-        made.put = [](void const* field, encoder& out) {
-            indexed<F>::put_value(static_cast<M const*>(field)->value(), out);
-        };
-    return made;
-}
+    std::optional<value> extreme(std::string const& bytes) const {
+        return sums_.count ? std::optional(index_value_in<V>(bytes)) : std::nullopt;
+    }
 
-/// The same by the name of the field. Throws not_indexed if the type has no such field, or its values have no order.
-indexed_field indexed_field_named(struct_ops const& type, std::string_view name);
+public:
+    field_aggregate() = default;
+    explicit field_aggregate(value_sums sums) : sums_(std::move(sums)) {}
+
+    /// How many objects there are.
+    std::size_t objects() const { return sums_.objects; }
+    /// How many values they have. An empty optional has none.
+    std::size_t count() const { return sums_.count; }
+    /// A double, a decimal, a duration or a std::int64_t. Throws out_of_bound if it does not fit. It is 0 without values.
+    auto sum() const {
+        if constexpr (std::floating_point<value>) {
+            return sums_.real_sum();
+        } else if constexpr (std::same_as<value, decimal>) {
+            return exact_sum();
+        } else {
+            static_assert(std::integral<value> || std::convertible_to<value, std::chrono::nanoseconds>,
+                          "only numbers and durations have a sum");
+            auto const text = sums_.exact_sum();
+            std::int64_t whole = 0;
+            if (std::from_chars(text.data(), text.data() + text.size(), whole).ec != std::errc())
+                throw_out_of_bound("this sum has more than 64 bits; use exact_sum()");
+            return std::conditional_t<std::integral<value>, std::int64_t, std::chrono::nanoseconds>(whole);
+        }
+    }
+    /// The sum of integers or decimals.
+    decimal exact_sum() const requires(!std::floating_point<value>) { return decimal(sums_.exact_sum()); }
+    ///@{
+    /// Nothing if there is no value. The average of durations is in nanoseconds.
+    std::optional<value> minimum() const { return extreme(sums_.least); }
+    std::optional<value> maximum() const { return extreme(sums_.greatest); }
+    std::optional<double> average() const {
+        return sums_.has_numbers() ? std::optional(sums_.real_sum() / double(sums_.count)) : std::nullopt;
+    }
+    ///@}
+};
 
 /// A field that a query may name.
-template <class M, bool Scans>
-concept queried_field = !std::same_as<M, field_in<M>> || (Scans && indexable<M>);
+template <class M>
+concept queried_field = indexable<field_in<M>>;
 
-template <class T, class F, bool Scans = false> class selection;
+template <class T, class F> class query;
+template <class T, class F> class basic_selection;
 
-/// The objects of a type that fulfil some conditions. If it `Scans`, their fields need not be indexed.
-template <class T, bool Scans = false> class object_group {
-    template <class M> using value_in = typename query_value<field_in<M>>::type;
-
-    template <class F, class Add> selection<T, F, Scans> narrowed(Add add) const {
-        auto other = *this;
-        add(other.conditions_);
-        return {query_body(scope_, struct_of<T>(), other.conditions_.plan()), other};
+/// The objects of a type that fulfil some conditions. Await its coroutines on the executor of the space.
+template <class T> class basic_object_group {
+    template <class F> basic_selection<T, F> narrowed(query_condition<T> condition) const {
+        return changed<basic_selection<T, F>>([&](query_builder& q) { q.where(std::move(condition.expression)); });
     }
-    template <class M, class B> auto bounded(M B::*member, comparison_with how, value_in<M> const& v) const {
-        static_assert(!is_set_field<field_in<M>>, "a set has no order: select it with where() or where_any()");
-        return narrowed<field_in<M>>([&](conditions& all) {
-            all.add_bound(indexed_field_of<T, M>(member), how, index_bytes_of<field_in<M>>(v));
-        });
+    template <class V> static awaitable<field_aggregate<V>> one_aggregate(query_builder of) {
+        auto all = co_await read_sums(std::move(of));
+        co_return field_aggregate<V>(std::move(all.front().sums));
+    }
+    template <class V, class G> static awaitable<std::map<G, field_aggregate<V>>> aggregates(query_builder of) {
+        auto const query = of.body();
+        auto const page =
+            co_await wait_for<void(boost::system::error_code, index_page)>(default_token(), query.reading_exactly());
+        std::map<G, field_aggregate<V>> all;
+        for (auto const& row : page.rows) all.emplace(index_value_in<G>(row.value), value_sums::read(row.key));
+        co_return all;
+    }
+    static awaitable<ref<T>> first_of(query_builder of) {
+        auto object = co_await first_object(std::move(of));
+        co_return ref<T>(std::move(object));
     }
 
 protected:
-    query_scope scope_;
-    conditions conditions_;
+    query_builder built_;
+
+    template <class Result, class Change> Result changed(Change change) const {
+        auto other = built_;
+        change(other);
+        return Result(std::move(other));
+    }
 
 public:
-    explicit object_group(query_scope in) : scope_(std::move(in)) {
-        if (Scans) conditions_.origin = row_origin::scan;
-    }
+    explicit basic_object_group(query_scope in) : built_(std::move(in), struct_of<T>()) {}
+    explicit basic_object_group(query_builder built) : built_(std::move(built)) {}
 
-    ///@{
-    /// These objects in the order of an indexed field.
-    template <queried_field<Scans> M, base_of<T> B>
-    query<T, field_in<M>> order_by(M B::*member, order by = ascending) const {
+    /// These objects in the order of a field. It replaces an earlier order.
+    template <queried_field M, base_of<T> B> query<T, field_in<M>> order_by(M B::*member, order by = ascending) const {
         static_assert(!is_set_field<field_in<M>>, "a set gives no order: use it in where() or count_by()");
-        auto plan = conditions_.plan_order(indexed_field_of<T, M>(member), by == descending);
-        return query<T, field_in<M>>(query_body(scope_, struct_of<T>(), std::move(plan)));
-    }
-    template <class M, class B> void order_by(M B::*, order = ascending) const requires(!queried_field<M, Scans>) {
-        static_assert(!std::is_same_v<M, M>, "order_by needs an indexed field: declare it as dunlin::indexed<...>; its "
-                                             "bytes stay as they are. Or read all objects with scan()");
-    }
-    ///@}
-    ///@{
-    /// Those of them whose indexed field has this value. A set must have it as an element. A reference takes a ref too.
-    template <queried_field<Scans> M, base_of<T> B>
-    selection<T, field_in<M>, Scans> where(M B::*member, value_in<M> const& value) const {
-        return narrowed<field_in<M>>([&](conditions& all) {
-            all.add_equal(indexed_field_of<T, M>(member), index_bytes_of<field_in<M>>(value));
+        return changed<query<T, field_in<M>>>([&](query_builder& q) {
+            q.order_by({indexed_field_of<T, M>(member), by == descending});
         });
     }
-    template <queried_field<Scans> M, base_of<T> B>
-    auto where(M B::*member, ref<typename M::target> const& object) const {
-        return where(member, value_in<M>(object.key()));
+    ///@{
+    /// Those of them whose field has this value. A set must have it as an element. A reference takes a ref too.
+    template <queried_field M, base_of<T> B>
+    basic_selection<T, field_in<M>> where(M B::*member, value_for_query<M> const& value) const {
+        return narrowed<field_in<M>>(the<T>(member) == value);
     }
-    template <queried_field<Scans> M, base_of<T> B, std::same_as<std::string_view> V>
-    auto where(M B::*member, V text) const {
-        return where(member, value_in<M>(text));
+    template <queried_field M, base_of<T> B> auto where(M B::*member, ref<typename M::target> const& object) const {
+        return where(member, value_for_query<M>(object.key()));
     }
-    template <class M, class V, class B> void where(M B::*, V const&) const requires(!queried_field<M, Scans>) {
-        static_assert(!std::is_same_v<M, M>, "where needs an indexed field: declare it as dunlin::indexed<...>; its "
-                                             "bytes stay as they are. Or read all objects with scan()");
+    template <queried_field M, base_of<T> B, std::same_as<std::string_view> V> auto where(M B::*member, V text) const {
+        return where(member, value_for_query<M>(text));
     }
     ///@}
+    /// Those that meet a condition of query_condition.hpp.
+    basic_selection<T, no_field> where(query_condition<T> const& condition) const {
+        return narrowed<no_field>(condition && query_condition<T>());
+    }
     /// Those that have one of up to 10,000 values.
-    template <queried_field<Scans> M, class Values = std::initializer_list<value_in<M>>, base_of<T> B>
-    selection<T, no_field, Scans> where_any(M B::*member, Values const& values) const {
-        std::vector<std::string> bytes;
-        for (auto const& one : values) bytes.push_back(index_bytes_of<field_in<M>>(value_in<M>(one)));
-        return narrowed<no_field>(
-            [&](conditions& all) { all.add_one_of(indexed_field_of<T, M>(member), std::move(bytes)); });
+    template <queried_field M, class Values = std::initializer_list<value_for_query<M>>, base_of<T> B>
+    basic_selection<T, no_field> where_any(M B::*member, Values const& values) const {
+        return narrowed<no_field>(the<T>(member).one_of(values));
     }
     ///@{
     /// Those whose value is within this bound. An optional without a value is within none.
-    template <queried_field<Scans> M, base_of<T> B> auto where_at_least(M B::*member, value_in<M> const& v) const {
-        return bounded(member, comparison_with::at_least, v);
+    template <queried_field M, base_of<T> B> auto where_at_least(M B::*member, value_for_query<M> const& v) const {
+        return narrowed<field_in<M>>(the<T>(member) >= v);
     }
-    template <queried_field<Scans> M, base_of<T> B> auto where_above(M B::*member, value_in<M> const& v) const {
-        return bounded(member, comparison_with::above, v);
+    template <queried_field M, base_of<T> B> auto where_above(M B::*member, value_for_query<M> const& v) const {
+        return narrowed<field_in<M>>(the<T>(member) > v);
     }
-    template <queried_field<Scans> M, base_of<T> B> auto where_at_most(M B::*member, value_in<M> const& v) const {
-        return bounded(member, comparison_with::at_most, v);
+    template <queried_field M, base_of<T> B> auto where_at_most(M B::*member, value_for_query<M> const& v) const {
+        return narrowed<field_in<M>>(the<T>(member) <= v);
     }
-    template <queried_field<Scans> M, base_of<T> B> auto where_below(M B::*member, value_in<M> const& v) const {
-        return bounded(member, comparison_with::below, v);
+    template <queried_field M, base_of<T> B> auto where_below(M B::*member, value_for_query<M> const& v) const {
+        return narrowed<field_in<M>>(the<T>(member) < v);
     }
     ///@}
-    /// How many of these objects have each value, or each element.
-    template <queried_field<Scans> M, base_of<T> B> count_query<value_in<M>> count_by(M B::*member) const {
-        return count_query<value_in<M>>(
-            query_body(scope_, struct_of<T>(), conditions_.plan_counts(indexed_field_of<T, M>(member))));
+    /// For a query that reads all objects for each page, and makes no index. It sees each object at another moment, and
+    /// cannot be watched.
+    basic_object_group scan() const {
+        return changed<basic_object_group>([](query_builder& q) { q.wish.origin = row_origin::scan; });
     }
+    ///@{
+    /// As in a query. The keys give the order.
+    query<T, no_field> limit(std::size_t n) const { return where(query_condition<T>()).limit(n); }
+    query<T, no_field> skip(std::size_t n) const { return where(query_condition<T>()).skip(n); }
+    ///@}
+
+    /// How many of these objects have each value, or each element.
+    template <queried_field M, base_of<T> B> count_query<value_for_query<M>> count_by(M B::*member) const {
+        auto other = built_;
+        other.count_by(indexed_field_of<T, M>(member));
+        return count_query<value_for_query<M>>(other.body());
+    }
+    /// Returns the field_aggregate of a field. With further fields, it returns a std::map with one for each of their
+    /// values, or for each tuple of them. There may be 100,000.
+    template <queried_field M, base_of<T> B, queried_field... G, base_of<T>... C>
+    auto aggregate(M B::*member, G C::*... groups) const {
+        auto other = built_;
+        other.aggregate(indexed_field_of<T, M>(member), {indexed_field_of<T, G>(groups)...});
+        if constexpr (sizeof...(G) == 0)
+            return one_aggregate<value_for_query<M>>(std::move(other));
+        else if constexpr (sizeof...(G) == 1)
+            return aggregates<value_for_query<M>, value_for_query<G>...>(std::move(other));
+        else
+            return aggregates<value_for_query<M>, std::tuple<value_for_query<G>...>>(std::move(other));
+    }
+    /// The first object, as get() returns it, or an empty ref.
+    awaitable<ref<T>> first() const { return first_of(built_); }
+    /// True if there is one.
+    awaitable<bool> exists() const { return has_rows(built_); }
+    /// Reads the page, and says how.
+    awaitable<query_explanation> explain() const { return explain_query(built_); }
+    ///@{
+    /// Calls space::update() for each of these objects, or erases it. Returns their number. After an error, the
+    /// changes so far stay. Outside of a transaction this is no lock: two callers may both find an object, and change it.
+    template <class F> awaitable<std::size_t> update(F change) const;
+    awaitable<std::size_t> erase() const;
+    ///@}
+};
+
+template <class T, class F> class query : public basic_object_group<T> {
+    mutable std::shared_ptr<query_body const> planned_; // at its first use
+    using page_of_objects = snapshot_page<T, typename query_value<F>::type>;
+    static awaitable<page_of_objects> read_page(query_body of) {
+        page_of_objects page;
+        auto found = co_await load_page(std::move(of));
+        page.rows = rows(found.rows);
+        for (auto& one : found.objects) page.emplace_back(std::move(one));
+        co_return page;
+    }
+
+    query_body const& what() const {
+        if (!planned_) planned_ = std::make_shared<query_body>(this->built_.body());
+        return *planned_;
+    }
+    template <class Set> query with(Set set) const { return this->template changed<query>(set); }
+    query also(query_condition<T> condition) const {
+        return with([&](query_builder& q) { q.also_where(std::move(condition.expression)); });
+    }
+
+    template <class G, class... Fs> static several_fields<Fs..., G> with_field(several_fields<Fs...>*);
+    template <class G> static std::conditional_t<std::same_as<F, no_field>, G, several_fields<F, G>> with_field(void*);
+    template <class... Fs, class V> static std::vector<std::string> sortable(several_fields<Fs...>*, V const& values) {
+        return std::apply([](auto const&... one) { return std::vector<std::string>{index_bytes_of<Fs>(one)...}; },
+                          values);
+    }
+    template <class V> static std::vector<std::string> sortable(void*, V const& value) {
+        return std::vector(std::same_as<F, no_field> ? 0 : 1, index_bytes_of<F>(value));
+    }
+    static constexpr F* fields = nullptr;
+
+public:
+    using value_type = typename query_value<F>::type;
+    using rows = ranking<value_type>;
+    /// Deprecated: limit() takes any number.
+    static constexpr std::size_t limit_max = 10'000;
+
+    explicit query(query_builder built) : basic_object_group<T>(std::move(built)) { this->built_.declare(); }
+
+    ///@{
+    /// As in a basic_object_group, but the rows keep their order.
+    template <queried_field M, base_of<T> B> query where(M B::*member, value_for_query<M> const& value) const {
+        return also(the<T>(member) == value);
+    }
+    template <queried_field M, base_of<T> B> auto where(M B::*member, ref<typename M::target> const& object) const {
+        return where(member, value_for_query<M>(object.key()));
+    }
+    template <queried_field M, base_of<T> B, std::same_as<std::string_view> V> auto where(M B::*member, V text) const {
+        return where(member, value_for_query<M>(text));
+    }
+    query where(query_condition<T> const& condition) const { return also(condition && query_condition<T>()); }
+    template <queried_field M, class Values = std::initializer_list<value_for_query<M>>, base_of<T> B>
+    query where_any(M B::*member, Values const& values) const {
+        return also(the<T>(member).one_of(values));
+    }
+    template <queried_field M, base_of<T> B> auto where_at_least(M B::*member, value_for_query<M> const& v) const {
+        return also(the<T>(member) >= v);
+    }
+    template <queried_field M, base_of<T> B> auto where_above(M B::*member, value_for_query<M> const& v) const {
+        return also(the<T>(member) > v);
+    }
+    template <queried_field M, base_of<T> B> auto where_at_most(M B::*member, value_for_query<M> const& v) const {
+        return also(the<T>(member) <= v);
+    }
+    template <queried_field M, base_of<T> B> auto where_below(M B::*member, value_for_query<M> const& v) const {
+        return also(the<T>(member) < v);
+    }
+    query scan() const {
+        return with([](query_builder& q) { q.wish.origin = row_origin::scan; });
+    }
+    ///@}
+    /// Orders rows with equal values by a further field. The value of a row is then a tuple.
+    template <queried_field M, base_of<T> B> auto then_by(M B::*member, order by = ascending) const {
+        return this->template changed<query<T, decltype(with_field<field_in<M>>(fields))>>([&](query_builder& q) {
+            q.then_by({indexed_field_of<T, M>(member), by == descending});
+        });
+    }
+
+    /// Returns at most `n` rows. The default is 100.
+    query limit(std::size_t n) const {
+        return with([&](query_builder& q) { q.limit(n); });
+    }
+    /// Leaves out the first `n` rows.
+    query skip(std::size_t n) const {
+        return with([&](query_builder& q) { q.wish.page.skip = n; });
+    }
+    /// Begins behind this row, also if it has moved or was erased since. For the next page, pass the last row of a
+    /// page. Then each row that does not move is returned exactly once, whatever happens to the others.
+    query after(ranked<value_type> const& row) const {
+        return with([&](query_builder& q) { q.after(row.key, sortable(fields, row.value)); });
+    }
+    /// Only rows whose value is `v` or greater, in ascending and in descending order.
+    query at_least(value_type const& v) const {
+        return with([&](query_builder& q) { q.wish.page.from = index_bytes_of<F>(v); });
+    }
+    /// Only rows whose value is `v` or less.
+    query at_most(value_type const& v) const {
+        return with([&](query_builder& q) { q.wish.page.to = index_bytes_of<F>(v); });
+    }
+    /// Does not count the rows outside of the page. Then only has_more() is of use, and not first() and total().
+    query without_total() const {
+        return with([](query_builder& q) { q.wish.page.wants_total = false; });
+    }
+    /// read() also returns the objects as JSON. A page then ends early if they have more than 4 MiB.
+    query with_json() const {
+        return with([](query_builder& q) { q.with_json = true; });
+    }
+
+    /// Returns the rows from the memory. Its first call may block to copy the index there. Returns nothing before the
+    /// first read() or watch of this index in this run, while an object is being loaded, and if the indexes would need
+    /// more than half of the memory.
+    std::optional<rows> local() const {
+        auto p = what().local();
+        return p ? std::optional<rows>(*p) : std::nullopt;
+    }
+    /// Returns the position of an object among the rows, counted from 0 and ignoring the page. Returns nothing if
+    /// the object is not among them, or if the answer would not be exact: see local() and ranking::is_exact().
+    std::optional<std::size_t> rank(std::string_view key) const { return what().rank(key); }
+    /// Like rank(), but for an index of any size.
+    template <class Token = default_token> auto read_rank(object_key key, Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::optional<std::size_t>)>(std::forward<Token>(token),
+                                                                                     what().ranking_of(std::move(key)));
+    }
+    /// How many rows there are, whatever after(), skip() and limit() say.
+    template <class Token = default_token> auto count(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), what().counting());
+    }
+    /// The objects of all rows, or of as many as limit() says. Throws bad_call in a sharded space: use page().
+    object_cursor<T> objects() const { return object_cursor<T>(what()); }
+    /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
+    /// started, and waits for the first synchronisation, as open() does.
+    template <class Token = default_token> auto read(Token&& token = Token()) const {
+        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading());
+    }
+    ///@{
+    /// Like read(), but returns a snapshot_page. It also works in a sharded space.
+    awaitable<page_of_objects> page() const { return read_page(what()); }
+    template <class Token> auto page(Token&& token) const {
+        return with_token(what().scope().executor(), page(), std::forward<Token>(token));
+    }
+    ///@}
+    /// Reports the rows now, and again whenever they have changed.
+    query_watch<value_type> watch() const { return query_watch<value_type>(what()); }
 };
 
 /// The result of where() and its kin. Read it as a query, whose rows are ordered by the field that was named last, and
 /// by their keys. Or go on with another condition, with order_by() or with count_by().
-template <class T, class F, bool Scans> class selection : public query<T, F>, public object_group<T, Scans> {
+template <class T, class F> class basic_selection : public query<T, F> {
+    using group = basic_object_group<T>;
+
 public:
-    /// object_group calls this.
-    selection(query_body what, object_group<T, Scans> const& of)
-        : query<T, F>(std::move(what)), object_group<T, Scans>(of) {}
+    using query<T, F>::query;
+    using group::where, group::where_any, group::where_at_least, group::where_above, group::where_at_most,
+        group::where_below;
 };
+
+/// The last parameter has no effect.
+template <class T, bool = false> using object_group = basic_object_group<T>;
+template <class T, class F, bool = false> using selection = basic_selection<T, F>;
 
 /// The objects of a type in a space.
 template <class T> class objects_of : public object_group<T> {
@@ -494,14 +503,19 @@ public:
     explicit objects_of(query_scope in) : object_group<T>(std::move(in)) {}
 
     /// Their keys in order, see key_query.hpp. It needs no indexed field.
-    key_query keys() const { return key_query(this->scope_, struct_of<T>()); }
+    key_query keys() const { return key_query(this->built_.scope(), struct_of<T>()); }
     /// All of them, in the order that is quickest to read. Throws bad_call in a sharded space: use keys() there.
-    object_cursor<T> objects() const {
-        return object_cursor<T>(query_body(this->scope_, struct_of<T>(), query_plan()));
-    }
-    /// For a query that reads all objects for each page, and makes no index. It sees each object at another moment, and
-    /// cannot be watched.
-    object_group<T, true> scan() const { return object_group<T, true>(this->scope_); }
+    object_cursor<T> objects() const { return object_cursor<T>(this->built_.body_for_loop()); }
+    /// Creates an object for each element of a vector or a view, with fill(T&, element). key(element) gives the keys,
+    /// which are random without it. Returns their number. After an error, those that were made stay.
+    template <class Elements, class F, class Key = std::nullptr_t>
+    awaitable<std::size_t> create_many(Elements elements, F fill, Key key = {}) const;
+    ///@{
+    /// The object with this key, or with this value of a unique field, and true if this call has created it.
+    template <class F> awaitable<std::pair<ref<T>, bool>> get_or_create(object_key key, F fill) const;
+    template <class M, base_of<T> B, class F>
+    awaitable<std::pair<ref<T>, bool>> get_or_create(M B::*member, typename M::value_type value, F fill) const;
+    ///@}
 };
 
 template <class T> objects_of<T> space::all() const { return objects_of<T>(*this); }

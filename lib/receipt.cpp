@@ -17,16 +17,26 @@ boost::system::error_code nothing_to_wait_for() {
 }
 } // namespace
 
-bool receipt::is_saved() const { return !at_ || not_empty(space_, "receipt")->log().is_saved(at_); }
+receipt receipt::of_outer() const {
+    if (!outer_->has_ended) throw_bad_call("this atomic is part of another one; use its receipt when that has ended");
+    return outer_->made ? receipt(space_, *outer_->made) : undone(space_);
+}
+
+bool receipt::is_saved() const {
+    if (outer_) return outer_->made && of_outer().is_saved();
+    return !at_ || not_empty(space_, "receipt")->log().is_saved(at_);
+}
 bool receipt::durable() const { return made_ && space_ && space_->file().exists(); }
 
 std::string receipt::token() const {
+    if (outer_) return of_outer().token();
     auto& space = *not_empty(space_, "receipt");
     auto const at = !at_ && made_ ? space.last_own_entry() : at_;
     return at.number() ? change_token{space.table().id(at.slot()), at.number()}.text(space.name()) : std::string();
 }
 
 call_start<nothing> receipt::wait_saved() const {
+    if (outer_) return of_outer().wait_saved();
     auto& space = not_empty(space_, "receipt");
     if (!made_) return refused_wait(*space, nothing_to_wait_for());
     if (auto const& context = space->context();
@@ -37,6 +47,7 @@ call_start<nothing> receipt::wait_saved() const {
 }
 
 call_start<nothing> receipt::wait_copies(std::size_t k, std::chrono::nanoseconds deadline) const {
+    if (outer_) return of_outer().wait_copies(k, deadline);
     auto& space = not_empty(space_, "receipt");
     if (!made_) return refused_wait(*space, nothing_to_wait_for());
     // A negative number has become a huge one, and the call would wait for ever.

@@ -11,22 +11,36 @@
 #include "../crdt/causal/dot.hpp"
 #include "../crdt/time_span.hpp"
 #include "call/waiting.hpp"
+#include <optional>
 
 namespace dunlin {
 
 class space_body;
 
+/// What the atomics inside of another one know of it.
+struct outer_atomic {
+    bool has_ended = false;
+    bool is_spoiled = false; // an inner one has failed, and cannot be undone alone
+    std::optional<dot> made{};
+};
+
 class receipt {
     std::shared_ptr<space_body> space_;
     dot at_;
     bool made_ = true;
+    std::shared_ptr<outer_atomic const> outer_;
 
+    /// For an inner atomic: the receipt of the outer one. Throws bad_call until that has ended.
+    receipt of_outer() const;
     call_start<nothing> wait_saved() const;
     call_start<nothing> wait_copies(std::size_t k, std::chrono::nanoseconds deadline) const;
 
 public:
     /// A null dot means that nothing was changed.
     receipt(std::shared_ptr<space_body> space, dot at) : space_(std::move(space)), at_(at) {}
+    /// That of an atomic inside of another one.
+    receipt(std::shared_ptr<outer_atomic const> outer, std::shared_ptr<space_body> space)
+        : space_(std::move(space)), outer_(std::move(outer)) {}
     /// The receipt of changes that were undone or never made.
     receipt() : made_(false) {}
     /// The same as receipt(), with a clearer name.
@@ -39,7 +53,7 @@ public:
     }
 
     /// False if the changes were undone, or never made.
-    explicit operator bool() const { return made_; }
+    explicit operator bool() const { return outer_ && outer_->has_ended ? outer_->made.has_value() : made_; }
     /// True if the changes are on the disk of this node, or if this node has no file.
     bool is_saved() const;
     /// True if this node has a file. Without a file saved() returns at once and guarantees nothing.

@@ -21,6 +21,19 @@ struct declined : std::exception {
     char const* what() const noexcept override { return "the function of create_now() has returned false"; }
 };
 
+/// A field with a rule.
+struct scoped_field {
+    query_scope in;
+    struct_ops const* type;
+    struct_ops::member const* member;
+    bool is_name = false; // its values are those of unique_name_in()
+
+    indexed_field indexed() const { return is_name ? field_of_unique_name(*member) : field_for_query(*member); }
+    char kind() const { return kind_of_terms(indexed()); }
+    /// False also if the field was never set.
+    bool has_value(object const& o, bytes_view value) const;
+};
+
 struct write_options {
     /// False for dunlin itself and its bindings. Their functions can simply run again, and they warn in their own way.
     bool is_of_program = true;
@@ -42,6 +55,15 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys);
 
+// These three are in lib/write/many.cpp.
+using new_object_source = std::function<std::pair<std::string, filler>(std::size_t)>;
+awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at);
+/// Without `change`, it erases them.
+awaitable<std::size_t> change_selected(query_builder of, filler change);
+awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, std::function<awaitable<pinned>()> getting,
+                                                 std::function<awaitable<pinned>()> creating);
+
+bool can_be_key(std::string const& key);
 /// True if the objects and indexes in memory can answer a call.
 bool serves_at_once(space const& in);
 /// Like get(), for an object in memory. Empty if only get() can tell. `offset` is that of a unique field.
@@ -110,6 +132,11 @@ template <class T, class F> filler filler_of(F f) {
 template <class T> awaitable<ref<T>> as_ref(awaitable<pinned> finding) {
     auto object = co_await std::move(finding);
     co_return ref<T>(std::move(object));
+}
+
+template <class T> awaitable<std::pair<ref<T>, bool>> as_ref(awaitable<std::pair<pinned, bool>> finding) {
+    auto found = co_await std::move(finding);
+    co_return std::pair(ref<T>(std::move(found.first)), found.second);
 }
 
 /// Turns not_found into an empty object.
@@ -189,6 +216,46 @@ template <class T> awaitable<ref<T>> sharded::find(object_key key) const {
 }
 template <class T> awaitable<std::vector<ref<T>>> sharded::load(std::vector<std::string> keys) const {
     return as_refs<T>(rules::load(scope(), struct_of<T>(), std::move(keys)));
+}
+
+template <class T> template <class F> awaitable<std::size_t> basic_object_group<T>::update(F change) const {
+    return rules::change_selected(built_, rules::filler_of<T>(std::move(change)));
+}
+template <class T> awaitable<std::size_t> basic_object_group<T>::erase() const {
+    return rules::change_selected(built_, nullptr);
+}
+
+template <class T> template <class Elements, class F, class Key>
+awaitable<std::size_t> objects_of<T>::create_many(Elements elements, F fill, Key key) const {
+    auto const kept = std::make_shared<std::pair<Elements, F>>(std::move(elements), std::move(fill));
+    return rules::create_many(this->built_.scope(), struct_of<T>(), std::size(kept->first), [=](std::size_t k) {
+        auto const element = std::begin(kept->first) + std::ptrdiff_t(k);
+        std::string name;
+        if constexpr (!std::is_null_pointer_v<Key>) name = object_key(key(*element));
+        if (!std::is_null_pointer_v<Key> && name.empty())
+            throw boost::system::system_error(node_errc::bad_name, "an empty key");
+        return std::pair(name, rules::filler_of<T>([=](T& object) { return kept->second(object, *element); }));
+    });
+}
+template <class T> template <class F>
+awaitable<std::pair<ref<T>, bool>> objects_of<T>::get_or_create(object_key key, F fill) const {
+    if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
+    auto const in = this->built_.scope();
+    auto const make = rules::filler_of<T>(std::move(fill));
+    return rules::as_ref<T>(rules::get_or_create(
+        in, [=] { return rules::get(in, struct_of<T>(), key); },
+        [=] { return rules::create(in, struct_of<T>(), key, make); }));
+}
+template <class T> template <class M, base_of<T> B, class F> awaitable<std::pair<ref<T>, bool>>
+objects_of<T>::get_or_create(M B::*member, typename M::value_type value, F fill) const {
+    auto const in = this->built_.scope();
+    auto const make = rules::filler_of<T>([=, rest = std::move(fill)](T& object) mutable {
+        object.*member = value;
+        return rest(object);
+    });
+    return rules::as_ref<T>(rules::get_or_create(
+        in, [=] { return rules::get_by<T, M>(in, member, value); },
+        [=] { return rules::create(in, struct_of<T>(), {}, make); }));
 }
 
 } // namespace dunlin

@@ -20,14 +20,34 @@ receipt space::seal() const {
     return {body_, body_->last_own_entry()};
 }
 
-space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b) : body_(b) { body_->turns().begin_atomic(); }
-space::atomic_scope::~atomic_scope() {
-    if (open_) body_->turns().roll_back();
+space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b)
+    : body_(b), is_inner_(atomic_now == &b->context() && b->turns().in_atomic()) {
+    auto& turns = body_->turns();
+    if (!is_inner_) turns.begin_atomic();
+    if (is_inner_ && !turns.nested) turns.nested = std::make_shared<outer_atomic>();
 }
-dot space::atomic_scope::commit() {
+
+space::atomic_scope::~atomic_scope() {
+    auto& turns = body_->turns();
+    if (open_ && is_inner_ && turns.nested) turns.nested->is_spoiled = true;
+    if (!open_ || is_inner_) return;
+    if (turns.nested) std::exchange(turns.nested, {})->has_ended = true;
+    turns.roll_back();
+}
+
+receipt space::atomic_scope::commit() {
+    auto& turns = body_->turns();
+    if (is_inner_ && !turns.nested) throw_bad_call("the atomic around this one has ended already");
+    if (!is_inner_ && turns.nested && turns.nested->is_spoiled)
+        throw_bad_call("a part of this atomic has failed, and cannot be undone alone, so nothing was changed; catch "
+                       "its error outside of the outermost atomic");
     open_ = false;
-    body_->turns().commit_atomic();
-    return body_->last_own_entry();
+    if (is_inner_) return {turns.nested, body_};
+    auto const nested = std::exchange(turns.nested, {});
+    if (nested) nested->has_ended = true;
+    turns.commit_atomic();
+    if (nested) nested->made = body_->last_own_entry();
+    return {body_, body_->last_own_entry()};
 }
 
 void space::declare(struct_ops const& type) const { body()->type_of(type); }

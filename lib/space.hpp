@@ -86,7 +86,7 @@ public:
     template <class T, class F> awaitable<ref<T>> create(F fill) const;
     template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const;
     ///@}
-    /// The same inside an atomic, for a type without unique fields and cascades. An empty key becomes a UUID.
+    /// The same inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key becomes a UUID.
     template <class T, class F> ref<T> create_now(object_key const& key, F fill) const;
     /// Changes an object that exists, in the same way. If a function of these calls returns false, nothing is changed,
     /// and the result converts to false.
@@ -156,15 +156,16 @@ public:
 
     /// Runs f now. Either all of its changes are made, here and on every peer, or none. If f throws, its changes are
     /// undone and the exception propagates. If f returns false, they are undone, and the receipt converts to false. f
-    /// must not suspend, and may change only objects of this space. A change in another space, an
-    /// atomic, seal() and snapshot() throw bad_call there.
+    /// must not suspend, and may change only objects of this space. A change in another space,
+    /// seal() and snapshot() throw bad_call there. An atomic inside becomes part of this one. If the inner one fails, and f
+    /// goes on, all is undone at the end, and this throws bad_call.
     template <class F> receipt atomic(F&& f) const {
         atomic_scope scope(body());
         if constexpr (std::is_same_v<std::invoke_result_t<F>, bool>) {
             if (!f()) return receipt::undone(body_);
         } else
             f();
-        return receipt(body_, scope.commit());
+        return scope.commit();
     }
     /// Runs f in an atomic. If try_spend() is refused there and f returns false, this waits for the rights and runs f
     /// again. So f may run several times, but its changes are made at most once.
@@ -233,11 +234,12 @@ private:
     class atomic_scope {
         std::shared_ptr<space_body> const& body_;
         bool open_ = true;
+        bool const is_inner_;
 
     public:
         explicit atomic_scope(std::shared_ptr<space_body> const& b);
         ~atomic_scope();
-        dot commit();
+        receipt commit();
     };
     /// Calls `then` on the space's executor when the node and the space have started; at once if they have.
     void when_started(std::function<void(boost::system::error_code)> then) const;

@@ -25,10 +25,19 @@ SAVED_EVERY = 1000
 WARM_OBJECTS = 10_000
 WARM_WRITES = 1_000_000
 COLD_OBJECTS = 3000
+TASK = ("key", "owner", "project", "state", "hours", "title")
 
 
 def key_of(k: int) -> str:
     return f"p{k:08}"
+
+
+def tasks(count: int) -> Iterator[tuple[str, int, int, int, int, str]]:
+    """An owner has 100, and a project 10,000. About 100 have each rare word, and a third each common one."""
+    draw = random.Random(5)
+    for k in range(count):
+        title = f"{draw.choice(['write', 'check', 'order'])} item{draw.randrange(count // 100)}"
+        yield key_of(k), k % (count // 100), k % (count // 10_000), draw.randrange(5), draw.randrange(100), title
 
 
 def players(count: int) -> Iterator[tuple[str, str, str, int]]:
@@ -44,7 +53,14 @@ class Dunlin:
             city: dunlin.Indexed[str]
             score: dunlin.Indexed[dunlin.Counter]
 
-        self.cls = Player
+        class Task(dunlin.Object):
+            owner: dunlin.Indexed[int]
+            project: dunlin.Indexed[int]
+            state: int
+            hours: int
+            title: dunlin.Searchable[str]
+
+        self.cls, self.task = Player, Task
         self.node = dunlin.Node(data=str(folder / "node"))
         self.node.declare(Player)
         self.all = self.node.all(Player)
@@ -71,6 +87,18 @@ class Dunlin:
 
     def read_all(self) -> int:
         return sum(len(player.name) for player in self.all.objects())
+
+    def add_tasks(self, count: int) -> None:
+        self.node.create_many(self.task, (dict(zip(TASK, row, strict=True)) for row in tasks(count)))
+
+    def open_tasks(self, owner: int) -> list[str]:
+        return [row.key for row in self.node.all(self.task).where(owner=owner, state=3).limit(100).rows()]
+
+    def search(self, words: str) -> list[str]:
+        return [one.title for one in self.node.all(self.task).where(title__words=words).without_total().limit(20).page()]
+
+    def hours_by_state(self, project: int) -> list[Any]:
+        return list(self.node.all(self.task).where(project=project).sum("hours", by="state").items())
 
     def read(self, key: str) -> str:
         return self.node.open(self.cls, key).name
@@ -114,6 +142,24 @@ class Sqlite:
 
     def read_all(self) -> int:
         return sum(len(row[1]) for row in self.db.execute("SELECT * FROM player"))
+
+    def add_tasks(self, count: int) -> None:
+        self.db.execute(f"CREATE TABLE task({', '.join(TASK)}, PRIMARY KEY(key))")
+        self.db.executemany("INSERT INTO task VALUES(?,?,?,?,?,?)", tasks(count))
+        self.db.executescript(
+            "CREATE INDEX by_owner ON task(owner); CREATE INDEX by_project ON task(project);"
+            "CREATE VIRTUAL TABLE words USING fts5(title, content=task); INSERT INTO words(words) VALUES('rebuild');"
+            "PRAGMA cache_size=-262144"  # so its rows are warm too
+        )
+
+    def open_tasks(self, owner: int) -> list[str]:
+        return self.column("SELECT key FROM task WHERE owner = ? AND state = 3 ORDER BY key LIMIT 100", owner)
+
+    def search(self, words: str) -> list[str]:
+        return self.column("SELECT title FROM words(?) LIMIT 20", words)
+
+    def hours_by_state(self, project: int) -> list[Any]:
+        return list(self.db.execute("SELECT state, sum(hours) FROM task WHERE project = ? GROUP BY state", (project,)))
 
     def read(self, key: str) -> str:
         return str(self.column("SELECT name FROM player WHERE key = ?", key)[0])
@@ -202,7 +248,21 @@ def after_kill(db: Side, _: int, timed: Timed) -> None:
     timed("the same after kill -9", db.top)
 
 
-GROUPS = {f.__name__: f for f in (prepare, first_answer, killed, after_kill, first_queries, read_all, cold, warm)}
+def expressions(db: Side, count: int, timed: Timed) -> None:
+    db.add_tasks(count)
+    questions: dict[str, Callable[[], object]] = {
+        "1,000 times: filter one owner's objects": lambda: [db.open_tasks(k % 50) for k in range(1000)],
+        "1,000 times: 20 titles by two words": lambda: [db.search(f"check item{k % 50}") for k in range(1000)],
+        "50 times: sum 10,000 objects by group": lambda: [db.hours_by_state(0) for _ in range(50)],
+    }
+    for ask in questions.values():
+        ask()
+    rest()
+    for label, ask in list(questions.items()) * 5:
+        timed(label, ask)
+
+
+GROUPS = {f.__name__: f for f in (prepare, first_answer, killed, after_kill, first_queries, read_all, cold, warm, expressions)}
 
 
 def child(side: str, group: str, folder: Path, count: int) -> None:
@@ -223,7 +283,8 @@ def run(side: str, group: str, folder: str, count: int) -> list[Any]:
     environment = {name: value for name, value in os.environ.items() if not name.startswith("DUNLIN_")}
     command = [sys.executable, "-B", __file__, "--objects", str(count), "--child", side, group, folder]
     done = subprocess.run(command, stdout=subprocess.PIPE, env=environment, check=group != "killed")
-    return [json.loads(line) for line in done.stdout.splitlines()]
+    rows = [json.loads(line) for line in done.stdout.splitlines()]
+    return [statistics.median_low(row for row in rows if row[0] == label) for label in dict.fromkeys(row[0] for row in rows)]
 
 
 def compare(count: int, rounds: int, groups: list[str]) -> None:
@@ -253,7 +314,7 @@ def main() -> None:
     if wanted.child:
         child(wanted.child[0], wanted.child[1], Path(wanted.child[2]), wanted.objects)
     else:
-        compare(wanted.objects, wanted.rounds, ["prepare", *wanted.only])
+        compare(wanted.objects, wanted.rounds, ["prepare"] * (wanted.only != ["expressions"]) + wanted.only)
 
 
 if __name__ == "__main__":

@@ -96,9 +96,10 @@ void complete_description(field_description& of, std::string const& where, type_
         throw_bad_struct(where + ": only a single value can have a range or a length, because merging may exceed it");
     if (of.is_required && !is_single_value(type) && type.kind() != "A")
         throw_bad_struct(where + ": only a single value or a text can be required; other fields begin empty");
-    of.is_unique = rules && rules->is_unique;
-    of.has_cascade = rules && !rules->cascade_from.empty();
-    if (auto& key = of.value.inside.empty() ? of.value : of.value.inside[0]; of.has_cascade)
+    of.is_unique = rules && rules->is_unique && rules->partners.empty();
+    bool const has_target = rules && !rules->cascade_from.empty();
+    of.has_cascade = has_target && rules->with_target == on_erase::cascade;
+    if (auto& key = of.value.inside.empty() ? of.value : of.value.inside[0]; has_target)
         key.target = rules->cascade_from;
     if (!type.has_default() || !is_single_value(type)) return;
     auto const empty = static_cast<register_ops const&>(type).empty_value();

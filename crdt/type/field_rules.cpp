@@ -7,6 +7,22 @@
 
 namespace dunlin {
 
+std::string field_rules::name_words() const {
+    std::string words = ignores_case ? " ignore_case" : "";
+    for (auto const& name : partners) words += " unique_with " + name;
+    return words;
+}
+
+void field_rules::add_partners(std::string_view names) {
+    while (!names.empty()) {
+        auto const name = names.substr(0, names.find_first_of(" ,"));
+        if (!name.empty()) partners.emplace_back(name);
+        names.remove_prefix(std::min(name.size() + 1, names.size()));
+        is_unique = is_paired = true;
+    }
+    std::ranges::sort(partners);
+}
+
 conversion usual_conversion(char from, char to, std::string like) {
     return [from, to, hint = value_hint{std::move(like)}](bytes_view bytes) -> std::optional<std::string> {
         boost::json::value json;

@@ -7,6 +7,7 @@
 //   dunlin.created            F    lets a created object exist that has no single value
 //   dunlin.unique FIELD       F    is never written. Its line in the schema tells other programs of the rule
 //   dunlin.cascade TYPE FIELD Rs   the life of the target (8 bytes), and a hash of its space and key (8 bytes)
+//   dunlin.protect TYPE       F    is never written. With its line, a node that lacks this type erases no TYPE
 //   dunlin.transactional      F    is never written. With its line in the schema, nodes refuse direct changes
 //   dunlin.ordered            F    the same. Whoever has its line has all direct changes, so transactions can begin
 //   dunlin.seeds FIELD        Ss   the copies that nodes have made of a string that became a text
@@ -33,14 +34,27 @@ struct earlier_type {
     bool is_usual = false; // `forth` is a usual_conversion(), so a tool can do it too
 };
 
+/// What the erase of the target does to the object that refers to it.
+enum class on_erase : std::uint8_t { nothing, cascade, set_none, protect };
+
 struct field_rules {
     bool is_unique = false;
-    std::string cascade_from{}; // the object is erased with the object of this type whose key the field has
+    std::string cascade_from{}; // the type of the target of a reference whose `with_target` matters
     std::vector<earlier_type> earlier{};
     bool is_transactional = false; // for the member that has the lives
+    on_erase with_target = on_erase::cascade;
+    bool ignores_case = false;           // of a unique field
+    std::vector<std::string> partners{}; // it is unique together with these fields; sorted
+    bool is_paired = false;              // it has partners, or is one
+    bool is_searchable = false;
 
     /// Only create() and update() may set such a field.
-    bool is_guarded() const { return is_unique || !cascade_from.empty(); }
+    bool is_guarded() const { return is_unique || is_paired || !cascade_from.empty(); }
+    bool has_computed_name() const { return ignores_case || !partners.empty(); }
+    /// Such as " ignore_case unique_with blog". Empty unless has_computed_name().
+    std::string name_words() const;
+    /// Spaces or commas separate the names.
+    void add_partners(std::string_view names);
 };
 
 /// Converts by way of JSON: 5 becomes "5", 5.0 or an optional 5, and the reverse. `like` is as in value_hint.
@@ -49,6 +63,7 @@ conversion usual_conversion(char from, char to, std::string like);
 inline bool is_own_field(std::string_view name) { return name.starts_with("dunlin."); }
 inline std::string unique_line(std::string const& field) { return "dunlin.unique " + field; }
 inline std::string cascade_lines(std::string const& target) { return "dunlin.cascade " + target + " "; }
+inline std::string protect_line(std::string const& target) { return "dunlin.protect " + target; }
 inline std::string seeds_line(std::string const& field) { return "dunlin.seeds " + field; }
 inline constexpr char const *transactional_line = "dunlin.transactional", *ordered_line = "dunlin.ordered";
 inline constexpr std::string_view cascade_targets = "dunlin.cascades";

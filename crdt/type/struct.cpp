@@ -3,6 +3,7 @@
 #include "../erase_wins.hpp"
 #include "../expiry.hpp"
 #include "description.hpp"
+#include "index_values.hpp"
 
 namespace dunlin {
 
@@ -89,6 +90,27 @@ void struct_ops::check_constructor() const {
                          "; give the field a default, or set it in create()");
 }
 
+static std::string problem_with_rules(struct_ops const& type, struct_ops::member const& m) {
+    auto const& rules = *m.rules;
+    auto const& kind = m.type->kind();
+    bool const has_string = kind == "Rs" || kind == "Ra";
+    if (rules.ignores_case && !(rules.is_unique && has_string)) return " ignores case, so it must be a unique string";
+    if (rules.is_searchable && !has_string && kind != "A") return " is searchable, so it must be a string or a text";
+    if (rules.is_paired && !index_kind(*m.type)) return " is part of a unique pair, so its values need an order";
+    for (auto const& name : rules.partners) {
+        auto const other = std::ranges::find(type.members(), name, &struct_ops::member::name);
+        if (other == type.members().end() || name == m.name || !other->rules || !other->rules->is_paired)
+            return " is unique with '" + name + "', which must be another field, and be declared as paired";
+    }
+    if (rules.with_target == on_erase::protect && !type.is_transactional())
+        return " protects its target. That needs coordination, so both types must be transactional";
+    if (rules.with_target != on_erase::set_none) return {};
+    if (kind != "Ra" || m.type->has_default()) return " has set_none, so it must be optional, without another default";
+    if ((rules.is_unique || rules.is_paired) && !type.is_transactional())
+        return " is unique and has set_none, so its type must be transactional";
+    return {};
+}
+
 void struct_ops::check_rules() const {
     for (auto const& m : members_) {
         auto const refuse = [&](char const* why) { throw_bad_struct("the field " + m.name + " of " + name_ + why); };
@@ -106,6 +128,7 @@ void struct_ops::check_rules() const {
         if (m.is_guarded() && !has_lives()) refuse(" is unique or has a cascade, so its struct needs erase_wins");
         if (m.is_guarded() && kind[0] != 'R') refuse(" is unique or has a cascade, so it must have one value");
         if (!m.rules) continue;
+        if (auto const problem = problem_with_rules(*this, m); !problem.empty()) refuse(problem.c_str());
         for (auto const& was : m.rules->earlier) {
             if (kind[0] != 'R' && kind != "C" && kind != "A")
                 refuse(" has an earlier type; only a value, a counter or a text can");
@@ -119,7 +142,9 @@ std::vector<std::pair<std::string, std::string>> struct_ops::own_fields() const 
     std::vector<std::pair<std::string, std::string>> all;
     for (auto const& m : members_) {
         if (!m.rules) continue;
-        if (m.rules->is_unique) all.emplace_back(unique_line(m.name), "F");
+        if (m.rules->is_unique || m.rules->is_paired) all.emplace_back(unique_line(m.name), "F");
+        if (m.rules->has_computed_name()) all.emplace_back(unique_line(m.name + m.rules->name_words()), "F");
+        if (m.rules->with_target == on_erase::protect) all.emplace_back(protect_line(m.rules->cascade_from), "F");
         if (!m.rules->cascade_from.empty()) all.emplace_back(cascade_lines(m.rules->cascade_from) + m.name, "Rs");
         if (!m.rules->earlier.empty() && m.type->kind() == "A") all.emplace_back(seeds_line(m.name), "Ss");
     }

@@ -22,7 +22,7 @@ void add_reference(served_reference const& one, bool cascades, json::object& to)
 void add_cascades(struct_ops const& type, json::object& to) {
     for (auto const& m : type.members())
         if (m.rules && !m.rules->cascade_from.empty())
-            add_reference({type.name(), m.name, m.rules->cascade_from}, true, to);
+            add_reference({type.name(), m.name, m.rules->cascade_from}, m.rules->with_target == on_erase::cascade, to);
 }
 
 /// A request that the page may make later.

@@ -266,6 +266,10 @@ std::unique_ptr<feed> objects::feed_of_type(query_scope const& in, target& t,
     if (t.has("count") || t.has("count_by") || t.has("scan"))
         return t.refuse("Counts and scans cannot be watched. Watch the rows, or ask again."), nullptr;
     auto const rows = ordered_list::of(in, indexes_, t, asks);
+    if (rows && !rows->can_be_watched())
+        return t.refuse("A filter, an aggregate and an order of several fields cannot be watched. Watch the type, and "
+                        "ask again."),
+               nullptr;
     return rows ? rows->watch() : nullptr;
 }
 

@@ -3,8 +3,11 @@
 #include "../../net/explain.hpp"
 #include "../call/change_token.hpp"
 #include "../index/term_source.hpp"
+#include "../rules/joins.hpp"
+#include "../rules/places.hpp"
 #include "../service/operations.hpp"
 #include "../service/query_words.hpp"
+#include "../space/core/index/query_answer.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <set>
 
@@ -45,28 +48,56 @@ awaitable<row_batch> read_by_value(query_body what, std::optional<index_row> aft
     batch.rows = std::move(page.rows);
     co_return batch;
 }
+
+/// It leaves out the hidden rows by itself, and reads on until it has some others.
+awaitable<row_batch> read_readable(query_body what, std::shared_ptr<permit> only, std::optional<index_row> after,
+                                   std::size_t count) {
+    row_batch found;
+    for (auto size = count; found.rows.size() < count; size = what.rows_at_once(size)) {
+        auto batch = co_await read_by_value(what, after, size);
+        found.is_exact = found.is_exact && batch.is_exact;
+        found.has_more = batch.has_more;
+        for (auto const& row : batch.rows) {
+            bool is_allowed = co_await only->allows_key(row.key);
+            if (is_allowed) is_allowed = co_await only->allows_reading(row.key);
+            if (is_allowed) found.rows.push_back(row);
+        }
+        if (!batch.has_more) break;
+        after = batch.rows.back();
+    }
+    co_return found;
+}
 } // namespace
 
 bool asks_for_index(target const& t) {
     return std::ranges::any_of(t.parameters(), [](auto const& p) {
-        return p.first == "order" || p.first == "count_by" || p.first == "scan" || service::field_in_condition(p.first);
+        return p.first == "order" || p.first == "count_by" || p.first == "scan" || p.first == "filter" ||
+               p.first == "aggregate" || service::field_in_condition(p.first);
     });
 }
 
 /// The parameters that decide which index is needed.
 struct ordered_list::wish {
-    std::optional<std::string> order, count_by;
+    std::optional<std::string> order, count_by, filter, aggregate, by;
     bool scans;
+    std::deque<served_index> const* allowed;
     std::vector<service::query_word> conditions;
     std::vector<std::string> fields; // of the index, in its order
 
-    explicit wish(target& t) : order(t.take("order")), count_by(t.take("count_by")), scans(t.take_switch("scan")) {
+    wish(target& t, std::deque<served_index> const& served)
+        : order(t.take("order")), count_by(t.take("count_by")), filter(t.take("filter")),
+          aggregate(t.take("aggregate")), by(aggregate ? t.take("by") : std::nullopt), scans(t.take_switch("scan")),
+          allowed(&served) {
         std::ranges::copy_if(t.parameters(), std::back_inserter(conditions),
                              [](auto const& p) { return service::field_in_condition(p.first).has_value(); });
         for (auto const& one : conditions) t.take(one.first);
         if (order && count_by) t.refuse("Counts are ordered by their size. Leave out `order`.");
+        if (aggregate && last()) t.refuse("Groups are ordered by their values. Leave out `order` and `count_by`.");
     }
 
+    bool examines() const {
+        return filter || aggregate || (order && (order->starts_with('-') || order->find(',') != order->npos));
+    }
     std::optional<std::string> const& last() const { return count_by ? count_by : order; }
 
     std::set<std::string, std::less<>> named() const {
@@ -77,9 +108,9 @@ struct ordered_list::wish {
     }
 
     /// Returns the type, and sets `fields`.
-    struct_ops const* find_in(std::deque<served_index> const& allowed, target& t) {
+    struct_ops const* find_in(target& t) {
         auto const wanted = named();
-        for (auto const& one : allowed) {
+        for (auto const& one : *allowed) {
             fields.clear();
             for (auto const& field : one.fields) fields.push_back(one.type->at_offset(field.offset).name);
             if (one.type->name() == t[2] && decltype(wanted)(fields.begin(), fields.end()) == wanted &&
@@ -104,20 +135,55 @@ struct ordered_list::wish {
                std::ranges::count(conditions, "any." + *order, &service::query_word::first) == 0;
     }
 
-    query_plan plan(struct_ops const& type) const {
-        auto all = service::read_conditions(type, conditions, fields);
+    struct_ops const* find_type(query_scope const& in, std::string const& name) const {
+        for (auto const& one : *allowed)
+            if (one.type->name() == name) return one.type;
+        return rules::joinable_type(in, name);
+    }
+
+    query_builder build(query_scope const& in, struct_ops const& type, bool may_hide) const {
+        auto const is_served = [&](struct_ops const& of, indexed_field const& field) {
+            return std::ranges::any_of(*allowed, [&](served_index const& one) {
+                return one.type->name() == of.name() &&
+                       std::ranges::count(one.fields, field.offset, &indexed_field::offset);
+            });
+        };
+        auto const other_type = [&](std::string const& name) {
+            if (may_hide)
+                throw_bad_call(
+                    "a filter can name only fields of its own type here, because other objects may be hidden");
+            return find_type(in, name);
+        };
+        service::query_reader reader{{in, type}, is_served, other_type};
+        auto& all = reader.query.wish;
         all.origin = scans ? row_origin::scan : row_origin::index;
-        if (count_by) return all.plan_counts(indexed_field_named(type, *count_by));
-        return order && !fixes_order() ? all.plan_order(indexed_field_named(type, *order), false) : all.plan();
+        all.examines = examines();
+        reader.add_conditions(conditions, fields);
+        if (filter) reader.add_filter(*filter);
+        if (count_by) reader.query.count_by(reader.field(type, *count_by));
+        if (order && (examines() || !fixes_order())) reader.set_order(*order, false);
+        if (aggregate) reader.set_aggregate(*aggregate, by.value_or(""));
+        bool const has_condition = !query_expression::combined(query_expression::form::all, all.where).parts.empty();
+        if (examines() && !has_condition && !order && !scans)
+            throw_bad_call("this query reads all objects; add a condition, or `scan`");
+        if (examines() && has_condition)
+            for (auto& one : all.orders)
+                one.field.is_indexed = false; // or a client could make an index of any two fields
+        return reader.query;
     }
 };
 
 std::optional<ordered_list> ordered_list::of(query_scope const& in, std::deque<served_index> const& allowed, target& t,
                                              std::shared_ptr<permit> only) {
-    wish asked(t);
-    auto const* const type = asked.scans ? service::declared_type(in, std::string(t[2])) : asked.find_in(allowed, t);
-    if (asked.scans) {
-        if (!type) t.refuse("A scan needs a type that the program declares, and not '" + printable(t[2]) + "'.");
+    wish asked(t, allowed);
+    auto const* type =
+        asked.scans || asked.examines() ? service::declared_type(in, std::string(t[2])) : asked.find_in(t);
+    for (auto const& one : allowed)
+        if (!type && asked.examines() && one.type->name() == t[2]) type = one.type;
+    if (!type)
+        t.refuse(std::string(asked.scans ? "A scan" : "This query") +
+                 " needs a type that the program declares, and not '" + printable(t[2]) + "'.");
+    if (asked.scans && !asked.examines()) {
         for (auto const& name : asked.named())
             if (name != asked.last()) asked.fields.push_back(name);
         if (asked.last()) asked.fields.push_back(*asked.last());
@@ -137,14 +203,22 @@ std::optional<ordered_list> ordered_list::of(query_scope const& in, std::deque<s
 
 ordered_list::ordered_list(query_scope const& in, struct_ops const& type, wish const& asked, target& t,
                            std::shared_ptr<permit> only)
-    : type_(&type), in_(in), what_(in, type, asked.plan(type)), field_(asked.fields.back()), only_(std::move(only)) {
-    gives_ = asked.count_by ? result::counts : t.take_switch("count") ? result::count : result::rows;
+    : type_(&type), in_(in), built_(asked.build(in, type, bool(only))), what_(built_.body()),
+      field_(asked.examines() ? asked.order.value_or("") : asked.fields.back()), only_(std::move(only)) {
+    gives_ = asked.aggregate          ? result::sums
+             : asked.count_by         ? result::counts
+             : t.take_switch("count") ? result::count
+                                      : result::rows;
     auto& range = what_.range();
     auto const add_to_link = [&](std::string const& parameter) {
         link_ += (link_.empty() ? "/v1/" + percent_encoded(t[1]) + "/" + percent_encoded(t[2]) + "?" : "&") + parameter;
     };
     if (asked.order) add_to_link("order=" + percent_encoded(field_));
-    if (gives_ == result::rows && (range.descending = t.take_switch("descending"))) add_to_link("descending");
+    if (gives_ == result::rows && t.take_switch("descending")) {
+        range.descending = !range.descending;
+        add_to_link("descending");
+    }
+    if (asked.filter) add_to_link("filter=" + percent_encoded(*asked.filter));
     if (gives_ == result::rows && (with_objects_ = t.take_switch("objects"))) add_to_link("objects");
     if (gives_ == result::rows && t.has("total") && !(range.wants_total = t.take_switch("total")))
         add_to_link("total=false");
@@ -153,16 +227,21 @@ ordered_list::ordered_list(query_scope const& in, struct_ops const& type, wish c
         add_to_link(percent_encoded(parameter) + "=" + percent_encoded(text));
     bool const has_one_value = range.from.has_value();
     for (std::string const bound : {"from", "to"})
-        if (auto const text = has_one_value ? std::nullopt : t.take(bound)) {
+        if (auto const text = has_one_value || examines() ? std::nullopt : t.take(bound)) {
             auto value = service::read_sortable(type, field_, *text);
             bound == "to" ? what_.plan().set_greatest(std::move(value)) : void(range.from = std::move(value));
             add_to_link(bound + "=" + percent_encoded(*text));
         }
-    if (gives_ != result::count) range.limit = t.take_number("limit", 1, rows_max).value_or(rows_usual);
+    if (gives_ != result::count && gives_ != result::sums)
+        range.limit = t.take_number("limit", 1, rows_max).value_or(rows_usual);
     if (gives_ == result::rows) take_page(t);
+    if (gives_ == result::rows && t.take_switch("explain")) gives_ = result::explanation;
+    if (gives_ == result::explanation && only_)
+        t.refuse("`explain` would tell of hidden objects. Use `dunlin query --explain`.");
     t.finish(
         "order, where.FIELD, any.FIELD, null.FIELD, from.FIELD, above.FIELD, to.FIELD, below.FIELD, descending, from, "
-        "to, objects, total, count, count_by, scan, limit, after, cursor, watch, reach, deadline");
+        "to, objects, total, count, count_by, filter, aggregate, by, explain, scan, limit, after, cursor, watch, "
+        "reach, deadline");
 }
 
 void ordered_list::take_page(target& t) {
@@ -222,7 +301,10 @@ awaitable<std::string> ordered_list::json_of(index_page page) const {
     return json_of({{std::move(page.rows), {}, has_more, page.exact}, 0, {}}, page.total);
 }
 
-row_source ordered_list::source() const { return std::bind_front(read_by_value, what_); }
+row_source ordered_list::source() const {
+    if (examines()) return std::bind_front(read_readable, what_, only_);
+    return std::bind_front(read_by_value, what_);
+}
 
 /// A scan and counts by value read many objects for a small answer. So they need a permission of their own.
 awaitable<void> ordered_list::read(response& a) const {
@@ -230,7 +312,15 @@ awaitable<void> ordered_list::read(response& a) const {
     if (only_ && (gives_ == result::counts || what_.plan().origin == row_origin::scan))
         is_allowed = co_await only_->allows(access::inspect);
     if (!is_allowed) throw permit::refusal();
-    auto reading = gives_ == result::rows ? read_rows(a) : read_count(a);
+    if (gives_ == result::explanation) {
+        auto query = built_;
+        query.limit(what_.range().limit);
+        query.wish.page.wants_total = what_.range().wants_total;
+        auto const found = co_await explain_query(query);
+        a.body = service::explanation_json(found) + '\n';
+        co_return;
+    }
+    auto reading = gives_ == result::rows ? read_rows(a) : gives_ == result::count ? read_count(a) : read_groups(a);
     co_await std::move(reading);
 }
 
@@ -261,14 +351,45 @@ awaitable<void> ordered_list::count_allowed(response& a) const {
     a.body = R"({"counts":)" + service::counts_json(what_.plan(), best.finish()) + "}\n";
 }
 
+/// Finds the objects that the client may read, and then asks for the groups of just these.
+awaitable<index_page> ordered_list::groups_of_allowed() const {
+    constexpr std::size_t keys_at_once = 1000;
+    auto by_keys = built_;
+    by_keys.wish.orders.clear();
+    by_keys.wish.page = {};
+    by_keys.where({});
+    auto const rows = by_keys.body();
+    query_answer all({}, what_.range());
+    for (std::optional<index_row> after; !all.is_too_large();) {
+        auto const batch = co_await read_readable(rows, only_, after, 20 * keys_at_once);
+        if (!batch.is_exact) throw boost::system::system_error(node_errc::object_unknown);
+        for (auto row = batch.rows.begin(); row != batch.rows.end();) {
+            std::vector<std::string> keys;
+            while (keys.size() < keys_at_once && row != batch.rows.end()) keys.push_back((row++)->key);
+            auto some = built_;
+            some.wish.origin = row_origin::existing_index;
+            some.wish.page.limit = SIZE_MAX;
+            some.wish.where.push_back(query_expression::among(key_for_query(), std::move(keys)));
+            auto const page = co_await rules::read_exactly(some.body());
+            all.add(page);
+        }
+        if (!batch.has_more) break;
+        after = batch.rows.back();
+    }
+    co_return all.finish();
+}
+
+awaitable<void> ordered_list::read_groups(response& a) const {
+    if (only_ && !examines()) co_return co_await count_allowed(a);
+    auto reading = only_ ? groups_of_allowed() : rules::read_exactly(what_);
+    auto const page = co_await std::move(reading);
+    a.body = gives_ == result::sums ? R"({"groups":)" + service::sums_json(built_, page)
+                                    : R"({"counts":)" + service::counts_json(what_.plan(), page);
+    a.body += "}\n";
+}
+
 awaitable<void> ordered_list::read_count(response& a) const {
     using boost::system::error_code;
-    if (gives_ == result::counts && only_) co_return co_await count_allowed(a);
-    if (gives_ == result::counts) {
-        auto const page = co_await wait_for<void(error_code, index_page)>(asio::use_awaitable, what_.reading_exactly());
-        a.body = R"({"counts":)" + service::counts_json(what_.plan(), page) + "}\n";
-        co_return;
-    }
     std::size_t count = 0;
     if (only_) {
         wanted_rows none;

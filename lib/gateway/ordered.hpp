@@ -3,9 +3,12 @@
 //   ?where.city=Oslo&order=score     a page of rows; lib/service/query_words.hpp has all conditions
 //   ?where.city=Oslo&count           how many there are
 //   ?count_by=tags                   the most frequent values
+//   ?filter=JSON&order=city,-score   any expression and order
+//   ?aggregate=score&by=city         sums
 //
 // Each combination of fields needs an index, which stays. So clients can name only those that the program allows,
-// unless they ask for a scan.
+// unless they ask for a scan. The last two forms examine objects, which the index of one allowed field gives. They can
+// test any field, so a client gets only what it may also read, and no limit depends on hidden objects.
 #pragma once
 #include "../query.hpp"
 #include "allowed_rows.hpp"
@@ -27,11 +30,12 @@ bool asks_for_index(target const& t);
 
 /// What a client asks for in its URL query.
 class ordered_list {
-    enum class result : std::uint8_t { rows, count, counts };
+    enum class result : std::uint8_t { rows, count, counts, sums, explanation };
     struct wish;
 
     struct_ops const* type_;
     query_scope in_;
+    query_builder built_;
     query_body what_;
     result gives_ = result::rows;
     std::string field_; // that gives the order
@@ -45,6 +49,9 @@ class ordered_list {
     void take_page(target& t);
     std::string link_behind(allowed_page const& page, std::size_t rows) const;
     awaitable<void> count_allowed(response& a) const;
+    bool examines() const { return bool(what_.plan().shape.examined); }
+    awaitable<index_page> groups_of_allowed() const;
+    awaitable<void> read_groups(response& a) const;
     awaitable<void> read_count(response& a) const;
     awaitable<void> read_rows(response& a) const;
     awaitable<std::string> json_of(allowed_page page, std::size_t total) const;
@@ -61,6 +68,7 @@ public:
                                           std::shared_ptr<permit> only);
 
     awaitable<void> read(response& a) const;
+    bool can_be_watched() const { return !examines() && gives_ == result::rows; }
     std::unique_ptr<feed> watch() const;
 };
 

@@ -25,7 +25,7 @@ unsigned status_of(boost::system::error_code const& ec) {
     if (ec == node_errc::bad_token || ec == node_errc::bad_call) return 400;
     if (ec == node_errc::read_only || ec == node_errc::forbidden) return 403;
     if (ec == node_errc::unknown_type || ec == node_errc::not_found) return 404;
-    if (ec == node_errc::taken || ec == node_errc::conflict) return 409;
+    if (ec == node_errc::taken || ec == node_errc::conflict || ec == node_errc::is_protected) return 409;
     if (ec == crdt_errc::too_few_rights || ec == node_errc::rights_elsewhere) return 409;
     if (ec == node_errc::turn_too_large) return 413;
     if (ec == crdt_errc::out_of_bound || ec == crdt_errc::invalid_value) return 422;

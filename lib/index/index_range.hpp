@@ -29,9 +29,11 @@ struct value_test {
 
 enum class index_result : std::uint8_t {
     rows,
-    rank,         // no rows; `first` is the place of the key in `after`, and `total` is 0 if it has none
-    counts,       // a row for each value, in their order. Its key is the count, see count_in()
-    most_frequent // the same, by falling count
+    rank,          // no rows; `first` is the place of the key in `after`, and `total` is 0 if it has none
+    counts,        // a row for each value, in their order. Its key is the count, see count_in()
+    most_frequent, // the same, by falling count
+    sums,          // like counts, but the key is value_sums::bytes(). These two need an examination
+    estimate       // no rows; `total` is roughly how many objects the query would examine
 };
 
 /// Selects rows of an index, and their order.
@@ -61,6 +63,10 @@ struct index_page {
     std::uint64_t version = 0;
     std::vector<std::string> objects{}; // as JSON, one for each row, if the query has asked for them
 
+    std::size_t examined = 0;           // objects
+    std::vector<std::string> indexes{}; // that have given these
+
+    void note_index(std::string const& title);
     bool has_more() const { return first + rows.size() < total; }
 };
 

@@ -9,13 +9,6 @@ namespace {
 using term_view = std::pair<bytes_view, bytes_view>;
 term_view term_at(index_row const& row) { return {row.value, row.key}; }
 
-/// The least bytes that come after all that begin with `prefix`. Empty if there are none.
-std::string behind_all_with(std::string prefix) {
-    while (prefix.ends_with('\xFF')) prefix.pop_back();
-    if (!prefix.empty()) prefix.back() = char(std::uint8_t(prefix.back()) + 1);
-    return prefix;
-}
-
 term_span span_from(term_span span, index_row least) {
     if (term_at(span.least) < term_at(least)) span.least = std::move(least);
     return span;
@@ -269,6 +262,26 @@ bool may_change_page(index_range const& range, index_page const& page, bytes_vie
     auto const row = selected_row(range, key, terms);
     return row && (page.rows.size() < range.limit ||
                    (!page.rows.empty() && index_order{range.descending}(*row, page.rows.back())));
+}
+
+std::string behind_all_with(std::string prefix) {
+    while (prefix.ends_with('\xFF')) prefix.pop_back();
+    if (!prefix.empty()) prefix.back() = char(std::uint8_t(prefix.back()) + 1);
+    return prefix;
+}
+
+void keep_selected(index_range const& range, bytes_view key, object_terms& terms) {
+    std::vector<std::string> kept;
+    if (passes_filters(range, terms))
+        for (auto const& value : terms.values)
+            if (auto const* const group = selecting_group(range, value, key);
+                group && (kept.empty() || !range.groups_overlap))
+                kept.push_back(value.substr(group->size()));
+    terms.values = std::move(kept);
+}
+
+void index_page::note_index(std::string const& title) {
+    if (!std::ranges::count(indexes, title)) indexes.push_back(title);
 }
 
 } // namespace dunlin

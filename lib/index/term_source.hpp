@@ -19,6 +19,8 @@ struct term_span {
     bool contains(bytes_view value, bytes_view key) const;
 };
 
+/// The least bytes that come after all that begin with `prefix`. Empty if there are none.
+std::string behind_all_with(std::string prefix);
 /// The terms of one group that a range selects, whatever its page is.
 term_span span_of(index_range const& range, std::string const& group);
 
@@ -60,6 +62,8 @@ private:
 
 /// The row with which an object is among the rows of the range.
 std::optional<index_row> selected_row(index_range const& range, bytes_view key, object_terms const& terms);
+/// Replaces the values by those of all rows that the object has in the range.
+void keep_selected(index_range const& range, bytes_view key, object_terms& terms);
 /// False if `page` is still the answer to `range`, apart from its total, after the object has got these terms.
 bool may_change_page(index_range const& range, index_page const& page, bytes_view key, object_terms const& terms);
 

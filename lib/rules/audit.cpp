@@ -46,6 +46,9 @@ awaitable<types_of_scope> types_in(query_scope in) {
 
 // ---- duplicates and orphans
 
+/// Computed names have an index of their own, which comes second. Its cursors begin with this.
+constexpr char const* names_mark = "!";
+
 std::optional<index_row> row_in_cursor(std::string const& cursor) {
     if (cursor.empty()) return std::nullopt;
     auto [key, value] = sharding::decoded<std::string, std::string>(from_base64(cursor).value_or(""));
@@ -53,7 +56,7 @@ std::optional<index_row> row_in_cursor(std::string const& cursor) {
 }
 
 awaitable<index_page> rows_by_value(scoped_field where, std::optional<index_row> after) {
-    auto plan = conditions().plan_order(indexed_field_named(*where.type, where.member->name), false);
+    auto plan = conditions().plan_order(where.indexed(), false);
     plan.range.after = std::move(after);
     plan.range.limit = 1000;
     plan.range.wants_total = false;
@@ -74,11 +77,12 @@ awaitable<field_findings> look_at_field(space in, scoped_field where, std::optio
     field_findings found;
     std::map<std::string, bool> exists; // by the key of a target
     for (auto const& row : page.rows) {
-        auto const value = plain_value(m.type->kind()[1], row.value);
-        if (m.rules->is_unique && last && last->value == row.value && !hash_of_name(m, value).empty())
+        auto const value = plain_value(where.kind(), row.value);
+        if (m.rules->is_unique && where.is_name == m.rules->has_computed_name() && last && last->value == row.value &&
+            !hash_of_name(m, value).empty())
             found.duplicates.emplace_back(names_json(row.key, last->key));
         last = row;
-        auto const key = m.rules->cascade_from.empty() ? std::string() : target_key(m, value);
+        auto const key = where.is_name || m.rules->cascade_from.empty() ? std::string() : target_key(m, value);
         if (key.empty()) continue;
         if (!exists.contains(key)) {
             auto const target = co_await find_parent(in, m.rules->cascade_from, key, true);
@@ -86,7 +90,9 @@ awaitable<field_findings> look_at_field(space in, scoped_field where, std::optio
         }
         if (!exists[key]) found.orphans.emplace_back(names_json(row.key, key));
     }
-    if (page.has_more() && last) found.next = to_base64(sharding::encoded(last->key, last->value));
+    if (m.rules->has_computed_name() && !where.is_name) found.next = names_mark;
+    if (page.has_more() && last)
+        found.next = (where.is_name ? names_mark : "") + to_base64(sharding::encoded(last->key, last->value));
     co_return found;
 }
 
@@ -206,8 +212,10 @@ awaitable<std::string> guarded_fields(space main, std::vector<query_scope> scope
 }
 
 awaitable<std::string> audit_field(space main, scoped_field where, std::string cursor) {
-    return run_at(main, where.in.executor(),
-                  look_twice(where.in.shards() ? main : where.in.in(), where, row_in_cursor(cursor)));
+    where.is_name = cursor.starts_with(names_mark);
+    return run_at(
+        main, where.in.executor(),
+        look_twice(where.in.shards() ? main : where.in.in(), where, row_in_cursor(cursor.substr(where.is_name))));
 }
 
 awaitable<std::string> audit_values(space decisions, std::vector<query_scope> scopes, bool frees, std::string cursor) {

@@ -198,7 +198,7 @@ awaitable<bool> finish_old(space in) {
 // ---- duplicates from before a rule
 
 awaitable<index_page> most_frequent(scoped_field where) {
-    auto plan = conditions().plan_counts(indexed_field_named(*where.type, where.member->name));
+    auto plan = conditions().plan_counts(where.indexed());
     plan.range.limit = 11;
     query_body const asked(where.in, *where.type, std::move(plan));
     auto reading = wait_for<void(boost::system::error_code, index_page)>(boost::asio::use_awaitable, asked.reading());
@@ -209,19 +209,20 @@ awaitable<void> report_duplicates(space in, struct_ops const& type, struct_ops::
     auto const& context = in.body()->context();
     auto const scope = co_await scope_of(in);
     if (scope.shards()) { // each shard would ask all others
-        auto const once = deciding::claim_request(deciding::operation::claim, "dunlin.unique",
-                                                  sharding::encoded(name_of(scope), type.name(), m.name), in.name());
+        auto const once = deciding::claim_request(
+            deciding::operation::claim, "dunlin.unique",
+            sharding::encoded(name_of(scope), type.name(), m.name + m.rules->name_words()), in.name());
         auto const answer = co_await decide(in, once, context.now() + 1min);
         if (!answer.is_yes()) co_return;
     }
-    scoped_field const where{scope, &type, &m};
+    scoped_field const where{scope, &type, &m, true};
     auto const page = co_await run_at(in, scope.executor(), most_frequent(where));
     std::string list;
     for (auto const& row : page.rows)
-        if (auto const value = plain_value(m.type->kind()[1], row.value);
+        if (auto const value = plain_value(where.kind(), row.value);
             count_in(row) > 1 && !hash_of_name(m, value).empty())
-            list +=
-                (list.empty() ? "" : ", ") + value_text(m, value) + " (" + std::to_string(count_in(row)) + " objects)";
+            list += (list.empty() ? "" : ", ") + name_text(type, m, value) + " (" + std::to_string(count_in(row)) +
+                    " objects)";
     if (list.empty()) co_return;
     context.setup.alarm({alarm_kind::setting, printable(type.name() + "." + m.name) +
                                                   " is unique now, but has duplicates: " + list +

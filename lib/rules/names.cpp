@@ -38,7 +38,8 @@ void const* fields_of(object const& o, std::uint64_t life) {
 }
 
 /// A newer program may have written the field as an optional, and only that.
-bool has_name(void const* fields, struct_ops::member const& m, std::string const& hash) {
+bool has_name(object const& o, void const* fields, struct_ops::member const& m, std::string const& hash) {
+    if (m.rules->has_computed_name() && hash == hash_of_name(m, unique_name_in(*o.made_by, fields, m))) return true;
     if (m.type->live(field_in(fields, m))) return is_hash_of(hash, m.type->kind()[1], value_in(fields, m));
     auto const* const optional = struct_ops::find_own_field(fields, m.name, "Ra");
     return optional && is_hash_of(hash, 'a', raw_register('a').shown(optional));
@@ -52,7 +53,7 @@ standing standing_in(space_body& body, object const& o, holding_question const& 
     if (auto const* const fields = fields_of(o, q.of.life)) {
         if (q.field.empty()) return standing::held;
         auto const& m = member_of(o, q.field);
-        if (has_name(fields, m, q.hash)) return standing::held;
+        if (has_name(o, fields, m, q.hash)) return standing::held;
         is_over = register_ops::stamp(field_in(fields, m)) > q.of.version || (has_token && is_confirmed);
     } else {
         auto const* const life = o.made_by->life_in(o.value());
@@ -90,7 +91,7 @@ awaitable<standing> find_standing(space here, holding_question q, bool ends_expi
         is_token_lost = co_await await_entry(here, q.of.token);
     auto const has_expired = [&] {
         return ends_expired && o->is_over() && fields_of(*o, q.of.life) == o->value() &&
-               has_name(o->value(), member_of(*o, q.field), q.hash);
+               has_name(*o, o->value(), member_of(*o, q.field), q.hash);
     };
     body.turns().try_seal();
     if (has_expired()) {
@@ -112,26 +113,41 @@ awaitable<std::string> tell_standing(space here, std::string arguments) {
 /// Writes the present name again, with a greater version than the rename has. That needs a holding like any write.
 awaitable<void> outrank_rename(space here, held_object o, holding_question q) {
     auto& body = *here.body();
-    auto const& m = member_of(*o, q.field);
-    auto const value = value_in(o->value(), m), hash = hash_of_name(m, value);
     auto const scope = co_await scope_of(here);
-    name_claim again(here, scope, q.type, q.field, hash, body.context().now() + usual_decision_deadline);
-    holding const mine{.key = q.of.key, .life = q.of.life, .version = q.of.version + 1, .token = q.of.token};
-    if (!hash.empty()) {
-        again.want(mine);
+    auto const& named = member_of(*o, q.field);
+    bool const is_paired = named.rules->is_paired;
+    auto version = is_paired ? next_paired_version(body.context(), q.of.version) : q.of.version + 1;
+    std::vector<std::pair<struct_ops::member const*, std::string>> values;
+    std::vector<name_claim> claims;
+    for (auto const& m : o->made_by->members()) {
+        if (&m != &named && !(is_paired && m.rules && m.rules->is_paired)) continue;
+        values.emplace_back(&m, value_in(o->value(), m));
+        if (auto const hash = hash_of_name(m, unique_name_in(*o->made_by, o->value(), m));
+            m.rules->is_unique && !hash.empty())
+            claims.emplace_back(here, scope, q.type, m.name, hash, body.context().now() + usual_decision_deadline);
+    }
+    for (auto& again : claims) {
+        again.want({.key = q.of.key, .life = q.of.life, .version = version, .token = q.of.token});
         bool const is_ours = co_await again.take(0, true);
         if (!is_ours) co_return;
+        version = again.version();
     }
-    auto const version = hash.empty() ? mine.version : again.version();
     body.turns().try_seal();
-    auto* const field = field_in(o->value(), m);
-    if (fields_of(*o, q.of.life) != o->value() || register_ops::stamp(field) >= version) co_return;
+    auto const is_unchanged = [&](auto const& one) {
+        return register_ops::stamp(field_in(o->value(), *one.first)) < version &&
+               value_in(o->value(), *one.first) == one.second;
+    };
+    if (fields_of(*o, q.of.life) != o->value() || !std::ranges::all_of(values, is_unchanged) ||
+        (!claims.empty() && claims.front().version() != version))
+        co_return;
     auto const made = here.atomic([&] {
-        static_cast<register_ops const*>(m.type)->offer(field, value);
-        register_ops::raise_stamp(field, version);
+        for (auto const& [m, value] : values) {
+            static_cast<register_ops const*>(m->type)->offer(field_in(o->value(), *m), value);
+            register_ops::raise_stamp(field_in(o->value(), *m), version);
+        }
     });
     co_await save_all(here);
-    if (!hash.empty()) co_await again.confirm(made.token());
+    for (auto& again : claims) co_await again.confirm(made.token());
 }
 
 awaitable<std::string> make_void(space here, std::string arguments) {
@@ -191,6 +207,10 @@ awaitable<standing> standing_of(space in, query_scope there, std::string type, h
 std::uint64_t next_version(space_context const& in, std::uint64_t seen) {
     auto const by_clock = std::uint64_t(1) << 63 | hybrid_clock::of(std::chrono::milliseconds(in.now_ms()));
     return std::max(by_clock, seen + 2) + in.setup.chance->next() % 0x10000;
+}
+
+std::uint64_t next_paired_version(space_context const& in, std::uint64_t seen) {
+    return next_version(in, seen) + in.setup.chance->next() % 0x1000000;
 }
 
 // ---- claims

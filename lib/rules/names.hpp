@@ -11,6 +11,9 @@
 // A holding is also over if its write is lost for good. If its object has expired, the caller erases that first. The
 // erase wins, so a deadline that another node has extended cannot bring the object back.
 //
+// All paired fields of an object are written together, with one version and a holding for each of their names. So
+// merging never makes a pair that nobody has taken.
+//
 // A node without peers saves a creation in the same commit as its holdings. Nobody can revoke these without seeing the
 // object, so it does not wait for the confirmation. A creation then takes one sync.
 //
@@ -45,6 +48,9 @@ awaitable<standing> standing_of(space in, query_scope there, std::string type, h
 
 /// A version above all stamps of ordinary writes, and above `seen`.
 std::uint64_t next_version(space_context const& in, std::uint64_t seen);
+
+/// The same for paired fields. Two writes with equal versions could each win in some fields, so it is more random.
+std::uint64_t next_paired_version(space_context const& in, std::uint64_t seen);
 
 /// One value of a unique field, and the holding of one call.
 class name_claim {

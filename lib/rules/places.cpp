@@ -52,6 +52,7 @@ awaitable<followers> add_fields_in(space in, std::string target, followers found
     registry.kinds().each([&](std::string const& type, std::string const& field, auto&) {
         auto const* const known = registry.find(type);
         if (field.starts_with(cascade_lines(target)) && !(known && known->known)) found.undeclared.push_back(type);
+        if (field == protect_line(target) && !(known && known->known)) found.undeclared_protector = type;
     });
     co_return found;
 }
@@ -209,9 +210,9 @@ awaitable<index_page> read_exactly(query_body of) {
 
 awaitable<std::vector<std::string>> keys_with(scoped_field where, std::string value, std::size_t limit,
                                               std::string after) {
-    auto const sortable = sortable_value(where.member->type->kind()[1], std::move(value));
+    auto const sortable = sortable_value(where.kind(), std::move(value));
     conditions equal;
-    equal.add_equal(indexed_field_named(*where.type, where.member->name), sortable);
+    equal.add_equal(where.indexed(), sortable);
     auto plan = equal.plan();
     plan.range.limit = limit;
     plan.range.wants_total = false;

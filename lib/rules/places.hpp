@@ -46,7 +46,6 @@ private:
 
 /// Throws `stopped` if it has ended.
 std::shared_ptr<node_body> living_node(space const& in);
-inline bool can_be_key(std::string const& key) { return !key.empty() && key.size() <= 512 && is_utf8(key); }
 
 /// Like write(), but it also returns the life that it has written.
 awaitable<std::pair<receipt, std::uint64_t>> write_life(space in, change what);
@@ -68,15 +67,11 @@ std::string name_of(query_scope const& in);
 std::vector<query_scope> all_scopes(node_body& node);
 std::vector<struct_ops const*> sharded_types(sharding::address const& in);
 
-struct scoped_field {
-    query_scope in;
-    struct_ops const* type;
-    struct_ops::member const* member;
-};
 /// The references whose objects are erased with a target.
 struct followers {
     std::vector<scoped_field> known;
     std::vector<std::string> undeclared; // the types that only other programs declare
+    std::string undeclared_protector;    // one of these that protects the target
 };
 awaitable<followers> followers_of(space in, std::string target);
 

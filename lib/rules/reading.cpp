@@ -107,15 +107,17 @@ awaitable<std::vector<pinned>> load_each(query_scope in, struct_ops const& type,
     co_return std::move(all->found);
 }
 
-bool has_value(pinned const& object, struct_ops::member const& m, bytes_view value) {
-    auto const* const fields = object_in(object).value();
-    auto const kind = m.type->kind()[1];
-    return m.type->live(field_in(fields, m)) &&
-           sortable_value(kind, value_in(fields, m)) == sortable_value(kind, std::string(value));
-}
 } // namespace
 
+bool scoped_field::has_value(object const& o, bytes_view value) const {
+    return member->type->live(field_in(o.value(), *member)) &&
+           sortable_value(kind(), is_name ? unique_name_in(*o.made_by, o.value(), *member)
+                                          : value_in(o.value(), *member)) == sortable_value(kind(), std::string(value));
+}
+
 step const snapshot_step{"dunlin.snapshot", send_snapshot};
+
+bool can_be_key(std::string const& key) { return !key.empty() && key.size() <= 512 && is_utf8(key); }
 
 bool serves_at_once(space const& in) {
     auto const& context = in.body()->context();
@@ -129,7 +131,10 @@ pinned get_at_once(space const& in, struct_ops const& type, std::string_view key
 
 pinned get_at_once(space const& in, struct_ops const& type, std::size_t offset, bytes_view value) {
     auto object = get_at_once(in, type, indexes::last_holder(in.body()->type_of(type), offset, value));
-    return !object.is_empty() && has_value(object, type.at_offset(offset), value) ? std::move(object) : pinned();
+    scoped_field const where{in, &type, &type.at_offset(offset), true};
+    return !object.is_empty() && where.has_value(object_in(object), unique_name_for(*where.member, std::string(value)))
+               ? std::move(object)
+               : pinned();
 }
 
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key) {
@@ -141,7 +146,7 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key) {
 
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value) {
     auto const m = std::ranges::find(type.members(), field, &struct_ops::member::name);
-    if (m == type.members().end() || !m->rules || !m->rules->is_unique)
+    if (m == type.members().end() || !m->rules || !m->rules->is_unique || !m->rules->partners.empty())
         throw_bad_call("the field " + printable(field) + " of " + printable(type.name()) +
                        " is not unique, so several objects may have a value; use a query");
     bool const is_direct = !in.shards() && !in.transaction();
@@ -149,14 +154,14 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
         if (auto object = get_at_once(in.in(), type, m->offset, value);
             !object.is_empty() && in.in().body()->objects().may_go_on())
             co_return object;
-    scoped_field const where{in, &type, &*m};
-    if (!hash_of_name(*m, value).empty()) {
-        auto finding = in.transaction() && type.is_transactional() ? in.transaction()->keys_with(in, type, *m, value, 2)
-                                                                   : keys_with(where, value, 2);
+    scoped_field const where{in, &type, &*m, true};
+    if (auto const name = unique_name_for(*m, value); !hash_of_name(*m, name).empty()) {
+        auto finding = in.transaction() && type.is_transactional() ? in.transaction()->keys_with(where, name, 2)
+                                                                   : keys_with(where, name, 2);
         auto const keys = co_await std::move(finding);
         for (auto const& key : keys) { // the object may have changed since its row was read
             auto object = co_await find(in, type, key);
-            if (!object || !has_value(*object, *m, value)) continue;
+            if (!object || !where.has_value(object_in(*object), name)) continue;
             if (is_direct && keys.size() == 1)
                 in.in().body()->features().indexes.note_holder(object_in(*object), m->offset, value);
             co_return std::move(*object);

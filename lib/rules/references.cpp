@@ -56,7 +56,8 @@ awaitable<remaining_children> erase_by_transaction(space here, child_name child,
                                                    ended_target of) {
     remaining_children left;
     auto const erase = [&](transacted::target const& one) {
-        if (is_orphan_of(of, object_in(one.object), child.field, left)) one.object.erase();
+        auto const& o = object_in(one.object);
+        if (is_orphan_of(of, o, child.field, left) && !outlives_target(o, child.field)) one.object.erase();
     };
     transacted const all{child.type, std::move(keys), erase, true};
     co_await save_all(here); // the erase of the parent must outlast its effects
@@ -79,7 +80,7 @@ awaitable<remaining_children> erase_if_orphan(space here, child_name child, ende
     auto const wait_for_room = [&](auto done) { here.body()->waits().for_room(done); };
     if (here.body()->overloaded()) co_await awaited(wait_for_room);
     if (!is_level || !is_orphan()) co_return left;
-    here.body()->features().cleanups.erase_child(*o, target.away, child.is_leaf);
+    if (!outlives_target(*o, child.field)) here.body()->features().cleanups.erase_child(*o, target.away, child.is_leaf);
     if (here.body()->context().setup.is_shard) co_await save_all(here);
     co_return left;
 }
@@ -219,6 +220,37 @@ void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m,
     bytes.u64(target->life);
     bytes.u64(hash_of_target(space, target->key));
     raw_register('s').offer(field, bytes.view());
+}
+
+bool outlives_target(object const& o, std::string const& field) {
+    auto const& m = member_of(o, field);
+    if (m.rules->with_target == on_erase::set_none) m.type->erase(field_in(o.value(), m));
+    return m.rules->with_target != on_erase::cascade;
+}
+
+void bind_in_space(space const& in, object& o) {
+    auto& body = *in.body();
+    auto& registry = body.types().registry;
+    auto const place = body.context().setup.is_shard ? in.name().substr(0, in.name().rfind('#')) : in.name();
+    for (auto const& m : o.made_by->members()) {
+        if (!m.is_guarded() || m.rules->cascade_from.empty()) continue;
+        auto const& type = m.rules->cascade_from;
+        auto const value = value_in(o.value(), m), key = target_key(m, value);
+        if (auto* const field = field_in(o.value(), m); !m.type->live(field) && m.type->has_default())
+            static_cast<register_ops const*>(m.type)->offer(field, value);
+        else if (!m.type->live(field) && m.type->kind() != "Ra")
+            throw_bad_call(printable(o.type->name + "." + m.name) +
+                           " needs a value; set it, or make the field optional");
+        if (key.empty()) continue;
+        auto const parent =
+            can_be_key(key) ? pinned(in.body(), &body.objects().open_now(registry.named(type), key)) : pinned();
+        if (parent.is_empty() || !parent.exists())
+            throw boost::system::system_error(
+                reworded(node_errc::not_found, "there is no such object in the space or shard of this atomic; if it is "
+                                               "in another one, create its child outside"),
+                printable(type) + " '" + printable(key) + "'");
+        bind_to_life(registry.kinds(), o, m, place, holding{.key = key, .life = object_in(parent).life()});
+    }
 }
 
 awaitable<remaining_children> erase_children(space in, scoped_field children, ended_target target) {

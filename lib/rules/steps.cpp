@@ -40,6 +40,22 @@ std::string value_text(struct_ops::member const& m, bytes_view value) {
     return json.is_string() ? "'" + printable(json.get_string()) + "'" : short_json(json);
 }
 
+std::string name_text(struct_ops const& type, struct_ops::member const& m, bytes_view name) {
+    if (!m.rules->has_computed_name()) return value_text(m, name);
+    std::string text;
+    for (std::size_t k = 0; auto const& part : split_tuple(name)) {
+        auto const& of = k++ ? type.at_offset(indexed_field_named(type, m.rules->partners.at(k - 2)).offset) : m;
+        if (&of != &m) text += " with " + printable(of.name) + " ";
+        char const inner = of.description ? of.description->value.without_optional().kind : optional_kind(*of.type);
+        text += value_text(of, of.type->kind() == "Ra" ? plain_value('a', std::string{'\1', inner} + part) : part);
+    }
+    return text;
+}
+
+std::string guarded_state(object const& o, struct_ops::member const& m) {
+    return value_in(o.value(), m) + (m.rules->has_computed_name() ? unique_name_in(*o.made_by, o.value(), m) : "");
+}
+
 std::string token_of(space_body& in, dot entry) {
     return entry ? change_token{in.table().id(entry.slot()), entry.number()}.text(in.name()) : std::string();
 }

@@ -30,6 +30,10 @@ inline void* field_in(void const* fields, struct_ops::member const& m) {
 std::string value_in(void const* fields, struct_ops::member const& m);
 /// The value as people know it, for messages.
 std::string value_text(struct_ops::member const& m, bytes_view value);
+/// The same for a unique_name_in().
+std::string name_text(struct_ops const& type, struct_ops::member const& m, bytes_view name);
+/// It changes whenever the rules of the field must be checked again.
+std::string guarded_state(object const& o, struct_ops::member const& m);
 /// Names an entry of the space for other nodes. Empty for a null dot.
 std::string token_of(space_body& in, dot entry);
 /// False for an empty token.

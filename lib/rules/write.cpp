@@ -56,7 +56,7 @@ void begin(space_body& in, object& o, std::uint64_t life) {
 
 awaitable<bool> has_any(scoped_field where, std::vector<std::string> sortable) {
     conditions among;
-    among.add_one_of(indexed_field_named(*where.type, where.member->name), std::move(sortable));
+    among.add_one_of(where.indexed(), std::move(sortable));
     query_body asked(where.in, *where.type, among.plan());
     asked.range().limit = 1;
     asked.range().wants_total = false;
@@ -66,7 +66,7 @@ awaitable<bool> has_any(scoped_field where, std::vector<std::string> sortable) {
 
 struct guarded_value {
     struct_ops::member const* member;
-    std::string value;
+    std::string value, name{}; // see unique_name_in()
     bool operator==(guarded_value const&) const = default;
 };
 using guarded_values = std::vector<guarded_value>;
@@ -97,7 +97,7 @@ private:
     held_object const o_;
     change const what_;
     instant const deadline_;
-    std::uint64_t life_ = 0;
+    std::uint64_t life_ = 0, paired_version_ = 0;
     std::vector<target> targets_;
     std::vector<name> names_;
     std::optional<first_run> first_;
@@ -108,6 +108,7 @@ private:
     awaitable<void> prepare_name(guarded_value wanted);
     awaitable<void> take_names();
     name_claim::group claims();
+    void choose_paired_version();
     bool is_as_before() const;
     receipt commit(guarded_values const& wanted);
     awaitable<void> withdraw_names();
@@ -121,7 +122,7 @@ private:
 
 void writing::throw_taken(guarded_value const& wanted) const {
     throw boost::system::system_error(node_errc::taken, printable(what_.type + "." + wanted.member->name) + " " +
-                                                            value_text(*wanted.member, wanted.value));
+                                                            name_text(*o_->made_by, *wanted.member, wanted.name));
 }
 
 /// Returns the guarded fields that get another value. The others are not written, because that could outrank a rename.
@@ -139,6 +140,12 @@ guarded_values writing::make_change() {
     if (first_ && !repeats) first_->require_kept_values();
     if (what_.creates) mark_as_created(body_, o);
     if (!o.live()) return {};
+    bool const writes_pairs = std::ranges::any_of(all, [&](guarded_value const& one) {
+        auto const* const field = field_in(o.value(), *one.member);
+        bool const is_first = register_ops::is_written(field) && !register_ops::has_write(field);
+        return one.member->rules->is_paired && (is_first || (one.value != value_in(o.value(), *one.member) &&
+                                                             (register_ops::is_written(field) || !what_.is_import)));
+    });
     std::erase_if(all, [&](guarded_value& one) {
         auto* const field = field_in(o.value(), *one.member);
         auto const& ops = *static_cast<register_ops const*>(one.member->type);
@@ -149,11 +156,14 @@ guarded_values writing::make_change() {
             throw_bad_call(printable(what_.type + "." + one.member->name) +
                            " needs a value; set it, or make the field optional");
         if ((is_reset && !what_.is_import) || (is_missing && ops.default_value())) ops.offer(field, one.value);
+        if (writes_pairs && one.member->rules->is_paired) return !ops.offer(field, one.value);
         if (!register_ops::is_written(field)) return true;
         if (before != one.value || !register_ops::has_write(field)) return false;
         ops.rollback(field);
         return true;
     });
+    for (auto& one : all)
+        if (one.member->rules->is_unique) one.name = unique_name_in(*o.made_by, o.value(), *one.member);
     return all;
 }
 
@@ -178,10 +188,13 @@ awaitable<void> writing::catch_up_on(query_scope scope, std::string key) {
 /// The index knows the objects from before the rule, which have no holdings.
 awaitable<void> writing::prepare_name(guarded_value wanted) {
     auto const& m = *wanted.member;
-    auto const version =
-        what_.creates ? 0 : next_version(body_.context(), register_ops::stamp(field_in(o_->value(), m)));
+    auto const version = what_.creates ? 0
+                         : m.rules->is_paired
+                             ? paired_version_
+                             : next_version(body_.context(), register_ops::stamp(field_in(o_->value(), m)));
     auto& own = names_.emplace_back(name{wanted, version});
-    auto const hashes = hashes_of_name(m, wanted.value);
+    if (!m.rules->is_unique) co_return;
+    auto const hashes = hashes_of_name(m, wanted.name);
     if (hashes.empty()) co_return;
     auto const* const life = o_->made_by->life_in(o_->value());
     holding const mine{.key = what_.key,
@@ -189,9 +202,9 @@ awaitable<void> writing::prepare_name(guarded_value wanted) {
                        .version = version,
                        .token = token_of(body_, what_.creates ? dot() : life->beginning())};
     auto const scope = co_await scope_of(in_);
-    scoped_field const where{scope, o_->made_by, &m};
+    scoped_field const where{scope, o_->made_by, &m, true};
     for (bool is_sure = !scope.shards() || what_.is_import;; is_sure = true) {
-        auto keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.value, 2));
+        auto keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.name, 2));
         std::erase(keys, what_.key);
         if (keys.empty()) break;
         if (is_sure) throw_taken(wanted);
@@ -219,11 +232,23 @@ awaitable<void> writing::take_names() {
         }
 }
 
+/// It is above the stamps of the paired fields, and above the holdings that an earlier attempt has met.
+void writing::choose_paired_version() {
+    std::optional<std::uint64_t> seen;
+    for (auto const& m : o_->made_by->members())
+        if (m.rules && m.rules->is_paired)
+            seen = std::max(seen.value_or(0), register_ops::stamp(field_in(o_->value(), m)));
+    if (!seen) return;
+    for (auto const& one : names_) seen = std::max(*seen, one.version);
+    paired_version_ = next_paired_version(body_.context(), *seen);
+}
+
 bool writing::is_as_before() const {
     auto const& o = *o_;
     if (what_.creates) return o.made_by->is_blank(o.value()) && !o.made_by->life_in(o.value())->is_barred(life_);
     return o.shows() && o.life() == life_ && std::ranges::all_of(names_, [&](name const& one) {
-               return register_ops::stamp(field_in(o.value(), *one.of.member)) < one.version;
+               return register_ops::stamp(field_in(o.value(), *one.of.member)) < one.version &&
+                      (!one.of.member->rules->is_paired || one.version == paired_version_);
            });
 }
 
@@ -237,8 +262,8 @@ receipt writing::commit(guarded_values const& wanted) {
         auto& o = *o_;
         cleanups::names freed;
         for (auto const& one : names_)
-            if (auto const& m = *one.of.member; !what_.creates)
-                freed[m.name] = hashes_of_name(m, value_in(o.value(), m));
+            if (auto const& m = *one.of.member; !what_.creates && m.rules->is_unique)
+                freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by, o.value(), m));
         if (make_change() != wanted) return false;
         for (auto const& one : names_) register_ops::raise_stamp(field_in(o.value(), *one.of.member), one.version);
         for (auto const& one : targets_)
@@ -314,6 +339,7 @@ void writing::finish_without_caller(receipt made) {
 }
 
 awaitable<receipt> writing::attempt() {
+    body_.turns().require_no_atomic();
     body_.turns().try_seal();
     // Otherwise the new object would have the children of the old one for a moment, and keep those without a binding.
     for (auto time = std::chrono::microseconds(200); what_.creates; time *= 2) {
@@ -325,6 +351,7 @@ awaitable<receipt> writing::attempt() {
     bool const is_replaced = what_.how.life && !o_->made_by->find_life(o_->value(), *what_.how.life);
     if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
     life_ = what_.creates ? new_life(body_) : o_->life();
+    choose_paired_version();
     targets_.clear();
     names_.clear();
     guarded_values wanted;
@@ -342,7 +369,7 @@ awaitable<receipt> writing::attempt() {
         for (auto const& one : wanted)
             if (!one.member->rules->cascade_from.empty()) co_await find_target(one);
         for (auto const& one : wanted)
-            if (one.member->rules->is_unique) co_await prepare_name(one);
+            if (one.member->rules->is_unique || one.member->rules->is_paired) co_await prepare_name(one);
         if (!names_.empty()) co_await take_names();
         made = commit(wanted);
     } catch (std::exception const&) { failure = std::current_exception(); }
@@ -403,7 +430,7 @@ bool is_guarded(struct_ops const& type, std::string_view field) {
 void add_names(std::size_t row, struct_ops const& type, void const* fields, std::vector<wanted_name>& to) {
     for (auto const& m : type.members())
         if (m.rules && m.rules->is_unique && (m.type->live(field_in(fields, m)) || m.type->has_default()))
-            if (auto value = value_in(fields, m); !hash_of_name(m, value).empty())
+            if (auto value = unique_name_in(type, fields, m); !hash_of_name(m, value).empty())
                 to.push_back({row, m.name, std::move(value)});
 }
 
@@ -414,15 +441,15 @@ awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& ty
         auto const is_of_field = [&](wanted_name const& one) { return one.field == m.name; };
         std::vector<std::string> values;
         for (auto const& one : all)
-            if (is_of_field(one)) values.push_back(sortable_value(m.type->kind()[1], one.value));
+            if (is_of_field(one)) values.push_back(sortable_value(kind_of_unique_name(m), one.value));
         if (values.empty()) continue;
-        scoped_field const where{scope, &type, &m};
+        scoped_field const where{scope, &type, &m, true};
         bool const is_any_taken = co_await run_at(in, scope.executor(), has_any(where, std::move(values)));
         if (!is_any_taken) std::erase_if(all, is_of_field);
     }
     for (auto const& one : all) {
         scoped_field const where{scope, &type,
-                                 &*std::ranges::find(type.members(), one.field, &struct_ops::member::name)};
+                                 &*std::ranges::find(type.members(), one.field, &struct_ops::member::name), true};
         auto const keys = co_await run_at(in, scope.executor(), keys_with(where, one.value, 1));
         if (!keys.empty()) co_return one;
     }
@@ -441,9 +468,11 @@ void keep_if_empty(space_body& in, object& o) {
 pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill,
                   write_options how) {
     auto& body = *in.body();
-    if (std::ranges::any_of(type.members(), &struct_ops::member::is_guarded))
-        throw_bad_call(printable(type.name()) + " has a unique field or a cascade, so creating it must wait; do that "
-                                                "outside of an atomic");
+    if (std::ranges::any_of(type.members(), [](auto const& m) { return m.rules && m.rules->is_unique; }))
+        throw_bad_call(
+            printable(type.name()) +
+            " has a unique field, so creating it must wait; do that outside of an atomic, or in a transaction");
+    bool const has_targets = std::ranges::any_of(type.members(), &struct_ops::member::is_guarded);
     auto& known = body.type_of(type);
     auto object = key.empty() && makes_uuids(type)
                       ? pinned(in.body(), &body.objects().create(known, new_key(body.context())))
@@ -453,11 +482,16 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
     make_room_for_life(body, o);
     auto const make = [&] {
         begin(body, o, new_life(body));
+        auto const end = [before = std::exchange(body.turns().new_with_targets, &o)](space_turns* turns) {
+            turns->new_with_targets = before;
+        };
+        std::unique_ptr<space_turns, decltype(end)> const permit(&body.turns(), end);
         fill(object);
+        if (has_targets) bind_in_space(in, o);
         check_new_object(type, o.key, o.value(), known.schema);
         mark_as_created(body, o);
     };
-    body.turns().in_atomic() ? make() : void(in.atomic(make));
+    body.turns().in_atomic() && !has_targets ? make() : void(in.atomic(make));
     if (how.is_of_program && !key.empty()) warn_of_first_counts(body, o);
     return std::move(object).tied();
 }

@@ -118,11 +118,10 @@ struct importer {
 
     static void release_names(object& wanted, object& o) {
         for (auto const& m : o.made_by->members()) {
-            auto const in_object = [&](object& of) { return static_cast<char*>(of.value()) + m.offset; };
             // Several empty fields with a default would all have that value.
             if (m.rules && m.rules->is_unique && !m.type->has_default() &&
-                json_text(*m.type, in_object(o)) != json_text(*m.type, in_object(wanted)))
-                m.type->erase(in_object(o));
+                unique_name_in(*o.made_by, o.value(), m) != unique_name_in(*o.made_by, wanted.value(), m))
+                m.type->erase(static_cast<char*>(o.value()) + m.offset);
         }
     }
 

@@ -109,10 +109,7 @@ object_type& declared_here(space const& in, std::string const& name) {
 }
 
 query_plan plan_named(object_type const& type, sharding::index_query r) {
-    query_plan plan{{{}, {}, r.index.is_counted}, std::move(r.range), r.index.origin};
-    for (auto const& name : r.index.fields) plan.shape.fields.push_back(indexed_field_named(*type.ops, name));
-    for (auto const& name : r.index.filters) plan.shape.filters.push_back(indexed_field_named(*type.ops, name));
-    return plan;
+    return {r.index.shape_in(*type.ops), std::move(r.range), r.index.origin};
 }
 } // namespace
 
@@ -220,8 +217,9 @@ awaitable<std::size_t> count(space in, keys_request r) {
 }
 
 awaitable<index_page> query(space in, sharding::index_query r) {
-    if (r.index.origin != row_origin::index) co_await ready(in);
-    if (r.index.origin == row_origin::scan) {
+    bool const examines = r.index.origin == row_origin::scan || r.index.examined || !r.index.examined_bytes.empty();
+    if ((examines || r.index.origin != row_origin::index) && !answers_at_once(in)) co_await ready(in);
+    if (examines) {
         auto& type = declared_here(in, r.index.type);
         auto scanning = scan(in, type, plan_named(type, std::move(r)));
         co_return co_await std::move(scanning);

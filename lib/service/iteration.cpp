@@ -1,54 +1,44 @@
 #include "iteration.hpp"
 #include "../space/space_body.hpp"
 #include "in_space.hpp"
+#include "scan.hpp"
 #include "spawned_call.hpp"
 
 namespace dunlin::service {
 
 namespace {
-using pinned_objects = std::vector<pinned>;
 constexpr std::size_t batch_objects = 256, limited_batch_objects = 1000;
 
-/// Opens all at once, so that the store reads them together.
-awaitable<pinned_objects> open_rows(space const& in, object_type& type, std::vector<index_row> const& rows) {
-    struct progress {
-        pinned_objects objects;
-        std::size_t left;
-        owned_error failure{};
-    };
-    auto const all = std::make_shared<progress>(progress{pinned_objects(rows.size()), rows.size()});
-    auto const open = [&](auto done) {
-        for (std::size_t k = 0; k < rows.size(); ++k)
-            in.body()->open(type, rows[k].key,
-                            [all, k, done, body = in.body()](boost::system::error_code ec, object* o) {
-                                if (o) all->objects[k] = pinned(body, o);
-                                if (ec) all->failure = ec;
-                                if (--all->left == 0) done(all->failure.code());
-                            });
-    };
-    if (!rows.empty()) co_await awaited(open);
-    std::erase_if(all->objects, [](pinned const& o) { return !o.exists(); });
-    co_return std::move(all->objects);
+awaitable<void> read_ahead(query_body query, iteration_place& at) {
+    auto& range = query.range();
+    if (at.row != range.after) range.skip = 0;
+    range.after = at.row;
+    range.wants_total = false;
+    range.limit = std::min(at.left, query.rows_at_once(at.ahead ? at.ahead->rows.size() : 0));
+    query.with_json = false;
+    auto reading =
+        wait_for<void(boost::system::error_code, index_page)>(boost::asio::use_awaitable, query.reading_exactly());
+    auto page = co_await std::move(reading);
+    at.ahead = std::make_shared<index_page>(std::move(page));
+    at.taken = 0;
 }
 
-awaitable<void> next_by_query(space const& in, iteration const& asked, opened_objects& to) {
-    auto r = asked.of;
-    if (to.next.row != r.range.after) r.range.skip = 0;
-    r.range.after = to.next.row;
-    r.range.wants_total = false;
-    bool const takes_many = asked.has_limit || r.index.origin == row_origin::scan;
-    r.range.limit = std::min(to.next.left, takes_many ? limited_batch_objects : batch_objects);
-    auto const page = co_await in_space::query(in, r);
-    if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
-    to.objects = co_await open_rows(in, in_space::type_named(in, r.index.type), page.rows);
+awaitable<void> next_by_query(query_body const& query, opened_objects& to) {
+    auto& at = to.next;
+    if (!at.ahead || at.taken == at.ahead->rows.size()) co_await read_ahead(query, at);
+    auto rows = std::span(at.ahead->rows).subspan(at.taken);
+    rows = rows.first(std::min(rows.size(), query.has_limit ? limited_batch_objects : batch_objects));
+    auto const& in = query.scope().in();
+    to.objects = co_await open_rows(in, in.body()->type_of(query.type()), rows);
     in.body()->turns().try_seal();
-    auto const query = in_space::query_named(in, r);
     std::erase_if(to.objects, [&](pinned const& o) { return !query.selects(object_in(o)); });
-    to.next.left = page.has_more() ? to.next.left - to.objects.size() : 0;
-    if (!page.rows.empty()) to.next.row = page.rows.back();
+    at.taken += rows.size();
+    at.left = at.taken < at.ahead->rows.size() || at.ahead->has_more() ? at.left - to.objects.size() : 0;
+    if (!rows.empty()) at.row = rows.back();
 }
 
-awaitable<void> next_by_hash(space const& in, iteration const& asked, opened_objects& to) {
+awaitable<void> next_by_hash(query_body const& query, opened_objects& to) {
+    auto const& in = query.scope().in();
     auto const open = [&](auto done) {
         auto const take = [done = posted_to(in.executor(), done),
                            weak = std::weak_ptr(in.body())](boost::system::error_code ec, objects_page const& page) {
@@ -61,25 +51,24 @@ awaitable<void> next_by_hash(space const& in, iteration const& asked, opened_obj
             }
             done(ec, std::move(found));
         };
-        in.body()->lister().open(in_space::type_named(in, asked.of.index.type), to.next.hash, batch_objects, take);
+        in.body()->lister().open(in.body()->type_of(query.type()), to.next.hash, batch_objects, take);
     };
     to = co_await awaited<opened_objects>(open);
 }
 
-awaitable<opened_objects> next_batch(space in, iteration asked) {
-    co_await in_space::ready(in);
-    opened_objects found{{}, *asked.place};
-    while (found.objects.empty() && found.next.left) {
-        auto reading = (asked.of.index.fields.empty() ? next_by_hash : next_by_query)(in, asked, found);
-        co_await std::move(reading);
-    }
-    found.of = asked.place;
+awaitable<opened_objects> next_batch(query_body query, std::shared_ptr<iteration_place> place) {
+    co_await in_space::ready(query.scope().in());
+    opened_objects found{{}, *place};
+    auto const name = query.name();
+    auto const next = name.fields.empty() && !name.examined ? next_by_hash : next_by_query;
+    while (found.objects.empty() && found.next.left) co_await next(query, found);
+    found.of = place;
     co_return found;
 }
 } // namespace
 
-call_start<opened_objects> next_objects(space const& in, iteration next) {
-    return spawned_call<opened_objects>(in.executor(), [in, next = std::move(next)] { return next_batch(in, next); });
+call_start<opened_objects> next_objects(query_body const& query, std::shared_ptr<iteration_place> const& place) {
+    return spawned_call<opened_objects>(query.scope().executor(), [query, place] { return next_batch(query, place); });
 }
 
 } // namespace dunlin::service

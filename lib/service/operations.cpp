@@ -147,6 +147,7 @@ awaitable<key_page> merged_by_key(address in, char const* name, keys_request r) 
 
 awaitable<index_page> merged_by_value(address in, char const* name, index_query r) {
     if (r.range.result == index_result::most_frequent) co_return co_await merge_counts(in, name, r);
+    if (r.range.result == index_result::sums) co_return co_await merge_sums(in, name, r);
     auto const ask = [part = r, in](index_row const* after, std::size_t rows) mutable {
         if (after) part.range.after = *after;
         if (after || !part.range.wants_total) part.range.wants_total = !has_only_new_holders(in);
@@ -366,6 +367,5 @@ call_start<Result> as_call(operation_of<Result, Request> const& read, query_scop
 template call_start<texts> as_call(decltype(types)&, query_scope, types_request);
 template call_start<key_page> as_call(decltype(keys)&, query_scope, keys_request);
 template call_start<std::size_t> as_call(decltype(count)&, query_scope, keys_request);
-template call_start<index_page> as_call(decltype(query)&, query_scope, index_query);
 
 } // namespace dunlin::service

@@ -3,6 +3,7 @@
 #include "../call/refusal.hpp"
 #include "../call/while_alive.hpp"
 #include "../index/term_source.hpp"
+#include "../space/core/index/query_answer.hpp"
 #include <set>
 
 namespace dunlin::sharding {
@@ -42,7 +43,7 @@ void read_additions(bytes_view bytes, index_query& to) {
     std::tie(to.index.filters, to.index.is_counted, origin, to.range.groups, to.range.groups_overlap, tests,
              to.range.wants_total, result) =
         decoded<texts, bool, std::uint64_t, maybe_texts, bool, texts, bool, std::uint64_t>(bytes);
-    if (origin > std::uint64_t(row_origin::scan) || result > std::uint64_t(index_result::most_frequent) ||
+    if (origin > std::uint64_t(row_origin::scan) || result > std::uint64_t(index_result::estimate) ||
         tests.size() != to.index.filters.size() + 1)
         throw_other_types();
     to.index.origin = row_origin(origin);
@@ -59,9 +60,18 @@ void require_all_shards(address const& in, shard_texts const& found) {
 } // namespace
 
 index_name index_name::of(struct_ops const& type, index_shape const& shape, row_origin origin) {
-    index_name made{type.name(), {}, {}, shape.is_counted, origin};
-    for (auto const& one : shape.fields) made.fields.push_back(type.at_offset(one.offset).name);
-    for (auto const& one : shape.filters) made.filters.push_back(type.at_offset(one.offset).name);
+    index_name made{type.name(), {}, {}, shape.is_counted, origin, shape.examined};
+    for (auto const& one : shape.fields) made.fields.push_back(name_of_field(type, one));
+    for (auto const& one : shape.filters) made.filters.push_back(name_of_field(type, one));
+    return made;
+}
+
+index_shape index_name::shape_in(struct_ops const& declared) const {
+    index_shape made{{}, {}, is_counted, examined};
+    for (auto const& name : fields) made.fields.push_back(indexed_field_named(declared, name));
+    for (auto const& name : filters) made.filters.push_back(indexed_field_named(declared, name));
+    if (!examined_bytes.empty())
+        made.examined = std::make_shared<examination>(examination::read(declared, examined_bytes));
     return made;
 }
 
@@ -76,20 +86,26 @@ std::string index_query::bytes() const {
                          range.after ? range.after->value : std::string(), std::uint64_t(range.limit));
     static auto const& no_additions = *new auto(additions_of({}));
     auto const additions = additions_of(*this);
+    auto const examined = index.examined ? index.examined->bytes() : index.examined_bytes;
+    if (!examined.empty()) return encoded(std::uint64_t(0), first, additions, examined);
     return additions == no_additions ? std::move(first) : encoded(true, first, additions);
 }
 
 index_query index_query::read(bytes_view bytes) {
     using text = std::string;
     using maybe_text = std::optional<text>;
-    std::optional<std::tuple<bool, text, text>> parts;
+    text first, additions, examined;
     if (bytes.starts_with(value_codec<bool>::kind))
-        bytes = std::get<1>(parts.emplace(decoded<bool, text, text>(bytes)));
+        std::tie(std::ignore, first, additions) = decoded<bool, text, text>(bytes);
+    if (bytes.starts_with(value_codec<std::uint64_t>::kind))
+        std::tie(std::ignore, first, additions, examined) = decoded<std::uint64_t, text, text, text>(bytes);
+    if (!first.empty()) bytes = first;
     auto const [type, fields, group, from, to, descending, after_key, after_value, limit] =
         decoded<text, std::vector<text>, text, maybe_text, maybe_text, bool, maybe_text, text, std::uint64_t>(bytes);
     index_query found{{type, fields}, {from, to, descending, 0, limit, {}, group}};
     if (after_key) found.range.after = index_row{*after_key, after_value};
-    if (parts) read_additions(std::get<2>(*parts), found);
+    if (!first.empty()) read_additions(additions, found);
+    found.index.examined_bytes = std::move(examined);
     return found;
 }
 
@@ -99,13 +115,18 @@ std::string batch::bytes() const {
         rows.bytes(row.key);
         rows.bytes(row.value);
     }
-    return encoded(rows.take(), std::uint64_t(page.first), std::uint64_t(page.total), page.exact, has_more);
+    auto plain = encoded(rows.take(), std::uint64_t(page.first), std::uint64_t(page.total), page.exact, has_more);
+    return page.indexes.empty() ? std::move(plain) : encoded(std::uint64_t(page.examined), page.indexes, plain);
 }
 
 batch batch::read(bytes_view bytes) {
+    std::tuple<std::uint64_t, std::vector<std::string>, std::string> explained;
+    if (bytes.starts_with(value_codec<std::uint64_t>::kind))
+        bytes = std::get<2>(explained = decoded<std::uint64_t, std::vector<std::string>, std::string>(bytes));
     auto const [rows, first, total, exact, more] =
         decoded<std::string, std::uint64_t, std::uint64_t, bool, bool>(bytes);
     batch found{{{}, first, total, exact}, more};
+    std::tie(found.page.examined, found.page.indexes, std::ignore) = std::move(explained);
     decoder in(rows);
     while (in.ok() && !in.done()) {
         auto& row = found.page.rows.emplace_back();
@@ -130,6 +151,8 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
         auto first = batch::read(bytes);
         all.page.first += first.page.first;
         all.page.total += first.page.total;
+        all.page.examined += first.page.examined;
+        for (auto const& title : first.page.indexes) all.page.note_index(title);
         all.page.exact = all.page.exact && first.page.exact;
         if (!first.page.rows.empty()) heap.push_back({shard, std::move(first), share});
     }
@@ -152,6 +175,7 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
             auto const count = std::min(2 * s.asked, batch_rows_max);
             auto const more = co_await read_shard(in, s.shard, function, how.ask(&row, count));
             s = {s.shard, batch::read(more), count};
+            all.page.examined += s.fetched.page.examined;
         }
         if (s.taken < s.fetched.page.rows.size())
             std::ranges::push_heap(heap, is_later);
@@ -192,6 +216,21 @@ awaitable<index_page> merge_counts(address in, std::string function, index_query
         }
         wanted.range.after = index_row{{}, *complete_to};
     }
+}
+
+awaitable<index_page> merge_sums(address in, std::string function, index_query wanted) {
+    query_answer all({}, wanted.range);
+    auto const found = co_await ask_all(in, function, wanted.bytes());
+    require_all_shards(in, found);
+    for (auto const& one : found)
+        for (auto bytes = one.second; !all.is_too_large();) {
+            auto const some = batch::read(bytes);
+            all.add(some.page);
+            if (!some.has_more) break;
+            wanted.range.after = some.page.rows.back();
+            bytes = co_await read_shard(in, one.first, function, wanted.bytes());
+        }
+    co_return all.finish();
 }
 
 // ---- watches

@@ -22,8 +22,12 @@ struct index_name {
     std::vector<std::string> fields, filters{};
     bool is_counted = false;
     row_origin origin = row_origin::index;
+    std::shared_ptr<examination const> examined{}; // at the caller
+    std::string examined_bytes{};                  // at a holder
 
     static index_name of(struct_ops const& type, index_shape const& shape, row_origin origin);
+    /// The reverse.
+    index_shape shape_in(struct_ops const& declared) const;
 };
 struct index_query {
     index_name index;
@@ -59,6 +63,9 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how);
 
 /// Adds up the counts of all shards.
 awaitable<index_page> merge_counts(address in, std::string function, index_query wanted);
+
+/// The same for sums.
+awaitable<index_page> merge_sums(address in, std::string function, index_query wanted);
 
 class change_watch : public std::enable_shared_from_this<change_watch> {
 public:

@@ -1,7 +1,7 @@
 // Transaction view: where the reads and writes of a scope go while it is within a transaction. lib/transact/ has the
 // one class that implements it.
 #pragma once
-#include "../query.hpp"
+#include "../rules.hpp"
 #include "shard_queries.hpp"
 
 namespace dunlin {
@@ -18,8 +18,7 @@ public:
     /// Its private copy of the object, which need not exist.
     virtual awaitable<pinned> open(query_scope in, struct_ops const& type, std::string key) = 0;
     /// The objects that have this value in a unique field, or in a reference with a cascade.
-    virtual awaitable<std::vector<std::string>> keys_with(query_scope in, struct_ops const& type,
-                                                          struct_ops::member const& field, std::string value,
+    virtual awaitable<std::vector<std::string>> keys_with(rules::scoped_field where, std::string value,
                                                           std::size_t limit) = 0;
     virtual awaitable<index_page> query(query_scope in, sharding::index_query r) = 0;
     virtual awaitable<key_page> keys(query_scope in, service::keys_request r) = 0;

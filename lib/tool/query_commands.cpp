@@ -5,6 +5,7 @@
 #include "../call/change_token.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
+#include "../rules/joins.hpp"
 #include "../service/query_words.hpp"
 #include "../space/features/indexes.hpp"
 #include "commands.hpp"
@@ -14,29 +15,36 @@ namespace dunlin::tooling {
 
 namespace {
 /// `asked` has `conditions`, a list of pairs, and the options of `dunlin query` without their dashes.
-query_plan plan_of_tool(struct_ops const& type, boost::json::object const& asked) {
+query_builder query_of_tool(query_scope const& in, struct_ops const& type, boost::json::object const& asked) {
     auto const words = boost::json::value_to<std::vector<service::query_word>>(asked.at("conditions"));
     std::vector<std::string> fields;
     fields.reserve(words.size());
     for (auto const& one : words) fields.emplace_back(service::field_in_condition(one.first).value_or(""));
-    auto all = service::read_conditions(type, words, fields);
+    service::query_reader reader{
+        {in, type}, [](auto const&, auto const&) { return true; }, std::bind_front(rules::joinable_type, in)};
+    reader.add_conditions(words, fields);
+    auto& all = reader.query.wish;
     all.origin = asked.contains("scan")    ? row_origin::scan
                  : asked.contains("build") ? row_origin::index
                                            : row_origin::existing_index;
-    auto const field = [&](char const* name) { return service::public_field(type, asked.at(name).as_string()); };
-    auto plan = asked.contains("count-by") ? all.plan_counts(field("count-by"))
-                : asked.contains("order")  ? all.plan_order(field("order"), false)
-                                           : all.plan();
-    plan.range.descending = asked.contains("descending");
-    plan.range.limit = std::min<std::size_t>(asked.at("limit").to_number<std::size_t>(), 10'000);
-    plan.range.wants_total = false;
+    auto const text = [&](char const* name) {
+        return asked.contains(name) ? std::string(asked.at(name).as_string()) : "";
+    };
+    if (asked.contains("filter")) reader.add_filter(text("filter"));
+    if (asked.contains("order")) reader.set_order(text("order"), asked.contains("descending"));
+    all.examines = asked.contains("filter");
+    all.page.descending = asked.contains("descending");
+    all.page.limit = std::min<std::size_t>(asked.at("limit").to_number<std::size_t>(), 10'000);
+    all.page.wants_total = false;
+    reader.query.with_json = asked.contains("objects");
+    if (asked.contains("count-by")) reader.query.count_by(reader.field(type, text("count-by")));
+    if (asked.contains("aggregate")) reader.set_aggregate(text("aggregate"), text("by"));
     if (asked.contains("after")) {
         auto const bytes = checked_bytes(asked.at("after").as_string(), type.name()).value_or("");
-        decoder in(bytes);
-        std::string key(in.bytes());
-        plan.set_after(std::move(key), std::string(in.bytes()));
+        decoder row(bytes);
+        all.page.after = index_row{std::string(row.bytes()), std::string(row.bytes())};
     }
-    return plan;
+    return reader.query;
 }
 
 std::string rows_for_tool(query_body const& what, struct_ops const& type, index_page const& page) {
@@ -54,21 +62,38 @@ std::string rows_for_tool(query_body const& what, struct_ops const& type, index_
     return out + R"(],"next":")" + checked_text(last.take(), type.name()) + R"("})";
 }
 
-awaitable<std::string> run_query_of_tool(query_scope in, std::string name, boost::json::object asked) {
+awaitable<std::string> answer_of_query(query_builder query, boost::json::object asked) {
     using boost::asio::use_awaitable;
     using boost::system::error_code;
-    auto const* const type = service::declared_type(in, name);
-    if (!type)
-        throw refusal("the program of this node has not declared the type '" + printable(name) +
-                      "', or not yet used it; let it call declare() at its start");
-    query_body what(in, *type, plan_of_tool(*type, asked));
-    what.with_json = asked.contains("objects");
+    if (asked.contains("explain")) {
+        auto const found = co_await explain_query(query);
+        co_return service::explanation_json(found);
+    }
+    auto const what = query.body();
     if (asked.contains("count")) {
         auto const count = co_await wait_for<void(error_code, std::size_t)>(use_awaitable, what.counting());
         co_return std::to_string(count);
     }
     auto const page = co_await wait_for<void(error_code, index_page)>(use_awaitable, what.reading_exactly());
-    co_return asked.contains("count-by") ? service::counts_json(what.plan(), page) : rows_for_tool(what, *type, page);
+    if (asked.contains("aggregate")) co_return service::sums_json(query, page);
+    co_return asked.contains("count-by") ? service::counts_json(what.plan(), page)
+                                         : rows_for_tool(what, query.type(), page);
+}
+
+/// If no index has all its fields, that of one field may still narrow it.
+awaitable<std::string> run_query_of_tool(query_scope in, std::string name, boost::json::object asked) {
+    auto const* const type = service::declared_type(in, name);
+    if (!type)
+        throw refusal("the program of this node has not declared the type '" + printable(name) +
+                      "', or not yet used it; let it call declare() at its start");
+    auto query = query_of_tool(in, *type, asked);
+    for (std::exception_ptr first;; query.wish.examines = true) try {
+            co_return co_await answer_of_query(query, asked);
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != node_errc::not_indexed || query.wish.where.empty()) throw;
+            if (first) std::rethrow_exception(first);
+            first = std::current_exception();
+        }
 }
 } // namespace
 

@@ -58,6 +58,7 @@ constexpr table_row command_table[] = {
     {"import", 4, import_objects}, // space, type, "check" or "write", rows
     {"watch", 4, watch_object},    // space, type, key, seen
     {"query", 3, query_objects},   // space, type, the query as JSON
+    {"query#2", 3, query_objects}, // the same, with parts that release 0.4 would ignore
     {"rules", 0, list_rules},
     {"rules", 2, check_values},    // "check" or "free", and a cursor
     {"rules", 4, check_field},     // space, type, field, cursor

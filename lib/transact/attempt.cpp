@@ -89,7 +89,7 @@ attempt::copy& attempt::adopt(query_scope const& in, std::string const& type, st
     // A value that may expire is checked with each change, because it may have expired on another clock.
     for (auto const& m : ops.members())
         if (m.is_guarded() && one.object.exists() && !(m.rules->is_unique && ops.may_end()))
-            one.checked[m.id] = rules::value_in(one->get().value(), m);
+            one.checked[m.id] = rules::guarded_state(one->get(), m);
     return copies_.insert_or_assign(name_of(in, type, 'o', key), std::move(one)).first->second;
 }
 

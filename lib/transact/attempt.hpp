@@ -68,8 +68,7 @@ public:
     std::vector<std::shared_ptr<flight>> const& followed() const { return followed_; }
 
     // ---- queries (queries.cpp)
-    awaitable<std::vector<std::string>> keys_with(query_scope in, struct_ops const& type,
-                                                  struct_ops::member const& field, std::string value,
+    awaitable<std::vector<std::string>> keys_with(rules::scoped_field where, std::string value,
                                                   std::size_t limit) override;
     awaitable<index_page> query(query_scope in, sharding::index_query r) override;
     awaitable<key_page> keys(query_scope in, service::keys_request r) override;

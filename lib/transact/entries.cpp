@@ -62,16 +62,18 @@ void attempt::add_written_names(std::uint64_t name, copy const& one, std::vector
     auto const& type = *one->type.ops;
     to.push_back(name);
     to.push_back(name_of(one.in, type.name(), 't'));
-    for (auto const& m : type.members()) {
-        if (!m.is_guarded()) continue;
-        auto const value_in = [&](object const& o) {
-            return o.live() ? std::optional(rules::value_in(o.value(), m)) : std::nullopt;
-        };
-        auto const old = value_in(one->before()), now = value_in(one->get());
-        for (auto const& value : {old, now})
-            if (value && (old != now || type.may_end()))
-                std::ranges::copy(names_of_value(one.in, type, m, *value), std::back_inserter(to));
-    }
+    for (auto const& m : type.members())
+        for (bool const is_name : {false, true}) {
+            if (!m.is_guarded() || (is_name && !m.rules->has_computed_name())) continue;
+            auto const value_in = [&](object const& o) -> std::optional<std::string> {
+                if (!o.live()) return std::nullopt;
+                return is_name ? unique_name_in(type, o.value(), m) : rules::value_in(o.value(), m);
+            };
+            auto const old = value_in(one->before()), now = value_in(one->get());
+            for (auto const& value : {old, now})
+                if (value && (old != now || type.may_end()))
+                    std::ranges::copy(names_of_value(one.in, type, m, *value), std::back_inserter(to));
+        }
 }
 
 /// A holder may lack the entry in which some node has described a type. So the common writer does that too.

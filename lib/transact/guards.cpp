@@ -26,10 +26,20 @@ awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t>
     auto const home = beside(parent.in);
     auto const children = co_await rules::run_at(main_, home.executor(), rules::followers_of(home, type));
     auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, type));
+    if (!children.undeclared_protector.empty())
+        throw_bad_call("objects of " + printable(children.undeclared_protector) + " may protect this " +
+                       printable(type) + "; erase it at a node that has declared both types");
     for (auto const& of : children.known) {
-        if (!of.type->is_transactional() || places.size() > 1) continue; // while a type moves, this may be only a copy
-        auto const found = co_await keys_with(of.in, *of.type, *of.member, rules::reference_to(*of.member, key),
-                                              children_max - erased_children_);
+        bool const protects = of.member->rules->with_target == on_erase::protect;
+        // While a type moves, this may be only a copy.
+        if (!of.type->is_transactional() || (places.size() > 1 && !protects)) continue;
+        auto const value = rules::reference_to(*of.member, key);
+        auto const limit = protects ? 1 : children_max - erased_children_;
+        auto const found = co_await keys_with(of, value, limit);
+        if (protects && !found.empty())
+            throw boost::system::system_error(node_errc::is_protected,
+                                              printable(type) + " '" + printable(key) + "', by " +
+                                                  printable(of.type->name() + "." + of.member->name));
         for (auto const& one : found) {
             if (erased_children_ == children_max) break;
             erased_children_ = std::min(
@@ -37,7 +47,7 @@ awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t>
                 erased_children_ + 1 + (one.size() + of.type->name().size()) / 64); // long keys fill the commit sooner
             auto* const child = co_await copy_of(of.in, of.type->name(), of.type, one);
             child->is_child = true;
-            child->object.erase();
+            if (!rules::outlives_target(object_in(child->object), of.member->name)) child->object.erase();
         }
     }
     advance();
@@ -83,7 +93,11 @@ awaitable<void> attempt::bind_to_parent(copy& child, struct_ops::member const& f
     for (auto it = places.begin(); it != places.end() && !life && rules::can_be_key(key); ++it) {
         place = rules::name_of(*it);
         auto const* const ops = co_await rules::run_at(main_, it->executor(), struct_in(*it, type));
-        if (ops && (ops->is_transactional() || ops->members().empty())) {
+        bool const is_transactional = ops && (ops->is_transactional() || ops->members().empty());
+        if (field.rules->with_target == on_erase::protect && ops && (!is_transactional || ops->may_end()))
+            throw_bad_struct("the field " + field.name + " protects its target, so " + type +
+                             " must be transactional, and must not expire");
+        if (is_transactional) {
             auto const* const declared = ops->is_transactional() ? ops : nullptr;
             auto const* const parent = co_await copy_of(*it, type, declared, key);
             if (parent->object.exists()) life = rules::holding{.key = key, .life = object_in(parent->object).life()};
@@ -102,20 +116,24 @@ awaitable<void> attempt::check_guards(copy& one) {
         auto const& ops = *static_cast<register_ops const*>(m.type);
         auto* const field = rules::field_in(o.value(), m);
         auto const value = ops.shown(field);
-        if (auto const it = one.checked.find(m.id); it != one.checked.end() && it->second == value) continue;
+        if (auto const it = one.checked.find(m.id); it != one.checked.end() && it->second == rules::guarded_state(o, m))
+            continue;
+        one.checked.erase(m.id);
         if (!ops.live(field) && !ops.default_value() && (one.is_import || ops.kind() == "Ra")) continue;
         if (!ops.live(field) && !ops.default_value())
             throw_bad_call(printable(o.type->name + "." + m.name) +
                            " needs a value; set it, or make the field optional");
         if (!ops.live(field)) ops.offer(field, value);
         if (!m.rules->cascade_from.empty()) co_await bind_to_parent(one, m, rules::target_key(m, value));
-        if (m.rules->is_unique && !hash_of_name(m, value).empty()) {
-            auto const holders = co_await keys_with(one.in, *o.made_by, m, value, 2);
+        if (auto const name = unique_name_in(*o.made_by, o.value(), m);
+            m.rules->is_unique && !hash_of_name(m, name).empty()) {
+            rules::scoped_field const where{one.in, o.made_by, &m, true};
+            auto const holders = co_await keys_with(where, name, 2);
             if (holders.size() > 1)
                 throw boost::system::system_error(node_errc::taken, printable(o.type->name + "." + m.name) + " " +
-                                                                        rules::value_text(m, value));
+                                                                        rules::name_text(*o.made_by, m, name));
         }
-        one.checked[m.id] = value;
+        one.checked[m.id] = rules::guarded_state(o, m);
     }
 }
 

@@ -1,6 +1,6 @@
 // Queries of a transaction: the holders answer without its changes, and the private copies correct that answer.
 #include "../../crdt/type/index_values.hpp"
-#include "../space/core/index/index_shape.hpp"
+#include "../space/core/index/query_answer.hpp"
 #include "../space/features/cleanups.hpp"
 #include "attempt.hpp"
 
@@ -22,9 +22,7 @@ bool is_listed_by(service::keys_request const& r, object const& o) {
 /// `page` has the first rows behind `after`, and so many that it is full also without the changed objects.
 index_page corrected(index_page page, sharding::index_query const& r, std::vector<private_copy*> const& changed) {
     auto const& range = r.range;
-    index_shape shape;
-    for (auto const& name : r.index.fields) shape.fields.push_back(indexed_field_named(*changed[0]->type.ops, name));
-    for (auto const& name : r.index.filters) shape.filters.push_back(indexed_field_named(*changed[0]->type.ops, name));
+    auto const shape = r.index.shape_in(*changed[0]->type.ops);
     index_order const is_before{range.descending};
     auto const is_passed = [&](index_row const& row) { return range.after && !is_before(*range.after, row); };
     auto const row_of = [&](object const& o) { return o.shows() ? selected_row(o, shape, range) : std::nullopt; };
@@ -45,6 +43,32 @@ index_page corrected(index_page page, sharding::index_query const& r, std::vecto
     page.rows.resize(std::min(range.limit, page.rows.size()));
     page.first += skipped;
     return page;
+}
+
+/// A least value cannot be taken out of sums, so the holders leave the changed objects out.
+sharding::index_query widened(sharding::index_query r, std::vector<private_copy*> const& changed) {
+    r.range.limit = r.range.result == index_result::rows ? with_more(rows_needed(r.range), changed.size())
+                                                         : query_answer::groups_max + 1;
+    r.range.skip = 0;
+    if (r.range.result != index_result::sums) return r;
+    auto const keys = keys_of(changed);
+    auto const others = std::make_shared<examination>(*r.index.examined);
+    auto const not_changed = query_expression::combined(
+        query_expression::form::none, {query_expression::among(key_for_query(), {keys.begin(), keys.end()})});
+    others->where = {.parts = {not_changed, others->where}};
+    r.index.examined = others;
+    return r;
+}
+
+index_page corrected_groups(index_page const& page, sharding::index_query const& r,
+                            std::vector<private_copy*> const& changed) {
+    query_answer all(r.index.shape_in(*changed[0]->type.ops), r.range);
+    all.add(page);
+    for (auto* const one : changed) {
+        if (r.range.result != index_result::sums && !all.is_too_large()) all.remove(one->before());
+        all.add(one->get());
+    }
+    return all.finish();
 }
 
 void require_exact(index_page const& page) {
@@ -86,17 +110,17 @@ std::vector<std::uint64_t> attempt::names_of_value(query_scope const& in, struct
     return all;
 }
 
-awaitable<std::vector<std::string>> attempt::keys_with(query_scope in, struct_ops const& type,
-                                                       struct_ops::member const& field, std::string value,
+awaitable<std::vector<std::string>> attempt::keys_with(rules::scoped_field where, std::string value,
                                                        std::size_t limit) {
+    auto const& in = where.in;
+    auto const& type = *where.type;
     advance();
-    for (auto const name : names_of_value(in, type, field, value)) note_read(name, type.name());
+    for (auto const name : names_of_value(in, type, *where.member, value)) note_read(name, type.name());
     if (in.shards()) sharding::declare(*in.shards(), type);
     if (!in.shards() && in.executor() == main_.executor()) in.in().body()->type_of(type);
-    auto const kind = field.type->kind()[1];
-    auto const sortable = sortable_value(kind, std::move(value));
+    auto const sortable = sortable_value(where.kind(), value);
     sharding::index_query const equal{
-        {type.name(), {field.name}},
+        {type.name(), {name_of_field(type, where.indexed())}},
         {.from = sortable, .to = sortable, .limit = limit + copies_.size(), .wants_total = false}};
     auto const page = co_await ask(service::query, in, type.name(), equal);
     require_exact(page);
@@ -106,9 +130,7 @@ awaitable<std::vector<std::string>> attempt::keys_with(query_scope in, struct_op
             it == copies_.end() || !it->second->is_changed())
             found.push_back(row.key);
     for (auto const* const one : changed(in, type.name()))
-        if (auto const& o = one->get(); o.shows() && field.type->live(rules::field_in(o.value(), field)) &&
-                                        sortable_value(kind, rules::value_in(o.value(), field)) == sortable)
-            found.push_back(o.key);
+        if (auto const& o = one->get(); o.shows() && where.has_value(o, value)) found.push_back(o.key);
     found.resize(std::min(found.size(), limit));
     co_return found;
 }
@@ -116,15 +138,11 @@ awaitable<std::vector<std::string>> attempt::keys_with(query_scope in, struct_op
 awaitable<index_page> attempt::query(query_scope in, sharding::index_query r) {
     co_await read_type(in, r.index.type);
     auto const own = changed(in, r.index.type);
-    auto wider = r;
-    if (!own.empty()) {
-        if (r.range.result != index_result::rows) refuse_in_transaction("count_by() after a change of its type");
-        wider.range.skip = 0;
-        wider.range.limit = with_more(rows_needed(r.range), own.size());
-    }
+    auto const wider = own.empty() ? r : widened(r, own);
     auto page = co_await ask(service::query, in, r.index.type, wider);
     require_exact(page);
     if (own.empty()) co_return page;
+    if (r.range.result != index_result::rows) co_return corrected_groups(page, r, own);
     co_return corrected(std::move(page), r, own);
 }
 

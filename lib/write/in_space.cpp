@@ -128,6 +128,7 @@ verdict space_writer::check_condition() const {
 
 /// Answers the request if it returns false. No wait may come between it and the change.
 bool space_writer::may_change() {
+    body_.turns().require_no_atomic();
     if (r_.condition.version) {
         found().prepare();
         body_.turns().try_seal();

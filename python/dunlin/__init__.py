@@ -3,8 +3,10 @@
 docs/python.md is the manual. This package only translates: the C++ library does the work.
 """
 
+from ._aggregates import Aggregate
 from ._changes import check_classes
 from ._collections import List, Map, Set
+from ._conditions import Q
 from ._decisions import Ownership, Stock
 from ._declarations import field
 from ._errors import (
@@ -19,6 +21,7 @@ from ._errors import (
     NotFound,
     NotOwner,
     Overloaded,
+    Protected,
     Stopped,
     Taken,
     TimedOut,
@@ -39,6 +42,7 @@ from ._object import (
     Maximum,
     Minimum,
     Object,
+    Searchable,
     Unique,
     erase,
     exists,
@@ -47,7 +51,7 @@ from ._object import (
     snapshot,
 )
 from ._plain import plain
-from ._query import Condition, Counted, Objects, Page, Query, Row, Rows
+from ._query import Condition, Counted, Explanation, Objects, Page, Query, Row, Rows
 from ._receipt import Atomic, Receipt
 from ._references import Ref
 from ._sharded import Sharded, ShardFunction, method
@@ -56,6 +60,7 @@ from ._values import Json, Places, UInt
 from ._watch import Change, Watch
 
 __all__ = [
+    "Aggregate",
     "AsgiInspector",
     "AsgiMiddleware",
     "Atomic",
@@ -72,6 +77,7 @@ __all__ = [
     "DjangoInspector",
     "Error",
     "Expiry",
+    "Explanation",
     "Flag",
     "Indexed",
     "Job",
@@ -92,12 +98,15 @@ __all__ = [
     "Ownership",
     "Page",
     "Places",
+    "Protected",
+    "Q",
     "Query",
     "Queue",
     "Receipt",
     "Ref",
     "Row",
     "Rows",
+    "Searchable",
     "Set",
     "ShardFunction",
     "Sharded",

@@ -1,7 +1,7 @@
 """Declarations: what `field()` says of a field, in the words of docs/dynamic.md."""
 
 import dataclasses
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from decimal import Decimal
 from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
@@ -26,6 +26,14 @@ class Declared:
     required: bool = False
     secret: bool = False
     limits: tuple[tuple[str, object], ...] = ()  # such as ("min", 0)
+    set_none: bool = False
+    protect: bool = False
+    ignore_case: bool = False
+    unique_with: tuple[str, ...] = ()
+
+    def on_erase(self) -> list[str]:
+        """The rules for the erase of its target. It may have one."""
+        return [word for word in ("cascade", "set_none", "protect") if getattr(self, word)]
 
     def earlier(self) -> list[Codec]:
         return [codec_of(one) for one in (self.was if isinstance(self.was, tuple) else (self.was,))]
@@ -36,6 +44,10 @@ def field(
     default: object = NO_DEFAULT,
     default_factory: Callable[[], object] | None = None,
     cascade: bool = False,
+    set_none: bool = False,
+    protect: bool = False,
+    ignore_case: bool = False,
+    unique_with: str | Iterable[str] = (),
     stored_as: str | None = None,
     was: object = (),
     convert: Callable[[Any], object] | None = None,
@@ -48,7 +60,12 @@ def field(
 ) -> Any:
     """Says more of a field, as in `created: datetime = field(default_factory=now)`.
 
-    `default_factory` is called by `create`. With `cascade`, the object is erased with the target of this Ref.
+    `default_factory` is called by `create`. With `cascade`, the object is erased with the target of this Ref. With
+    `set_none`, the field becomes None then. With `protect`, the target cannot be erased; both classes must be transactional.
+
+    A Unique field with `ignore_case` counts "Ada" and "ADA" as equal. `unique_with` names other fields: no two objects
+    are equal in this field and in all of those.
+
     `stored_as` is the name that the field had before. `was` is its earlier type, or a tuple of them, and `convert`
     makes a value of the present type from one of that.
 
@@ -57,7 +74,9 @@ def field(
     """
     given = {"min": min, "max": max, "min_length": min_length, "max_length": max_length}
     limits = tuple((word, limit) for word, limit in given.items() if limit is not None)
-    return Declared(default, default_factory, cascade, stored_as, was, convert, required, secret, limits)
+    partners = (unique_with,) if isinstance(unique_with, str) else tuple(unique_with)
+    rules = set_none, protect, ignore_case, partners
+    return Declared(default, default_factory, cascade, stored_as, was, convert, required, secret, limits, *rules)
 
 
 def take_limits(hint: Any, limits: list[tuple[str, object]]) -> Any:
@@ -105,8 +124,11 @@ def rules_of(form: Form, declared: Declared, *, is_unique: bool) -> str:
         raise TypeError("it is required, and has a default; leave out one")
     words = ["unique"] * is_unique + _limit_words(form, declared)
     words += ["required"] * declared.required + ["secret"] * declared.secret + ["factory"] * bool(declared.default_factory)
-    if declared.cascade:
-        words += ["cascade", _cascade_target(form)]
+    words += ["ignore_case"] * declared.ignore_case
+    if len(declared.on_erase()) > 1:
+        raise TypeError(f"it has {' and '.join(declared.on_erase())}; choose one")
+    for rule in declared.on_erase():
+        words += [rule, _cascade_target(form, rule)]
     if declared.stored_as is not None:
         if not (isinstance(declared.stored_as, str) and declared.stored_as.isidentifier()):
             raise TypeError(f"stored_as={declared.stored_as!r}: pass the name that the field had")
@@ -114,12 +136,22 @@ def rules_of(form: Form, declared: Declared, *, is_unique: bool) -> str:
     return "".join(f" {word}" for word in (*words, *_earlier_types(form, declared)))
 
 
-def _cascade_target(form: Form) -> str:
+def pair_words(name: str, fields: dict[str, Declared]) -> str:
+    """For a field that has `unique_with`, or is named there."""
+    if unknown := [one for one in fields[name].unique_with if one not in fields or one == name]:
+        raise TypeError(f"unique_with names {unknown[0]!r}, which is no other field")
+    words = "".join(f" unique_with {fields[one].stored_as or one}" for one in fields[name].unique_with)
+    return words + " paired" * any(name in one.unique_with for one in fields.values())
+
+
+def _cascade_target(form: Form, rule: str) -> str:
     target = target_of(form)
     if not target:
-        raise TypeError("cascade=True needs a Ref")
+        raise TypeError(f"{rule}=True needs a Ref")
     if not hasattr(target, "_dunlin_erase_wins"):
         raise TypeError(f"the target of a cascade must be defined first; move '{target.name}' up")
+    if rule == "protect" and not target._dunlin_transactional:
+        raise TypeError(f"protect=True needs coordination; write class {target.__name__}(..., transactional=True)")
     if not target._dunlin_erase_wins:
         raise TypeError(f"the target of a cascade must stay erased; write class {target.__name__}(..., erase_wins=True)")
     name: str = target._name

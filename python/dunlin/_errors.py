@@ -87,6 +87,10 @@ class Taken(_AboutObject):
     """Another object has this key, or this value of a unique field."""
 
 
+class Protected(_AboutObject):
+    """A reference with `protect=True` names this object, so it was not erased."""
+
+
 _CODES: dict[type[Error], tuple[str, ...]] = {
     BadCall: ("bad_call", "forked", "read_only", "not_indexed"),
     BadType: ("bad_struct",),
@@ -105,6 +109,7 @@ _CODES: dict[type[Error], tuple[str, ...]] = {
     CallFailed: ("call_failed",),
     NotFound: ("not_found",),
     Taken: ("taken",),
+    Protected: ("is_protected",),
 }
 _CLASSES = {code: kind for kind, codes in _CODES.items() for code in codes}
 

@@ -19,6 +19,7 @@ from ._declarations import (
     NO_DEFAULT,
     SECRET,
     Declared,
+    pair_words,
     rules_of,
     take_limits,
     target_of,
@@ -44,7 +45,7 @@ from ._pydantic import schema_of
 from ._references import Later, Ref, refs_to, typed_key
 from ._snapshot import are_equal
 from ._transactional import keep_frozen, redirect_fields
-from ._values import FIELD_MARKS, KEY, UNIQUE, codec_of, is_strict, warn_of_marks
+from ._values import FIELD_MARKS, KEY, SEARCHABLE, UNIQUE, codec_of, is_strict, warn_of_marks
 
 if TYPE_CHECKING:
     from ._sharded import Sharded
@@ -60,6 +61,8 @@ Minimum: TypeAlias = Annotated[T, "minimum"]
 """Keeps the least value that was assigned."""
 Indexed: TypeAlias = Annotated[T, "indexed"]
 """Queries can select and order by this field. A Set selects its object by each element."""
+Searchable: TypeAlias = Annotated[T, SEARCHABLE]
+"""A str or a Text whose words have an index, for `__search` and `__words`. Its whole value has none."""
 Unique: TypeAlias = Annotated[T, UNIQUE]
 """No other object of the class has this value, unless it is None. Set it with `create` and `update`. It is indexed."""
 Key: TypeAlias = Annotated[T, KEY]
@@ -234,7 +237,7 @@ class Object(View, metaclass=_WithoutDict):
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
         cls._dunlin_transactional = bool(transactional) or any(base._dunlin_transactional for base in bases)
         erase_wins = erase_wins or cls._dunlin_transactional or any(base._dunlin_erase_wins for base in bases)
-        cls._dunlin_erase_wins = erase_wins or any(one.cascade for one in cls._dunlin_declared.values())
+        cls._dunlin_erase_wins = erase_wins or any(one.on_erase() for one in cls._dunlin_declared.values())
         cls._forms = _forms_of(cls, hints, structs)
         has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
         cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
@@ -351,7 +354,7 @@ def _register(cls: type[Object], sharded: "Sharded | None") -> None:
     for name, declared in cls._dunlin_declared.items():
         if declared.stored_as:
             FIELD_NAMES[cls._name, declared.stored_as] = name
-        if declared.cascade:
+        if declared.on_erase():
             target = target_of(cls._forms[name])
             target._dunlin_followers.append(cls)
             if target._dunlin_sharded and not sharded:
@@ -436,8 +439,10 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
             bare = take_limits(hint, limits) if cls._dunlin_validates else hint
             form = forms[name] = _form_of(bare, structs, declared.default, is_field=True)
             form.has_secret = form.has_secret or declared.secret
-            is_unique = typing.get_origin(hint) is Annotated and UNIQUE in typing.get_args(hint)[1:]
+            marks = getattr(hint, "__metadata__", ())
+            is_unique = UNIQUE in marks or bool(declared.unique_with)
             form.rules = rules_of(form, dataclasses.replace(declared, limits=tuple(limits)), is_unique=is_unique)
+            form.rules += pair_words(name, cls._dunlin_declared) + " searchable" * (SEARCHABLE in marks)
         except (TypeError, ValueError, OverflowError) as problem:
             raise error("bad_struct", f"the field '{name}' of '{cls.__name__}': {problem}") from None
         has_default = declared.default is not NO_DEFAULT or declared.default_factory or declared.required

@@ -15,11 +15,13 @@ from typing import (
     overload,
 )
 
-from . import _native, _rules
+from . import _conditions, _many, _native, _rules
+from ._aggregates import Aggregate, aggregate_of, sum_of
 from ._arguments import count_of, shown, text, typed
 from ._attempt import Scope, running
 from ._caller import warn
 from ._collections import Set
+from ._conditions import BOUNDS, Q, field_of
 from ._errors import error
 from ._fields import BoundedCounter
 from ._limits import cut, to_ask, warn_of_cut
@@ -36,7 +38,6 @@ V = TypeVar("V")
 
 _PAGE = 1000  # of an iteration
 _COUNTS = 100
-_BOUNDS = ("gte", "gt", "lte", "lt")  # in the order of comparison_with
 
 _Make: TypeAlias = Callable[[], Steps[_native.Query]]
 _Change: TypeAlias = Callable[[_native.Query], _native.Query]
@@ -49,7 +50,9 @@ class Row(NamedTuple):
     key: str
     """The key of the object."""
     value: Any
-    """Of the field that the query has named last. None after `__in`, whose rows are ordered by their keys."""
+    """Of the field of the order, or a tuple for several. Without `order_by`, it is that of the last condition if that is
+    an equality or a bound. Otherwise it is None, and the keys give the order.
+    """
 
 
 class Rows(list[Row]):
@@ -109,6 +112,18 @@ class Counted(NamedTuple):
     """How many objects have it."""
 
 
+@dataclasses.dataclass(frozen=True)
+class Explanation:
+    """How a query has found the rows of its page."""
+
+    index: str
+    """As `dunlin indexes` names it; or "scan", or "keys". Several are joined by " or "."""
+    examined: int
+    """The objects that it had to test. 0 if the index alone had the answer."""
+    rows: int
+    """Those of the page."""
+
+
 @dataclasses.dataclass
 class Source(Generic[T]):
     """What a query knows besides its native part."""
@@ -117,9 +132,12 @@ class Source(Generic[T]):
     scope: Callable[[], Steps[Scope]]
     is_sharded: bool = False
     scans: bool = False
+    skips: bool = False
     has_total: bool = True
     limit: int | None = None
-    codec: Codec | None = None  # of the values of its rows
+    codecs: tuple[Codec, ...] = ()  # of the values of its rows
+    order: tuple[str, ...] = ()  # from order_by, such as "-created"
+    after: tuple[str, Any] | None = None
     has_order: bool = False  # a change can move an object to a later row
 
     def changed(self, news: dict[str, Any]) -> "Source[T]":
@@ -139,45 +157,217 @@ class _Selection(Generic[T]):
         self._changes = changes
 
     @overload
-    def where(self, /, **conditions: object) -> "Query[T]": ...
+    def where(self, /, *others: Q, **conditions: object) -> "Query[T]": ...  # type: ignore[overload-overlap]
     @overload
     def where(self, field: Set[V], /) -> "Condition[T, V]": ...
     @overload
     def where(self, field: _native.Counter | BoundedCounter, /) -> "Condition[T, int]": ...
     @overload
     def where(self, field: V, /) -> "Condition[T, V]": ...
-    def where(self, field: object = None, /, **conditions: object) -> "Query[T] | Condition[T, Any]":
-        """Selects the objects whose indexed fields have these values. A Set must have the value as an element.
+    def where(self, /, *others: Any, **conditions: object) -> "Query[T] | Condition[T, Any]":
+        """Selects the objects whose fields have these values. A Set must have the value as an element.
 
-        `author__in=[...]` takes one of several values. `price__gte`, `__gt`, `__lte` and `__lt` are bounds.
-        A type checker understands the other form, `where(Article.price).at_least(5)`.
+        It has the lookups of Django, as in `price__gte=5`, `title__icontains="x"` or `author__name="ada"`, and takes `Q`.
+        One condition must be on an indexed field, unless the query is a `scan`. A type checker understands the other form,
+        `where(Article.price).at_least(5)`.
         """
-        if (field is None) == (not conditions):
+        others = tuple(one for one in others if one is not None) if others else ()
+        names_field = others and not isinstance(others[0], Q)
+        if not (others or conditions) or (names_field and (conditions or others[1:])):
             raise TypeError('where() needs a field, as in where(country="NO") or where(User.country).equals("NO")')
-        if field is not None:
-            return Condition(self, self._name_of(field))
-        query = self
-        for name, value in conditions.items():
-            is_field = name in self._source.cls._forms or "__" not in name
-            of, _, how = (name, "", "") if is_field else name.rpartition("__")
-            query = narrowed = query._with_condition(of, how, value)
-        return narrowed
+        if names_field:
+            return Condition(self, self._name_of(others[0]))
+        cls, query, joins = self._source.cls, self, {}
+        for path, value in conditions.items():
+            name, how = _conditions.split(cls, path)
+            if _conditions.is_test(cls, name, how):
+                query = narrowed = query._with_condition(name, how, value)
+            else:
+                joins[path] = value
+        return query._with_expression(Q(*others, **joins)._expression(cls)) if others or joins else narrowed
+
+    def exclude(self, /, *others: Q, **conditions: object) -> "Query[T]":
+        """Selects the objects that `where` would leave out. As in Django, `exclude(year=2020)` keeps those with None."""
+        return self.where(~Q(*others, **conditions))
 
     @typed
-    def order_by(self, field: object, *, descending: bool = False) -> "Query[T]":
-        """Orders the rows by an indexed field, the least value first. Name the field as "created" or as
-        `Article.created`.
+    def order_by(self, field: object, *further: object, descending: bool = False) -> "Query[T]":
+        """Orders the rows by up to 8 fields, the least value first. Name each as "created" or as `Article.created`.
+
+        "-created" reverses one field, and `descending` all. It replaces an earlier order.
         """
+        order, fields = [], []
+        for name in map(self._name_of, (field, *further)):
+            bare = name.removeprefix("-")
+            falls = descending == (bare == name)
+            order.append("-" * falls + bare)
+            fields.append((*field_of(self._source.cls, bare), falls))
+
+        def change(query: _native.Query) -> _native.Query:
+            for at, (name, _, falls) in enumerate(fields):
+                query = query.then_by(name, falls) if at else query.order_by(name, falls)
+            return query
+
+        return self._then(change, codecs=tuple([one[1] for one in fields]), order=tuple(order), has_order=True)
+
+    def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
+        """For the next page. Pass the last row of the page before."""
+        given: Any = row
+        if hasattr(given, "key"):
+            given = given.key, given.value
+        if not isinstance(given, tuple | list) or len(given) != 2:
+            raise TypeError(f"after() takes a row, which is a key and a value, and got {shown(row)}")
+        return Query(self._source.changed({"after": (text(given[0], "key"), given[1])}), self._changes)
+
+    def skip(self, count: int) -> "Query[T]":
+        """Leaves out the first `count` rows."""
+        count = count_of(count, "skip")
+        return self._then(lambda query: query.skip(count), skips=count > 0)
+
+    def limit(self, count: int) -> "Query[T]":
+        """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
+        count = count_of(count, "limit")
+        return self._then(lambda query: query.limit(count), limit=count)
+
+    def without_total(self) -> "Query[T]":
+        """Does not count the rows outside of the page. They then have `has_more`, but not `first` and `total`."""
+        return self._then(lambda query: query.without_total(), has_total=False)
+
+    def _converted(self, page: _Page) -> Rows:
+        rows = _rows(self._source.codecs, page[0])
+        rows.has_more = page[1] + len(rows) < page[2]
+        if self._source.has_total:
+            rows.first, rows.total = page[1:3]
+        if self._source.limit is None and rows.has_more:
+            warn_of_cut(len(rows), "call limit(), or loop over the query")
+        return rows
+
+    def _rows(self) -> Steps[Rows]:
+        """Reads one page. Without a limit it has 100 rows at most, and warns if more follow."""
+        return self._converted((yield (yield from self._make()).read()))
+
+    def _page(self) -> Steps[Page[T]]:
+        source = self._source
+        found, fields = yield (yield from self._make()).page()
+        page = Page(_rules.objects_of(source.cls, (yield from source.scope()), fields))
+        if source.limit is None:  # it may have to warn
+            page.rows = self._converted(found())
+        else:
+            page._read_rows = lambda: self._converted(found())
+        return page
+
+    def page(self) -> Page[T]:
+        """The objects of `rows`, as snapshots."""
+        return wait(self._page())
+
+    async def apage(self) -> Page[T]:
+        """`page` for asyncio."""
+        return await await_(self._page())
+
+    rows, arows = twins(_rows)
+
+    def first(self) -> T | None:
+        """The object of the first row, as `get` returns it."""
+        return wait(self._first())
+
+    async def afirst(self) -> T | None:
+        """`first` for asyncio."""
+        return await await_(self._first())
+
+    def last(self) -> T | None:
+        """Like `first`, in the reverse of `order_by`, or else of the keys."""
+        return self._reversed().first()
+
+    async def alast(self) -> T | None:
+        """`last` for asyncio."""
+        return await self._reversed().afirst()
+
+    def _reversed(self) -> "Query[T]":
+        source = self._source
+        if source.limit is not None or source.after or source.skips:
+            raise error("bad_call", "last() takes a query without limit(), skip() and after(); take the last object of its page()")
+        return self.order_by(*source.order or ["pk"], descending=True)
+
+    def _first(self) -> Steps[T | None]:
+        fields = yield (yield from self._make()).first()
+        return _rules.object_of(self._source.cls, (yield from self._source.scope()), fields[0]) if fields else None
+
+    def _exists(self) -> Steps[bool]:
+        """True if the query has a row."""
+        return bool((yield (yield from self._make()).exists()))
+
+    def _explain(self) -> Steps[Explanation]:
+        """Reads the rows of one page, and says how."""
+        return Explanation(*(yield (yield from self._make()).explain()))
+
+    def _aggregate(self, field: object, *, by: object = None) -> Steps[Any]:
+        """The Aggregate of a field. With `by`, a field or a tuple of them, it is a dict with one for each group."""
+        cls, is_tuple = self._source.cls, isinstance(by, tuple | list)
+        name, codec = field_of(cls, self._name_of(field))
+        groups = [field_of(cls, self._name_of(one)) for one in (by if isinstance(by, tuple | list) else [by] * (by is not None))]
+        read = _reader_of(tuple(one.codec for one in groups))
+        rows = yield (yield from self._make()).aggregate(name, [one.name for one in groups])
+        found = {(read(group),) if is_tuple and len(groups) == 1 else read(group): aggregate_of(codec, sums) for group, *sums in rows}
+        return found if groups else found[None]
+
+    def _part_of_aggregate(self, part: str, field: object, by: object) -> Steps[Any]:
         name = self._name_of(field)
-        return self._then(lambda query: query.order_by(name, descending), codec=self._codec_of(name), has_order=True)
+        if part in ("sum", "average") and sum_of(field_of(self._source.cls, name).codec) is None:
+            raise TypeError(f"{part}() needs a field with numbers or durations, and not {name!r}")
+        found = yield from self._aggregate(name, by=by)
+        return {group: getattr(one, part) for group, one in found.items()} if isinstance(found, dict) else getattr(found, part)
+
+    def _sum(self, field: object, *, by: object = None) -> Steps[Any]:
+        """That part of `aggregate`. It is 0 without values."""
+        return self._part_of_aggregate("sum", field, by)
+
+    def _min(self, field: object, *, by: object = None) -> Steps[Any]:
+        """That part of `aggregate`. None without values."""
+        return self._part_of_aggregate("min", field, by)
+
+    def _max(self, field: object, *, by: object = None) -> Steps[Any]:
+        """That part of `aggregate`. None without values."""
+        return self._part_of_aggregate("max", field, by)
+
+    def _average(self, field: object, *, by: object = None) -> Steps[Any]:
+        """That part of `aggregate`. None without values."""
+        return self._part_of_aggregate("average", field, by)
+
+    def _update(self, /, **fields: object) -> Steps[int]:
+        """Sets these fields in each selected object, and returns their number. After an error, the changes so far stay.
+
+        Outside of a transaction this is no lock: two callers may both find an object, and both change it.
+        """
+        _rules.check_values(self._source.cls, fields)
+        return self._write_each("update()", lambda one, scope: _many.update_unless_gone(one, scope, fields))
+
+    def _erase(self) -> Steps[int]:
+        """Erases each selected object, and returns their number. Like `update`, it is no lock."""
+        return self._write_each("erase()", _rules.erase_stored)
+
+    def _write_each(self, call: str, write: Callable[[T, Scope], Steps[object]]) -> Steps[int]:
+        query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
+        selection = query.selection(call)
+        while fields := (yield query.next_selected(selection)):
+            count += yield from _many.write_each(_rules.objects_of(self._source.cls, scope, fields), lambda one: write(one, scope))
+        return count
+
+    exists, aexists = twins(_exists)
+    explain, aexplain = twins(_explain)
+    aggregate, aaggregate = twins(_aggregate)
+    sum, asum = twins(_sum)
+    min, amin = twins(_min)
+    max, amax = twins(_max)
+    average, aaverage = twins(_average)
+    update, aupdate = twins(_update)
+    erase, aerase = twins(_erase)
 
     def _count_by(self, field: object, *, limit: int | None = None) -> Steps[list[Counted]]:
         """How many objects have each value, or each element. The most frequent value comes first.
 
         Without a limit it has 100 values at most, and warns if more follow.
         """
-        field = self._name_of(field)
-        codec = self._codec_of(field)
+        field, codec = field_of(self._source.cls, self._name_of(field))
         limit = self._source.limit if limit is None else count_of(limit, "limit")
         found, _, total, _ = yield (yield from self._make()).count_by(field, _COUNTS if limit is None else limit)
         if limit is None and total > len(found):
@@ -231,59 +421,29 @@ class _Selection(Generic[T]):
         return _rules.objects_of(self._source.cls, scope, fields)
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
-        name = f"{field}__{how}" if how else field
-        codec = self._codec_of(field)
+        cls = self._source.cls
+        if how != "exact" and how not in BOUNDS:
+            return self._with_expression(_conditions.test(cls, field, how, value))
+        codec = field_of(cls, field).codec
+        if value is None and how in BOUNDS:
+            _conditions.test(cls, field, how, value)  # it raises
+        # The value is converted later, because the class of a Ref may not be defined yet.
+        news = {} if self._source.order else {"codecs": (codec,), "has_order": how in BOUNDS}
+        return self._then(lambda query: query.where(_conditions.test(cls, field, how, value)), **news)
 
-        def native(one: object) -> object:
-            try:
-                return codec.to_native(one)
-            except OverflowError:
-                raise OverflowError(f"where({name}=...): {shown(one)} is out of the range of this field") from None
-            except TypeError as e:
-                advice = f"; for one of several values, use {field}__in" if isinstance(one, list | set) else ""
-                raise TypeError(f"where({name}=...): {e}{advice}") from None
-
-        if not how:
-            return self._then(lambda q: q.where(field, codec.kind, native(value)), codec=codec, has_order=False)
-        if how in _BOUNDS:
-            if value is None:
-                raise TypeError(f"{name} is None, which is no bound; use where({field}=None), or leave it out")
-            bound = _BOUNDS.index(how)
-            return self._then(lambda q: q.where_within(field, codec.kind, bound, native(value)), codec=codec, has_order=True)
-        if how != "in":
-            advice = f"use {field}=None" if how == "isnull" else "it has __in, __gte, __gt, __lte and __lt"
-            raise TypeError(f"where() does not know '__{how}'; {advice}")
-        if isinstance(value, str | bytes) or not isinstance(value, Iterable):
-            raise TypeError(f"{name} takes a list of values, and got {shown(value)}")
-        values = [native(one) for one in value]
-        return self._then(lambda q: q.where_any(field, codec.kind, values), codec=None, has_order=False)
+    def _with_expression(self, condition: _native.Expression) -> "Query[T]":
+        news = {} if self._source.order else {"codecs": (), "has_order": False}
+        return self._then(lambda query: query.where(condition), **news)
 
     def _name_of(self, field: object) -> str:
         if isinstance(field, str):
             return field
         cls = self._source.cls
-        for name in cls._forms:
+        for name in (*cls._forms, cls._dunlin_key):
             if any(vars(base).get(name, cls) is field for base in cls.__mro__):
                 return name
         example = f"{cls.__name__}.{next(iter(cls._forms))}"
         raise error("not_indexed", f"this is no field of '{cls.__name__}'; name one as in {example}")
-
-    def _codec_of(self, field: str) -> Codec:
-        cls = self._source.cls
-        form = cls._forms.get(field)
-        if form and cls._dunlin_declared[field].convert:
-            raise error("not_indexed", f"a query cannot call convert= of '{cls.__name__}.{field}'; loop over objects()")
-        if form and form.codec and (self._source.scans or form.name.startswith("indexed<")):
-            return form.codec
-        if form and form.codec:
-            advice = "; declare it so, or read all objects with scan()"
-        elif str(field).startswith("-"):
-            advice = "; for the greatest value first, pass descending=True"
-        else:
-            usable = [n for n, f in cls._forms.items() if f.codec and (self._source.scans or f.name.startswith("indexed<"))]
-            advice = f"; it has {', '.join(usable)}" if usable else ""
-        wanted = "with an order" if self._source.scans else "that is dunlin.Indexed"
-        raise error("not_indexed", f"'{cls.__name__}' has no field {shown(field)} {wanted}{advice}")
 
     if not TYPE_CHECKING:  # which would take any name for an attribute
 
@@ -306,6 +466,8 @@ class _Selection(Generic[T]):
             query = scope.query(type_of(self._source.cls))
             for change in self._changes:
                 query = change(query)
+            if after := self._source.after:
+                query = query.after(after[0], _natives_of_row(self._source.codecs, after[1]))
             made = self._made = scope, query
         return made[1]
 
@@ -317,13 +479,13 @@ class Condition(Generic[T, V]):
     """A field, and the type of its values. Each method gives the query with that condition."""
 
     def __init__(self, of: _Selection[T], field: str) -> None:
-        of._codec_of(field)  # refuses a field without an index
+        field_of(of._source.cls, field)  # refuses one that no query can use
         self._of = of
         self._field = field
 
     def equals(self, value: V) -> "Query[T]":
         """The field has this value. A Set has it as an element."""
-        return self._of._with_condition(self._field, "", value)
+        return self._of._with_condition(self._field, "exact", value)
 
     def one_of(self, values: Iterable[V]) -> "Query[T]":
         """The field has one of these values, which are at most 10,000."""
@@ -411,12 +573,13 @@ class _Cursor:
         self._source = source
         self._make = make
         self._rest: _native.Query | None = None
+        self._size = _PAGE
         self._seen = Seen() if source.has_order else None
         self._left = sys.maxsize if source.limit is None else source.limit
 
     def rows(self) -> Steps[list[Row] | None]:
         found = yield from self._read()
-        return None if found is None else _rows(self._source.codec, [row[:2] for row in found])
+        return None if found is None else _rows(self._source.codecs, [row[:2] for row in found])
 
     def objects(self) -> Steps[list[tuple[str, dict[str, Any]]] | None]:
         found = yield from self._read()
@@ -426,10 +589,12 @@ class _Cursor:
         if not self._left:
             return None
         rest = self._rest or (yield from self._make()).without_total()
-        page: _Page = yield rest.limit(min(self._left, _PAGE)).read()
+        page: _Page = yield rest.limit(min(self._left, self._size)).read()
         rows, first, total, objects = page
         if rows:  # the native value is exact, while a datetime has lost its nanoseconds
-            self._rest = rest.skip(0).after(*rows[-1]) if self._source.codec else rest.skip(0).after_key(rows[-1][0])
+            key, value = rows[-1]
+            self._rest = rest.skip(0).after(key, value if isinstance(value, list) else [value])
+            self._size = rest.rows_at_once(self._size)
         found = [
             (key, value, objects[at] if objects else "")
             for at, (key, value) in enumerate(rows)
@@ -439,11 +604,22 @@ class _Cursor:
         return found
 
 
-def _rows(codec: Codec | None, found: list[tuple[str, object]]) -> Rows:
-    if not codec:
-        return Rows([Row(key, None) for key, _ in found])
-    from_native = codec.from_native
-    return Rows([Row(key, from_native(value)) for key, value in found])
+def _reader_of(codecs: tuple[Codec, ...]) -> Callable[[Any], Any]:
+    """For the value of a row."""
+    if len(codecs) < 2:
+        return codecs[0].from_native if codecs else lambda _: None
+    return lambda values: tuple(codec.from_native(one) for codec, one in zip(codecs, values, strict=True))
+
+
+def _natives_of_row(codecs: tuple[Codec, ...], value: Any) -> list[object]:
+    if len(codecs) > 1 and not (isinstance(value, tuple | list) and len(value) == len(codecs)):
+        raise TypeError(f"after() needs a value for each of the {len(codecs)} fields of the order, and got {shown(value)}")
+    return list(map(stored_native, codecs, value if len(codecs) > 1 else [value]))
+
+
+def _rows(codecs: tuple[Codec, ...], found: list[tuple[str, object]]) -> Rows:
+    read = _reader_of(codecs)
+    return Rows([Row(key, read(value)) for key, value in found])
 
 
 class Query(_Selection[T]):
@@ -467,31 +643,9 @@ class Query(_Selection[T]):
         """Keeps the rows whose value is this or less."""
         return self._then(lambda query: query.at_most(self._native_value(value)), has_order=True)
 
-    def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
-        """For the next page. Pass the last row of the page before."""
-        given: Any = row
-        if hasattr(given, "key"):
-            given = given.key, given.value
-        if not isinstance(given, tuple | list) or len(given) != 2:
-            raise TypeError(f"after() takes a row, which is a key and a value, and got {shown(row)}")
-        key, value = text(given[0], "key"), given[1]
-        if not (codec := self._source.codec):
-            return self._then(lambda query: query.after_key(key))
-        return self._then(lambda query: query.after(key, stored_native(codec, value)))
-
-    def skip(self, count: int) -> "Query[T]":
-        """Leaves out the first `count` rows."""
-        count = count_of(count, "skip")
-        return self._then(lambda query: query.skip(count))
-
-    def limit(self, count: int) -> "Query[T]":
-        """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
-        count = count_of(count, "limit")
-        return self._then(lambda query: query.limit(count), limit=count)
-
-    def without_total(self) -> "Query[T]":
-        """Does not count the rows outside of the page. They then have `has_more`, but not `first` and `total`."""
-        return self._then(lambda query: query.without_total(), has_total=False)
+    def scan(self) -> "Query[T]":
+        """As that of Objects."""
+        return self._then(_native.Query.scan, scans=True)
 
     def watch(self) -> Watch[Rows]:
         """Gives the present rows, and then the rows after each change."""
@@ -500,49 +654,22 @@ class Query(_Selection[T]):
         return Watch(wait(self._make()).watch(), self._converted)
 
     def _native_value(self, value: object) -> object:
-        if not self._source.codec:
+        if not self._source.codecs:
             raise error("bad_call", "the rows of this query have no values; call order_by() first")
-        return self._source.codec.to_native(value)
-
-    def _converted(self, page: _Page) -> Rows:
-        rows = _rows(self._source.codec, page[0])
-        rows.has_more = page[1] + len(rows) < page[2]
-        if self._source.has_total:
-            rows.first, rows.total = page[1:3]
-        if self._source.limit is None and rows.has_more:
-            warn_of_cut(len(rows), "call limit(), or loop over the query")
-        return rows
-
-    def _rows(self) -> Steps[Rows]:
-        """Reads one page. Without a limit it has 100 rows at most, and warns if more follow."""
-        return self._converted((yield (yield from self._make()).read()))
+        return self._source.codecs[0].to_native(value)
 
     def _pages_of_keys(self) -> Pages[str]:
         cursor = _Cursor(self._source, self._make)
+        ahead: list[Row] | None = []
 
         def read() -> Steps[list[str] | None]:
-            rows = yield from cursor.rows()
-            return None if rows is None else [row.key for row in rows]
+            nonlocal ahead
+            if (rows := ahead or (yield from cursor.rows())) is None:
+                return None
+            ahead = rows[_PAGE:]
+            return [row.key for row in rows[:_PAGE]]
 
         return read
-
-    def _page(self) -> Steps[Page[T]]:
-        source = self._source
-        found, fields = yield (yield from self._make()).page()
-        page = Page(_rules.objects_of(source.cls, (yield from source.scope()), fields))
-        if source.limit is None:  # it may have to warn
-            page.rows = self._converted(found())
-        else:
-            page._read_rows = lambda: self._converted(found())
-        return page
-
-    def page(self) -> Page[T]:
-        """The objects of `rows`, as snapshots."""
-        return wait(self._page())
-
-    async def apage(self) -> Page[T]:
-        """`page` for asyncio."""
-        return await await_(self._page())
 
     def _count(self) -> Steps[int]:
         """How many rows there are, whatever `after`, `skip` and `limit` say."""
@@ -554,6 +681,5 @@ class Query(_Selection[T]):
         rank: int | None = yield (yield from self._make()).rank(text(key_text(self._source.cls, key), "key"))
         return rank
 
-    rows, arows = twins(_rows)
     count, acount = twins(_count)
     rank, arank = twins(_rank)

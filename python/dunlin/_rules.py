@@ -135,6 +135,10 @@ def update(of: T, scope: Scope, values: dict[str, object]) -> Steps[T]:
     return _write(type(of), scope, key(of), "update", values, life_of(of))
 
 
+def check_values(cls: type[Object], values: dict[str, object]) -> None:
+    _states(cls, values)
+
+
 def erase_stored(of: Object, scope: Scope) -> Steps[None]:
     kind, name = type_of(type(of)), key(of)
     if space := origin_in(scope):
@@ -144,6 +148,10 @@ def erase_stored(of: Object, scope: Scope) -> Steps[None]:
     else:
         field = scope.local(kind, name) or (yield scope.open(kind, name))
         erase(object_of(type(of), scope, _native.tied(field, life_of(of))))
+
+
+def is_unique_alone(cls: type[Object], field: str) -> bool:
+    return field in cls._forms and cls._forms[field].rules.startswith(" unique") and not cls._dunlin_declared[field].unique_with
 
 
 def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
@@ -166,7 +174,7 @@ def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object])
     form = cls._forms.get(by)
     if not form:
         raise _no_field(cls, by)
-    if not (form.codec and form.rules.startswith(" unique")):
+    if not (form.codec and is_unique_alone(cls, by)):
         raise error("bad_call", f"'{cls.__name__}.{by}' is no Unique field; use all({cls.__name__}).where({by}=...)")
     return object_of(cls, scope, (yield _native.get_by_value(scope, kind, by, form.codec.sought(value))))
 

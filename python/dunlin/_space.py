@@ -2,11 +2,12 @@
 
 import contextlib
 import dataclasses
-from collections.abc import Iterable, Iterator
+import functools
+from collections.abc import Iterable, Iterator, Mapping
 from contextvars import ContextVar
 from typing import Any, TypeVar, overload
 
-from . import _native, _rules
+from . import _many, _native, _rules
 from ._arguments import Duration, seconds, shown, typed
 from ._attempt import (
     Place,
@@ -18,15 +19,16 @@ from ._attempt import (
     within,
 )
 from ._board import USUAL_WAIT
-from ._errors import Error, error
+from ._errors import Error, NotFound, Taken, error
 from ._life import Part
 from ._object import Object, require_object, type_of
 from ._origins import origin, read_from
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import AnyKey, Ref, key_text
+from ._transactions import atransact, transact
 from ._values import require
-from ._waiting import Lasting, Steps, await_, only, steady_time, take_turns, twins, wait
+from ._waiting import Lasting, Pause, Steps, await_, only, steady_time, take_turns, twins, wait
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
@@ -118,7 +120,7 @@ class Space:
         return await await_(self._create(cls, key, fields))
 
     def get(self, what: type[T] | Ref[T], key: AnyKey | None = None, /, **unique: object) -> T:
-        """The object with this key, or with this value of a Unique field, or that a Ref names. Raises NotFound."""
+        """The object with this key, or with this value of a Unique field or pair, or that a Ref names. Raises NotFound."""
         found = self._existing(what, key, unique)
         return wait(self._find(what, key, unique)) if found is None else found
 
@@ -128,6 +130,25 @@ class Space:
             await take_turns()
         found = self._existing(what, key, unique)
         return await await_(self._find(what, key, unique)) if found is None else found
+
+    def get_or_create(
+        self, cls: type[T], key: AnyKey | None = None, /, *, defaults: Mapping[str, object] | None = None, **fields: object
+    ) -> tuple[T, bool]:
+        """The object with this key or these values, and True if this call has created it, with these and the `defaults`.
+
+        Concurrent callers get the same object if the fields are unique, or the class is transactional.
+        """
+        steps = functools.partial(self._get_or_create, cls, key, fields, defaults or {})
+        needs_transaction = type_of(cls) and cls._dunlin_transactional
+        return transact(self._get, lambda: wait(steps())) if needs_transaction else wait(steps())
+
+    async def aget_or_create(
+        self, cls: type[T], key: AnyKey | None = None, /, *, defaults: Mapping[str, object] | None = None, **fields: object
+    ) -> tuple[T, bool]:
+        """`get_or_create` for asyncio."""
+        steps = functools.partial(self._get_or_create, cls, key, fields, defaults or {})
+        needs_transaction = type_of(cls) and cls._dunlin_transactional
+        return await (atransact(self._get, lambda: await_(steps())) if needs_transaction else await_(steps()))
 
     def update(self, of: T, /, **fields: object) -> T:
         """Sets these fields in one atomic, also Unique ones, and returns the object. `of` may be a snapshot.
@@ -182,7 +203,7 @@ class Space:
         return found
 
     def atomic(self) -> Atomic:
-        """For a with statement. Inside, you may open objects, but not wait for anything else."""
+        """For a with statement. Inside, you may open objects, but not wait for anything else. An inner one joins the outer."""
         if running():
             refuse_in_transaction("atomic()", "it is one step already, so remove the with block")
         of, method = self._of, _method.get()
@@ -274,6 +295,31 @@ class Space:
             last = keys[-1]
         return count
 
+    def _create_many(self, cls: type[Object], rows: Iterable[Mapping[str, object]], /) -> Steps[int]:
+        """Calls `create` for each dict of values, which may have the key too. Returns their number.
+
+        It takes the rows as it needs them. After an error, the objects so far stay, unless an atomic or a transaction undoes them.
+        """
+        if isinstance(rows, Mapping):
+            raise TypeError("create_many() takes several dicts; for one, use create()")
+        return _many.write_each(rows, lambda row: self._create(cls, None, {**row}))
+
+    def _update_many(self, objects: Iterable[Object | tuple[Object, Mapping[str, object]]], /, **fields: object) -> Steps[int]:
+        """Calls `update` for each object, or for each pair of an object and its own values. Returns how many still existed."""
+
+        def update(one: Object | tuple[Object, Mapping[str, object]]) -> Steps[bool]:
+            of, own = one if isinstance(one, tuple) else (one, {})
+            return (yield from _many.update_unless_gone(of, (yield from self._scope_of(of, "update_many")), {**fields, **own}))
+
+        return _many.write_each(objects, update)
+
+    def _erase_many(self, objects: Iterable[Object], /) -> Steps[int]:
+        """Calls `erase` for each object. Returns their number."""
+        return _many.write_each(objects, self._erase)
+
+    create_many, acreate_many = twins(_create_many)
+    update_many, aupdate_many = twins(_update_many)
+    erase_many, aerase_many = twins(_erase_many)
     backfill, abackfill = twins(_backfill)
     reach, areach = twins(_reach)
     catch_up, acatch_up = twins(_catch_up)
@@ -331,7 +377,37 @@ class Space:
             raise TypeError(f"get() of {what!r} got a Ref[{key.target().__name__}]")
         cls: type[T] = what.target() if isinstance(what, Ref) else what
         name = str(what) if isinstance(what, Ref) else _given_key(cls, key, unique)
+        if name is None and len(unique) > 1 and any({n, *one.unique_with} == set(unique) for n, one in cls._dunlin_declared.items()):
+            return (yield from self._only_one(cls, unique))
         return (yield from _rules.get(cls, (yield from self._scope(cls, name)), name, unique))
+
+    def _only_one(self, cls: type[T], fields: dict[str, object]) -> Steps[T]:
+        _rules.check_values(cls, fields)
+        conditions = {name + "__iexact" * (cls._dunlin_declared[name].ignore_case and v is not None): v for name, v in fields.items()}
+        rows = yield from self.all(cls).where(**dict(sorted(conditions.items()))).without_total().limit(1)._rows()
+        if rows.has_more:
+            raise error("bad_call", f"several objects of '{cls.__name__}' have these values of {', '.join(fields)}; use a query with first()")
+        if not rows:
+            raise error("not_found", f"{cls._name} with these values of {', '.join(fields)}: there is no such object")
+        return (yield from self._find(cls, rows[0].key, {}))
+
+    def _get_or_create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object], defaults: Mapping[str, object]) -> Steps[tuple[T, bool]]:
+        """The object of a rival may take a moment to arrive. If none does, another of the unique values was taken."""
+        fields, pause = dict(fields), 0.001
+        name = _given_key(cls, fields.pop("key", None) if key is None and "key" not in cls._forms else key, fields)
+        if (name is None) == (not fields):
+            raise TypeError("get_or_create() takes either a key or fields to look for; pass other values as defaults={...}")
+        is_direct = len(fields) < 2 and all(v is not None and _rules.is_unique_alone(cls, field) for field, v in fields.items())
+        while True:
+            with contextlib.suppress(NotFound):
+                return (yield from _many.catchable(self._find(cls, name, fields) if is_direct else self._only_one(cls, fields))), False
+            try:
+                return (yield from _many.catchable(self._create(cls, name, {**defaults, **fields}))), True
+            except Taken:
+                if running() or pause > 0.1:
+                    raise
+            yield Pause(pause)
+            pause *= 4
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         return (yield from _rules.update(of, (yield from self._scope_of(of, "update")), fields))

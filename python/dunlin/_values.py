@@ -609,9 +609,10 @@ class Watched(Codec):
 
 
 _CONVERTED = {datetime: _Time(), date: _Date(), timedelta: _TimeSpan(), Decimal: _Decimal(), UUID: _Uuid()}
+SEARCHABLE = "dunlin.searchable"
 UNIQUE = "dunlin.unique"  # a plain "unique" may be a comment of an earlier program
 KEY = "dunlin.key"
-FIELD_MARKS = ("flag", "maximum", "minimum", "indexed", UNIQUE)
+FIELD_MARKS = ("flag", "maximum", "minimum", "indexed", UNIQUE, SEARCHABLE)
 
 
 def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:

@@ -7,6 +7,7 @@ namespace dunlin::python {
 
 void bind_fields(nb::module_& m);
 void bind_spaces(nb::module_& m);
+void bind_queries(nb::module_& m);
 void bind_rules(nb::module_& m);
 void bind_transactions(nb::module_& m);
 void bind_nodes(nb::module_& m);
@@ -26,6 +27,13 @@ inline query_scope scope_in(query_scope const& in) { return in; }
 
 template <class T> auto as_object(held<T> const& of, dynamic_type type) {
     return [of, type](pinned object) { return later(of.with(dynamic_field(std::move(object), type.form()))); };
+}
+
+/// For calls that may end the turn, or declare a type.
+template <class T, class F> auto outside_atomic(held<T> const& of, F f) {
+    engine::access const locked(of.its_engine());
+    locked.require_no_atomic();
+    return of.with(f(of.get()));
 }
 
 template <class T> nb::class_<T> bind_class(nb::module_& m, char const* name) { return {m, name, nb::is_final()}; }

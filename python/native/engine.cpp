@@ -171,7 +171,6 @@ void engine::check_task() {
 std::uint64_t engine::begin_atomic(space const& in) {
     {
         access const locked(*this);
-        if (atomic_) throw_bad_call("an atomic was begun inside an atomic; make all changes in one");
         atomic_ = {++last_atomic_, std::this_thread::get_id(), std::make_unique<dynamic_objects::atomic>(in)};
         loop_.pause(true);
     }
@@ -179,6 +178,20 @@ std::uint64_t engine::begin_atomic(space const& in) {
     if (nb::steal(PyContextVar_Set(atomic_of_task, nb::int_(id).ptr())).is_valid()) return id;
     undo_atomic(id);
     throw nb::python_error();
+}
+
+std::uint64_t engine::open_atomic_id() {
+    if (!atomic_) return 0;
+    access const locked(*this);
+    return atomic_ ? atomic_->id : 0;
+}
+
+receipt engine::end_part(std::uint64_t id, space const& in, bool has_failed) {
+    if (has_failed && (!is_open(id) || atomic_->thread != std::this_thread::get_id()))
+        return interrupt_atomic(id), receipt();
+    access const locked(*this);
+    if (!is_open(id)) throw_bad_call("the atomic around this one has ended already");
+    return in.atomic([&] { return !has_failed; });
 }
 
 bool engine::is_open(std::uint64_t id) const { return !is_forked_ && atomic_ && atomic_->id == id; }

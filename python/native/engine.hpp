@@ -57,10 +57,11 @@ public:
     static inline constinit PyObject* may_block = nullptr;
     /// Notes that the running request may change something (python/dunlin/_middleware.py). It needs the GIL.
     static void mark_change() {
+        ++changes;
         if (request_mark) mark_request();
     }
     static inline constinit PyObject* request_mark = nullptr; // a ContextVar
-    static inline constinit std::uint64_t unmarked_changes = 0;
+    static inline constinit std::uint64_t changes = 0, unmarked_changes = 0;
     /// If the caller is in a transaction (python/dunlin/_attempt.py), notes a change that is part of it, and refuses
     /// any other.
     static void mark_transaction(bool is_part);
@@ -100,6 +101,10 @@ public:
     /// An atomic belongs to the task that has begun it. If another task of that thread uses a node, the first has
     /// awaited something. The atomic is then undone, and its task gets errors until it has ended the atomic.
     std::uint64_t begin_atomic(space const& in);
+    /// That of the running task, or 0.
+    std::uint64_t open_atomic_id();
+    /// Ends a part of that atomic. If it `has_failed`, the whole cannot be committed.
+    receipt end_part(std::uint64_t id, space const& in, bool has_failed);
     receipt commit_atomic(std::uint64_t id);
     /// Any thread may call these two. They do nothing if the atomic has ended. undo_atomic(0) ends that of any task.
     void undo_atomic(std::uint64_t id);

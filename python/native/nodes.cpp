@@ -161,7 +161,7 @@ void bind_life(nb::class_<any_node>& c) {
         .def("is_ready", [](any_node const& n) { return n.read(std::mem_fn(&node::readiness)) == readiness::ready; })
         .def("space",
              [](any_node const& n, std::string const& name) {
-                 return outside_atomics(n, [&](node const& it) { return n.with(dynamic_objects(it.space(name))); });
+                 return n.read([&](node const& it) { return n.with(dynamic_objects(it.space(name))); });
              })
         .def("sharded",
              [](any_node const& n, std::string const& name, std::uint32_t shards, std::uint32_t copies) {
@@ -171,7 +171,7 @@ void bind_life(nb::class_<any_node>& c) {
              })
         .def("queue",
              [](any_node const& n, std::string const& name) {
-                 return outside_atomics(n, [&](node const& it) { return n.with(it.queue(name)); });
+                 return n.read([&](node const& it) { return n.with(it.queue(name)); });
              })
         .def("every",
              [](any_node const& n, std::string const& name, double period, mailbox const& box, std::uint64_t handler) {

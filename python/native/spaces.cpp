@@ -1,4 +1,4 @@
-// Spaces: objects, atomics, receipts, watches and queries, also those of sharded spaces.
+// Spaces: objects, atomics, receipts and watches, also those of sharded spaces.
 #include "bindings.hpp"
 #include "members.hpp"
 #include "values.hpp"
@@ -15,32 +15,36 @@ namespace dunlin::python {
 
 namespace {
 using any_space = held<dynamic_objects>;
-using any_query = held<dynamic_query>;
 using any_sharded = held<sharded>;
 
 /// It is undone if Python drops it.
 class python_atomic {
 public:
-    explicit python_atomic(any_space const& in) : in_(in), id_(in.its_engine().begin_atomic(in.get().space())) {}
+    explicit python_atomic(any_space const& in) : in_(in), id_(in.its_engine().open_atomic_id()), is_part_(id_) {
+        if (is_part_) end_part(false); // refuses another space
+        if (!is_part_) id_ = in.its_engine().begin_atomic(in.get().space());
+    }
     python_atomic(python_atomic const&) = delete;
     python_atomic& operator=(python_atomic const&) = delete;
-    ~python_atomic() { undo(); }
+    ~python_atomic() {
+        if (!is_part_) in_.its_engine().undo_atomic(id_);
+    }
 
-    held<receipt> commit() const { return in_.with(in_.its_engine().commit_atomic(id_)); }
-    void undo() const { in_.its_engine().undo_atomic(id_); }
+    held<receipt> commit() const { return in_.with(is_part_ ? end_part(false) : in_.its_engine().commit_atomic(id_)); }
+    /// A part that has changed nothing leaves nothing to undo.
+    void undo() const {
+        if (!is_part_) return in_.its_engine().undo_atomic(id_);
+        if (engine::changes != changes_before_) end_part(true);
+    }
     void interrupt() const { in_.its_engine().interrupt_atomic(id_); }
 
 private:
     any_space in_;
-    std::uint64_t id_;
-};
+    std::uint64_t id_, changes_before_ = engine::changes;
+    bool is_part_; // of the atomic id_
 
-/// For calls that may end the turn, or declare a type.
-template <class T, class F> auto outside_atomic(held<T> const& of, F f) {
-    engine::access const locked(of.its_engine());
-    locked.require_no_atomic();
-    return of.with(f(of.get()));
-}
+    receipt end_part(bool has_failed) const { return in_.its_engine().end_part(id_, in_.get().space(), has_failed); }
+};
 
 object_watch::when when_of(bool saved) { return saved ? object_watch::when::saved : object_watch::when::applied; }
 
@@ -165,6 +169,7 @@ void bind_objects(nb::module_& m) {
     m.def("ask_before_blocking", [](nb::callable may_block) { engine::may_block = may_block.release().ptr(); });
     m.def("mark_changes_in", [](nb::object variable) { engine::request_mark = variable.release().ptr(); });
     m.def("unmarked_changes", [] { return engine::unmarked_changes; });
+    m.def("is_in_atomic", [] { return engine::current().open_atomic_id() != 0; });
     m.def("undo_atomic", [] { engine::current().undo_atomic(0); });
     bind_class<held<receipt>>(m, "Receipt")
         .def("is_made", [](held<receipt> const& r) { return bool(r.get()); })
@@ -198,177 +203,6 @@ void bind_watches(nb::module_& m) {
         };
         return operation(
             w, [](auto& changes, auto done) { changes.next(std::move(done)); }, convert);
-    });
-}
-
-/// Gives (rows, first, total, objects as JSON). A row is (key, value), or with `are_counts` (value, count).
-auto rows_for_python(char kind, bool are_counts = false) {
-    return [kind, are_counts](std::optional<index_page> page) -> for_python {
-        if (!page) return later();
-        return [kind, are_counts, page = std::move(*page)] {
-            if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
-            nb::list rows;
-            for (auto const& row : page.rows) {
-                auto const value = kind ? from_value({kind, plain_value(kind, row.value)}) : nb::none();
-                rows.append(are_counts ? nb::make_tuple(value, count_in(row)) : nb::make_tuple(row.key, value));
-            }
-            return nb::make_tuple(rows, page.first, page.total, page.objects);
-        };
-    };
-}
-
-/// Calls to shards have a deadline, so they must not block in the disk.
-run_by reader_of(any_query const& q) { return q.get().is_sharded() ? run_by::caller : run_by::caller_with_disk; }
-
-struct later_rows {
-    std::shared_ptr<for_python> make;
-};
-
-/// Gives a function that returns the rows, and snapshots of their objects.
-operation read_page(any_query const& q) {
-    auto const start = [](dynamic_query const& rows, auto done) {
-        boost::asio::co_spawn(rows.executor(), rows.page(), std::move(done));
-    };
-    auto const convert = [q](loaded_page found) -> for_python {
-        std::vector<any_field> all;
-        all.reserve(found.objects.size());
-        for (auto& one : found.objects) all.push_back(q.with(dynamic_field(std::move(one), q.get().type().form())));
-        bool const is_exact = found.rows.exact;
-        auto rows = rows_for_python(q.get().value_kind())(std::move(found.rows));
-        if (!is_exact) return rows; // it throws
-        return [rows = later_rows{std::make_shared<for_python>(std::move(rows))}, objects = later(std::move(all))] {
-            return nb::make_tuple(rows, objects());
-        };
-    };
-    return {q, start, convert, reader_of(q)};
-}
-
-struct iterated_query {
-    dynamic_query objects;
-    std::shared_ptr<iteration_place> place;
-};
-
-operation next_objects(held<iterated_query> const& i) {
-    auto const convert = [i](opened_objects found) -> for_python {
-        std::vector<held<dynamic_field>> all;
-        all.reserve(found.objects.size());
-        for (auto& o : found.take()) all.push_back(i.with(dynamic_field(std::move(o), i.get().objects.type().form())));
-        return later(std::move(all));
-    };
-    return {i, [](iterated_query const& q, auto done) { q.objects.next_objects(q.place, std::move(done)); }, convert};
-}
-
-operation load_selected(any_query const& q, std::vector<std::string> const& keys) {
-    auto const start = [&](dynamic_query const& rows, auto done) {
-        boost::asio::co_spawn(rows.executor(), rows.load(keys), std::move(done));
-    };
-    auto const convert = [q](std::vector<dynamic_ref> found) -> for_python {
-        std::vector<held<dynamic_field>> all;
-        all.reserve(found.size());
-        for (auto& one : found) all.push_back(q.with(std::move(one)));
-        return later(std::move(all));
-    };
-    return {q, start, convert};
-}
-
-struct followed_query {
-    dynamic_query rows;
-    std::shared_ptr<reported_page> last = std::make_shared<reported_page>();
-};
-
-/// A query is a plain value, so these need no lock.
-auto with_bound(dynamic_query (dynamic_query::*call)(dynamic_value const&) const) {
-    return [call](any_query const& q, nb::handle bound) {
-        return q.with((q.get().*call)(to_value(q.get().value_kind(), bound)));
-    };
-}
-
-void bind_queries(nb::module_& m) {
-    bind_class<later_rows>(m, "LaterRows").def("__call__", [](later_rows const& rows) { return (*rows.make)(); });
-    bind_class<any_query>(m, "Query")
-        .def("where", [](any_query const& q, std::string const& field, char kind,
-                         nb::handle value) { return q.with(q.get().where(field, to_value(kind, value))); })
-        .def("where_any",
-             [](any_query const& q, std::string const& field, char kind, nb::list const& values) {
-                 std::vector<dynamic_value> all;
-                 for (auto const one : values) all.push_back(to_value(kind, one));
-                 return q.with(q.get().where_any(field, all));
-             })
-        .def("where_within",
-             [](any_query const& q, std::string const& field, char kind, std::uint8_t how, nb::handle value) {
-                 return q.with(q.get().where(field, comparison_with(how), to_value(kind, value)));
-             })
-        .def("scan", [](any_query const& q) { return q.with(q.get().scan()); })
-        .def("without_total", [](any_query const& q) { return q.with(q.get().without_total()); })
-        .def("with_json", [](any_query const& q) { return q.with(q.get().with_json()); })
-        .def("after_key", [](any_query const& q, std::string const& key) { return q.with(q.get().after(key)); })
-        .def("count_rows",
-             [](any_query const& q) {
-                 return operation(
-                     q, [](auto& rows, auto done) { rows.count(std::move(done)); }, reader_of(q));
-             })
-        .def("count_by",
-             [](any_query const& q, std::string const& field, std::size_t limit) {
-                 auto const counts = q.get().count_by(field).skip(0).limit(limit);
-                 return operation(
-                     q, [&](auto&, auto done) { counts.read(std::move(done)); },
-                     rows_for_python(counts.value_kind(), true), reader_of(q));
-             })
-        .def("objects",
-             [](any_query const& q) {
-                 return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
-             })
-        .def("load", load_selected)
-        .def("page", read_page)
-        .def("order_by",
-             [](any_query const& q, std::string const& field, bool is_descending) {
-                 return q.with(q.get().order_by(field, is_descending ? descending : ascending));
-             })
-        .def("at_least", with_bound(&dynamic_query::at_least))
-        .def("at_most", with_bound(&dynamic_query::at_most))
-        .def("after",
-             [](any_query const& q, std::string const& key, nb::handle value) {
-                 return q.with(q.get().after(key, to_value(q.get().value_kind(), value)));
-             })
-        .def("skip", [](any_query const& q, std::size_t n) { return q.with(q.get().skip(n)); })
-        .def("limit", [](any_query const& q, std::size_t n) { return q.with(q.get().limit(n)); })
-        .def("rank",
-             [](any_query const& q, std::string const& key) {
-                 return operation(
-                     q, [&](auto& rows, auto done) { rows.read_rank(key, std::move(done)); }, reader_of(q));
-             })
-        .def("read",
-             [](any_query const& q) {
-                 return operation(
-                     q, [](auto& rows, auto done) { rows.read(std::move(done)); },
-                     rows_for_python(q.get().value_kind()), reader_of(q));
-             })
-        .def("watch", [](any_query const& q) { return q.with(followed_query{q.get()}); })
-        .def("keys",
-             [](any_query const& q, std::string const& prefix, std::string const& after, std::size_t limit) {
-                 auto const start = [&](auto& all, auto done) {
-                     all.keys().prefix(prefix).after(after).limit(limit).read(std::move(done));
-                 };
-                 return operation(q, start, [](key_page page) { return later(std::move(page.keys)); });
-             })
-        .def("keys_with_json",
-             [](any_query const& q, std::string const& after, std::size_t limit) {
-                 auto const start = [&](auto& all, auto done) {
-                     all.keys().after(after).limit(limit).with_objects().read(std::move(done));
-                 };
-                 return operation(q, start, [](key_page page) {
-                     return later(std::tuple(std::move(page.keys), std::move(page.objects), page.has_more));
-                 });
-             })
-        .def("count", [](any_query const& q, std::string const& prefix) {
-            return operation(
-                q, [&](auto& all, auto done) { all.keys().prefix(prefix).count(std::move(done)); }, run_by::caller);
-        });
-    bind_class<held<iterated_query>>(m, "Iteration").def("next", next_objects);
-    bind_class<held<followed_query>>(m, "QueryWatch").def("next", [](held<followed_query> const& w) {
-        return operation(
-            w, [](followed_query const& f, auto done) { f.rows.next(f.last, std::move(done)); },
-            rows_for_python(w.get().rows.value_kind()));
     });
 }
 

@@ -1,17 +1,21 @@
-// Fuzzes the queries that other nodes send to a shard, and the definitions of indexes in a file.
+// Fuzzes the queries that other nodes send to a shard, the definitions of indexes in a file, and the filters of clients.
 //
-//   input := 0 query | 1 definition
+//   input := 0 query | 1 definition | 2 examination | 3 filter | 4 sums | 5 text
 #include "driver.hpp"
 #include <dunlin/dunlin.hpp>
+#include <dunlin/lib/index/unicode.hpp>
+#include <dunlin/lib/service/query_words.hpp>
 #include <dunlin/lib/service/shard_queries.hpp>
 #include <dunlin/lib/space/core/index/index.hpp>
 #include <dunlin/lib/space/core/index/index_shape.hpp>
+#include <dunlin/lib/space/core/index/narrowing.hpp>
 
 struct fuzzed_article {
     dunlin::indexed<dunlin::set<std::string>> tags;
     dunlin::indexed<dunlin::counter> likes;
+    dunlin::reference<fuzzed_article> parent;
 };
-DUNLIN_OBJECT(fuzzed_article, tags, likes)
+DUNLIN_OBJECT(fuzzed_article, tags, likes, parent)
 
 namespace {
 using dunlin::sharding::index_query;
@@ -45,11 +49,56 @@ int read_definition(std::string_view bytes) {
     fuzz::must(!title.empty(), "an index has no name");
     return 0;
 }
+
+int read_examination(std::string_view bytes) {
+    auto const read = dunlin::examination::read(article_ops(), bytes);
+    fuzz::must(dunlin::examination::read(article_ops(), read.bytes()).bytes() == read.bytes(),
+               "an examination has changed");
+    fuzz::must(!can_narrow(read.where, false) || !narrowings_of(read, {}).empty(),
+               "a query that can be narrowed has no way");
+    return 0;
+}
+
+std::string examination_of(std::string_view filter) {
+    dunlin::service::query_reader reader{
+        {dunlin::space(), article_ops()}, [](auto&, auto&) { return true; }, [](auto&) { return &article_ops(); }};
+    reader.query.wish.examines = true;
+    reader.add_filter(filter);
+    return reader.query.plan().shape.examined->bytes();
+}
+
+int read_filter(std::string_view text) { return read_examination(examination_of(text)); }
+
+int read_sums(std::string_view bytes) {
+    auto const sums = dunlin::value_sums::read(bytes);
+    fuzz::must(dunlin::value_sums::read(sums.bytes()).exact_sum() == sums.exact_sum(), "a sum has changed");
+    return 0;
+}
+
+int read_text(std::string_view text) {
+    auto const folded = dunlin::folded_case(text);
+    fuzz::must(dunlin::folded_case(folded) == folded, "folding twice differs");
+    fuzz::must(!std::ranges::count(dunlin::words_in(text), ""), "a word is empty");
+    auto const parts = dunlin::split_tuple(text);
+    std::string tuple;
+    for (auto const& part : parts) dunlin::append_to_tuple(part, part.size() % 2 == 1, tuple);
+    fuzz::must(dunlin::split_tuple(tuple) == parts, "a tuple has changed");
+    return 0;
+}
 } // namespace
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
     fuzz::input in(data, size);
-    return in.u8() % 2 == 0 ? run_query(in.rest()) : read_definition(in.rest());
+    constexpr std::array readers{run_query, read_definition, read_examination, read_filter, read_sums, read_text};
+    auto const read = readers.at(in.u8() % readers.size());
+    try {
+        return read(in.rest());
+    } catch (boost::system::system_error const& e) {
+        fuzz::must(e.code() == dunlin::node_errc::bad_call || e.code() == dunlin::node_errc::not_indexed ||
+                       e.code() == dunlin::crdt_errc::malformed,
+                   e.what());
+        return -1;
+    }
 }
 
 std::vector<std::string> fuzz_samples() {
@@ -63,7 +112,15 @@ std::vector<std::string> fuzz_samples() {
     counted.range.result = dunlin::index_result::most_frequent;
     auto const tags = dunlin::indexed_field_of(&fuzzed_article::tags);
     auto const likes = dunlin::indexed_field_of(&fuzzed_article::likes);
-    return {'\0' + plain.bytes(), '\0' + merged.bytes(), '\0' + counted.bytes(),
+    std::string const filter =
+        R"({"or":[{"tags__search":"a b"},{"likes__range":[1,5]}],"not":{"parent__key__in":["x"]}})";
+    return {'\2' + examination_of(filter),
+            '\3' + filter,
+            '\4' + dunlin::value_sums().bytes(),
+            "\5Straße 東京",
+            '\0' + plain.bytes(),
+            '\0' + merged.bytes(),
+            '\0' + counted.bytes(),
             '\1' + dunlin::definition_of({{tags}, {likes}}, article_ops()),
             '\1' + dunlin::definition_of({}, article_ops())};
 }

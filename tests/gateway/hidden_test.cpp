@@ -174,8 +174,11 @@ lines drawn_orders(std::mt19937& dice) {
 void compare_reads(bank& plain, bank& full, std::mt19937& dice) {
     auto const key = std::to_string(dice() % 12), limit = "?limit=" + std::to_string(2 + dice() % 3);
     lines rests{"", "?count", "?count&prefix=1", "?fields", "?usage", limit};
-    for (auto const* const more : {"?count_by=team", "?scan&count_by=balance", "?where.team=red&count_by=balance",
-                                   "?scan&order=team&objects", "?scan&where.team=red&count"})
+    for (auto const* const more :
+         {"?count_by=team", "?scan&count_by=balance", "?where.team=red&count_by=balance", "?scan&order=team&objects",
+          "?where.team=red&aggregate=balance", "?scan&aggregate=note&by=team", "?order=team,-balance&limit=3",
+          R"(?filter={"balance__gte":0,"not":{"team":"red"}}&limit=2)", R"(?filter={"team__search":"r"}&count)",
+          R"(?filter={"team__iexact":"RED"}&count_by=balance)", "?scan&where.team=red&count"})
         rests.emplace_back(more);
     for (auto const& more : lines{"&objects", "&prefix=1", "&after=" + key + "&cursor=1", "&cursor=1000000000000",
                                   "&resume=wrong", "&order=team&objects"})

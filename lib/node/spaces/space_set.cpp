@@ -3,6 +3,7 @@
 #include "../../log.hpp"
 #include "../../rules.hpp"
 #include "../../space/core/entries/log_row.hpp"
+#include "../../space/turns/atomic_now.hpp"
 #include "../context/environment.hpp"
 
 namespace dunlin {
@@ -241,6 +242,9 @@ space space_set::named(std::string const& name, any_io_executor executor) {
     thread_check::scope inside(*node_.threads);
     if (node_.state.is(node_health::removed) && node_.state.opens_spaces())
         return {stopped_space(name, executor, removed_error()), node_.body};
+    // The list of the node's spaces is no part of an atomic of the program.
+    auto const resume = [](auto* paused) { atomic_now = paused; };
+    std::unique_ptr<space_context const, decltype(resume)> const pause(std::exchange(atomic_now, nullptr), resume);
     return {open(name, executor), node_.body};
 }
 

@@ -23,15 +23,15 @@ std::string head_of_optional(char kind) { return {'\1', kind}; }
 } // namespace
 
 std::string hash_of_name(struct_ops::member const& field, bytes_view value) {
-    auto const kind = field.type->kind()[1];
-    if (kind == 'a' && decoder(value).u() == 0) return {};
+    auto const kind = kind_of_unique_name(field);
+    if (field.rules->has_computed_name() ? value.empty() : kind == 'a' && decoder(value).u() == 0) return {};
     return hash_of_sortable(sortable_value(kind, std::string(value)));
 }
 
 std::vector<std::string> hashes_of_name(struct_ops::member const& field, bytes_view value) {
     std::vector all{hash_of_name(field, value)};
     if (all.front().empty()) return {};
-    if (field.type->kind()[1] != 'a') return all;
+    if (kind_of_unique_name(field) != 'a') return all;
     auto const sortable = sortable_value('a', std::string(value));
     for (auto const& was : field.rules->earlier)
         if (sortable.starts_with(head_of_optional(was.kind))) all.push_back(hash_of_sortable(sortable.substr(2)));
@@ -55,10 +55,8 @@ cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_
         auto const* const life = o.made_by->life_in(o.value());
         names freed;
         for (auto const& m : o.made_by->members())
-            if (m.rules && m.rules->is_unique) {
-                auto const* const field = static_cast<char const*>(o.value()) + m.offset;
-                freed[m.name] = hashes_of_name(m, static_cast<register_ops const*>(m.type)->shown(field));
-            }
+            if (m.rules && m.rules->is_unique)
+                freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by, o.value(), m));
         if (away_of_parent_ && is_childless_ && freed.empty()) return;
         note(o, life ? life->all() : std::vector<std::uint64_t>{0}, freed);
     };
@@ -162,7 +160,7 @@ void cleanups::check_new_rules() {
     for (auto const* const type : std::exchange(unchecked_, {})) {
         auto const is_new = [&](struct_ops::member const& m) {
             return m.rules && m.rules->is_unique && schema.names(type->name(), m.name) &&
-                   !schema.names(type->name(), unique_line(m.name));
+                   !schema.names(type->name(), unique_line(m.name + m.rules->name_words()));
         };
         if (std::ranges::any_of(type->members(), is_new)) due_.types.push_back(type);
     }

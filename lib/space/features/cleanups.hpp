@@ -10,6 +10,7 @@
 #include "../../../crdt/map.hpp"
 #include "../../../crdt/object.hpp"
 #include "../../../crdt/set.hpp"
+#include "../core/index/field_terms.hpp"
 #include "../core/object/erasures.hpp"
 #include "space_parts.hpp"
 
@@ -29,7 +30,7 @@ DUNLIN_OBJECT_AS("dunlin.cleanup", cleanup_note, type, key, made_ms, lives, name
 
 /// A UUID of version 7. So keys are in the order of their making, to the millisecond.
 std::string new_key(space_context const& in);
-/// Stands for the value of a unique field, which may be personal data. Empty for an optional without a value.
+/// Stands for a unique_name_in(), which may be personal data. Empty for an optional without a value.
 std::string hash_of_name(struct_ops::member const& field, bytes_view value);
 /// All that a write must take. An optional field also takes the hash of its content, because other nodes may still
 /// declare the field as a plain one.

@@ -13,7 +13,8 @@ field_index::field_index(space_parts const& parts, indexed_type& type, index_sha
       stored(parts, type.type, shape, builder, type.version),
       sets(shape, parts.context.setup.thresholds.index_set_elements) {
     for (auto const* some : {&shape.fields, &shape.filters})
-        for (auto const& field : *some) members |= struct_ops::bit(field.number);
+        for (auto const& field : *some)
+            members |= field.term == term_kind::unique_name ? struct_ops::all_members : struct_ops::bit(field.number);
 }
 
 indexes::indexes(space_parts const& parts)
@@ -45,9 +46,9 @@ index_shape const& indexes::shape_of(field_index const& x) { return x.shape; }
 field_index* indexes::find(object_type const& type, std::string_view field) const {
     if (type.indexes)
         for (auto& x : type.indexes->all) {
-            auto const& [fields, filters, is_counted] = x->shape;
+            auto const& [fields, filters, is_counted, examined] = x->shape;
             if (fields.size() == 1 && filters.empty() && !is_counted && !has_elements(*fields[0].type) &&
-                type.ops->at_offset(fields[0].offset).name == field)
+                fields[0].term == term_kind::value && type.ops->at_offset(fields[0].offset).name == field)
                 return x.get();
         }
     return nullptr;
@@ -128,7 +129,7 @@ bool indexes::put(field_index& x, bytes_view key, object_terms const& terms, boo
 void indexes::take_all_terms(field_index& x, object const& o) {
     read_terms(x.shape, o, scratch_);
     bool const held = std::ranges::any_of(x.shape.fields, [&](indexed_field const& one) {
-        return one.type->live(static_cast<char const*>(o.value()) + one.offset);
+        return !one.is_key() && one.type->live(static_cast<char const*>(o.value()) + one.offset);
     });
     // While the copy is not whole, watches read the file, where any change may matter.
     if (put(x, o.key, scratch_, held) || x.is != field_index::whole) note_change(x, o.key, scratch_);

@@ -313,9 +313,12 @@ void space_turns::mark_unsaved(std::vector<object*> const& written, entry const&
 
 // ---- atomics
 
+void space_turns::require_no_atomic() const {
+    if (in_atomic())
+        throw_bad_call("this call may wait, so it is not possible inside an atomic; make it before or after");
+}
+
 void space_turns::begin_atomic() {
-    if (atomic_now == &context_)
-        throw_bad_call("an atomic was started inside an atomic of the same space: make all changes in one");
     require_own_atomic();
     seal();
     atomic_began_ms_ = context_.now_ms();

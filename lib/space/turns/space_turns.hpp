@@ -17,6 +17,8 @@
 
 namespace dunlin {
 
+struct outer_atomic;
+
 class space_turns {
 public:
     space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
@@ -60,6 +62,7 @@ public:
     std::function<void(object const&)> erase_later;
     /// While this is set, guarded fields (crdt/type/field_rules.hpp) may be changed.
     bool may_change_guarded = false;
+    object const* new_with_targets = nullptr; // the same for one object, while create_now() fills it
 
     // ---- the end of a turn
     /// Has the processor fetch the buffers for the next entry.
@@ -97,6 +100,10 @@ public:
     void end_waiting_turn();
 
     // ---- atomics
+    /// For the atomics inside of the open one. Null until there is one.
+    std::shared_ptr<outer_atomic> nested;
+    /// For a procedure that may have been spawned inside an atomic. It must not report a change that can be undone.
+    void require_no_atomic() const;
     void begin_atomic();
     /// The objects that the running turn has changed.
     turn const& changed() const { return turn_; }

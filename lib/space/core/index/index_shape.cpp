@@ -1,6 +1,8 @@
 #include "index_shape.hpp"
 #include "../../../../crdt/type/index_values.hpp"
+#include "../../../index/unicode.hpp"
 #include "../object/deadlines.hpp"
+#include "examiner.hpp"
 #include "index.hpp"
 #include <algorithm>
 
@@ -23,11 +25,23 @@ template <class F> bool each_defined_field(bytes_view definition, F f) {
 void add_values_of(indexed_field const& field, object const& o, std::vector<std::string>& to,
                    std::vector<std::string> const* elements = nullptr) {
     if (elements && has_elements(*field.type)) return void(to = *elements);
-    auto const* const at = static_cast<char const*>(o.value()) + field.offset;
-    if (!field.put) return add_index_values(*field.type, at, to);
-    encoder out;
-    field.put(at, out);
-    to.push_back(out.take());
+    add_terms_of(field, *o.made_by, o.key, o.value(), to);
+}
+
+/// All that decides its terms, besides its name and its kind.
+std::string reading_in(struct_ops const& type, indexed_field const& field) {
+    if (field.is_key()) return {};
+    auto reading = reading_of(*field.type);
+    if (field.term != term_kind::value) reading.append(" unicode ") += unicode_version();
+    auto const* const rules = type.at_offset(field.offset).rules;
+    if (!rules) return reading;
+    for (auto const& was : rules->earlier) reading += std::string(" was ") + was.kind;
+    if (field.term != term_kind::unique_name) return reading;
+    for (auto const& name : rules->partners) {
+        auto const partner = indexed_field_named(type, name);
+        reading += partner.type->kind() + reading_in(type, partner);
+    }
+    return reading + rules->name_words();
 }
 
 void sort_terms(std::vector<std::string>& values) {
@@ -66,9 +80,9 @@ bool read_life(object const& o, object_terms& into) {
 } // namespace
 
 bool is_same_index(index_shape const& a, index_shape const& b) {
-    auto const offset = &indexed_field::offset;
-    return std::ranges::equal(a.fields, b.fields, {}, offset, offset) &&
-           std::ranges::equal(a.filters, b.filters, {}, offset, offset) && a.is_counted == b.is_counted;
+    auto const is_same = &indexed_field::is_same_as;
+    return std::ranges::equal(a.fields, b.fields, is_same) && std::ranges::equal(a.filters, b.filters, is_same) &&
+           a.is_counted == b.is_counted;
 }
 
 std::string definition_of(index_shape const& shape, struct_ops const& type) {
@@ -78,12 +92,9 @@ std::string definition_of(index_shape const& shape, struct_ops const& type) {
         out.u(fields->size());
         for (auto const& one : *fields) {
             if (!one.is_storable) return {};
-            out.bytes(type.at_offset(one.offset).name);
+            out.bytes(name_of_field(type, one));
             out.bytes(one.type->kind());
-            auto reading = reading_of(*one.type);
-            if (auto const* const rules = type.at_offset(one.offset).rules)
-                for (auto const& was : rules->earlier) reading += std::string(" was ") + was.kind;
-            out.bytes(reading);
+            out.bytes(reading_in(type, one));
         }
     }
     return out.take();
@@ -91,10 +102,8 @@ std::string definition_of(index_shape const& shape, struct_ops const& type) {
 
 std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type) {
     index_shape found;
-    found.is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view kind) {
-        for (auto const& m : type.members())
-            if (m.name == name && m.type->kind() == kind && index_kind(*m.type))
-                (is_filter ? found.filters : found.fields).push_back({m.offset, m.number, m.type, nullptr});
+    found.is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view) {
+        if (auto const field = find_field(type, name)) (is_filter ? found.filters : found.fields).push_back(*field);
     });
     return definition_of(found, type) == definition ? std::optional(std::move(found)) : std::nullopt;
 }
@@ -115,6 +124,7 @@ void read_terms(index_shape const& shape, object const& o, object_terms& into,
     into.ends_ms = never_ms;
     into.is_certain = true;
     if (!read_life(o, into)) return;
+    if (shape.examined) return examiner().add_rows(*shape.examined, o, values);
     shape.fields.empty() ? void(values.emplace_back()) : add_values_of(shape.fields.back(), o, values, elements);
     for (auto k = shape.fields.size(); k > 1; --k) {
         std::vector<std::string> groups, longer;
@@ -143,7 +153,7 @@ void read_terms(index_shape const& shape, object const& o, object_terms& into,
 
 std::optional<frozen_rows> indexed_elements(index_shape const& shape, object const& o, std::size_t least) {
     for (auto const& field : shape.fields)
-        if (has_elements(*field.type) && !field.put)
+        if (has_elements(*field.type) && !field.put && field.term == term_kind::value)
             return shared_elements(*field.type, static_cast<char const*>(o.value()) + field.offset, least);
     return std::nullopt;
 }

@@ -52,7 +52,7 @@ void describe_values(field_description const* said, type_ops const& type, field_
 
 void describe_rules(struct_ops::member const& m, field_shape& shape) {
     if (!m.rules) return;
-    shape.is_unique = m.rules->is_unique;
+    shape.is_unique = m.rules->is_unique && m.rules->partners.empty();
     for (auto const& was : m.rules->earlier) shape.was += was.kind;
     if (shape.was.empty() || !std::ranges::all_of(m.rules->earlier, &earlier_type::is_usual)) return;
     auto const& kind = m.type->kind();

@@ -1,8 +1,9 @@
-#include "query.hpp"
+#include "query_body.hpp"
 #include "../crdt/type/index_values.hpp"
 #include "../net/explain.hpp"
 #include "call/refusal.hpp"
 #include "rules.hpp"
+#include "rules/joins.hpp"
 #include "service/iteration.hpp"
 #include "service/operations.hpp"
 #include "service/page_watch.hpp"
@@ -48,13 +49,20 @@ std::optional<std::size_t> rank_in(index_page const& page) {
     return page.total ? std::optional(page.first) : std::nullopt;
 }
 
+awaitable<index_page> read_by_name(query_body query) {
+    auto const& read = query.with_json ? service::query_objects : service::query;
+    if (query.has_joins()) query = co_await rules::resolve_joins(query);
+    sharding::index_query const named{query.name(), query.range()};
+    co_return co_await read(query.scope(), named);
+}
+
 /// For shards and scans, where no single index has all rows: reads the object, and counts the rows up to its own.
-awaitable<std::optional<std::size_t>> count_rank(query_scope in, struct_ops const& type, index_shape shape,
-                                                 query_body query, std::vector<std::string> keys) {
-    auto const found = co_await rules::load(in, type, keys);
+awaitable<std::optional<std::size_t>> count_rank(query_body query, std::vector<std::string> keys) {
+    query = co_await rules::resolve_joins(query);
+    auto const found = co_await rules::load(query.scope(), query.type(), keys);
     if (!found.front().is_frozen()) co_return std::nullopt;
     auto& range = query.range();
-    range.after = selected_row(object_in(found.front()), shape, range);
+    range.after = selected_row(object_in(found.front()), query.plan().shape, range);
     if (!range.after) co_return std::nullopt;
     range.skip = 0;
     range.limit = 1;
@@ -64,32 +72,14 @@ awaitable<std::optional<std::size_t>> count_rank(query_scope in, struct_ops cons
     co_return page.first ? page.first - 1 : 0; // the object may have moved meanwhile
 }
 
-[[noreturn]] void throw_missing_index(struct_ops const& type, index_shape const& shape) {
-    throw boost::system::system_error(
-        reworded(node_errc::not_indexed,
-                 "the type '" + printable(type.name()) + "' has no index '" +
-                     printable(index_title(definition_of(shape, type))) +
-                     "' on this node, so the query would read all objects; add --scan to allow that, or --build to "
-                     "make the index. `dunlin indexes` lists those that exist"));
-}
 } // namespace
-
-indexed_field indexed_field_named(struct_ops const& type, std::string_view name) {
-    for (auto const& m : type.members())
-        if (m.name == name && index_kind(*m.type)) return {m.offset, m.number, m.type, nullptr};
-    std::string others;
-    for (auto const& m : type.members())
-        if (index_kind(*m.type)) others += (others.empty() ? "; it has " : ", ") + printable(m.name);
-    throw boost::system::system_error(reworded(node_errc::not_indexed, "'" + printable(type.name()) +
-                                                                           "' has no field '" + printable(name) +
-                                                                           "' that a query can use" + others));
-}
 
 query_body::query_body(query_scope in, struct_ops const& type, query_plan plan)
     : scope_(std::move(in).for_type(type)), type_(&type), plan_(std::move(plan)) {
     if (scope_.shards()) {
         sharding::declare(*scope_.shards(), type);
-    } else if (auto& known = body().type_of(type); plan_.origin != row_origin::scan && !scope_.transaction()) {
+    } else if (auto& known = body().type_of(type);
+               plan_.origin != row_origin::scan && !plan_.shape.examined && !scope_.transaction()) {
         index_ = &body().features().indexes.of(known, plan_.shape);
         if (plan_.origin == row_origin::existing_index && !indexes::exists(*index_))
             throw_missing_index(type, plan_.shape);
@@ -110,7 +100,7 @@ bool query_body::selects(object const& o) const {
 awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading) {
     auto objects = co_await std::move(loading);
     std::erase_if(objects, [&](pinned const& one) {
-        return !one.is_frozen() || (!plan.shape.fields.empty() && !is_selected(object_in(one), plan.shape, plan.range));
+        return !one.is_frozen() || (plan.shape.selects() && !is_selected(object_in(one), plan.shape, plan.range));
     });
     co_return objects;
 }
@@ -150,7 +140,7 @@ std::optional<std::size_t> query_body::rank(std::string_view key) const {
 
 call_start<index_page> query_body::reading() const {
     if (name_ || with_json)
-        return service::as_call(with_json ? service::query_objects : service::query, scope_, {name(), range()});
+        return service::spawned_call<index_page>(scope_.executor(), [what = *this] { return read_by_name(what); });
     return [what = *this](auto who) { what.read(nullptr, handler_of(std::move(who), what.scope_.executor())); };
 }
 
@@ -171,8 +161,8 @@ call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) c
     auto one = *this;
     one.with_json = false;
     if (!index_)
-        return service::spawned_call<std::optional<std::size_t>>(
-            scope_.executor(), [one, key] { return count_rank(one.scope_, *one.type_, one.plan_.shape, one, {key}); });
+        return service::spawned_call<std::optional<std::size_t>>(scope_.executor(),
+                                                                 [one, key] { return count_rank(one, {key}); });
     one.range() = range_for_rank(range(), std::move(key));
     return from_exact_page<std::optional<std::size_t>>(one.reading(), rank_in);
 }
@@ -186,14 +176,26 @@ std::shared_ptr<iteration_place> query_body::begin_iteration() const {
 }
 
 call_start<opened_objects> query_body::next_objects(std::shared_ptr<iteration_place> const& place) const {
-    service::iteration const next{{name(), range()}, not_empty(place, "cursor"), has_limit};
-    return service::next_objects(scope_.in(), next);
+    return service::next_objects(*this, not_empty(place, "cursor"));
 }
 
-call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
+std::size_t query_body::rows_at_once(std::size_t last) const {
+    constexpr std::size_t usual = 1000, most = 100'000;
+    bool const examines = plan_.shape.examined || plan_.origin == row_origin::scan;
+    return examines && !with_json ? std::clamp(10 * last, usual, most) : usual;
+}
+
+void query_body::require_watchable() const {
     if (scope_.transaction()) refuse_in_transaction("a watch");
     if (with_json || plan_.origin == row_origin::scan)
         throw_bad_call("a scan and a query with objects cannot be watched: watch the rows of an index, or the type");
+    if (plan_.shape.examined)
+        throw_bad_call("a watch follows only equal values, lists and bounds of indexed fields, with one order; watch "
+                       "the type, and run this query again");
+}
+
+call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
+    require_watchable();
     return [what = *this, last = not_empty(last, "watch")](auto who) {
         auto handler = handler_of(std::move(who), what.scope_.executor());
         if (std::exchange(last->waits, true))

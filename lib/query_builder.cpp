@@ -1,0 +1,188 @@
+#include "query_builder.hpp"
+#include "rules/joins.hpp"
+#include "rules/places.hpp"
+#include "space/core/index/index_shape.hpp"
+
+namespace dunlin {
+
+/// What was said of the values of one field must not be applied to those of another.
+template <class F> void query_builder::change_values(F f) {
+    wish.settle_bounds();
+    auto const before = wish.value_field() ? *wish.value_field() : key_for_query(term_kind::nothing);
+    f();
+    if (!before.is_same_as(wish.value_field() ? *wish.value_field() : key_for_query(term_kind::nothing)))
+        wish.page.after.reset();
+}
+
+void query_builder::where(query_expression condition) {
+    if (wish.where.size() == query_expression::parts_max) throw_bad_call("a query has at most 1,000 conditions");
+    if (wish.page.after && wish.orders.empty()) return also_where(std::move(condition));
+    change_values([&] { wish.where.push_back(std::move(condition)); });
+}
+
+void query_builder::also_where(query_expression condition) {
+    if (!wish.orders.empty()) return where(std::move(condition));
+    if (wish.where.empty()) wish.where.emplace_back();
+    wish.where.insert(wish.where.end() - 1, std::move(condition));
+}
+
+void query_builder::order_by(field_order const& by) {
+    if (has_elements(*by.field.type)) throw_bad_call("a set gives no order: use it in where() or count_by()");
+    if (wish.orders.size() > 1) wish.page.after.reset();
+    change_values([&] { wish.orders.assign(1, by); });
+}
+
+void query_builder::then_by(field_order const& by) {
+    if (wish.orders.empty() && wish.value_field()) order_by({*wish.value_field()});
+    if (wish.orders.empty() || has_elements(*by.field.type)) return order_by(by);
+    if (wish.orders.size() == examination::orders_max) throw_bad_call("an order has at most 8 fields");
+    if (wish.page.after)
+        throw_bad_call("after() needs a value for each field of the order, so call it behind then_by()");
+    wish.orders.push_back(by);
+}
+
+void query_builder::after(std::string key, std::vector<std::string> const& values) {
+    auto const& orders = wish.orders;
+    if (values.size() != value_kinds().size())
+        throw_bad_call("the rows of this query have " + std::to_string(value_kinds().size()) +
+                       " values, and after() got " + std::to_string(values.size()) + ": pass a row of the same query");
+    auto& row = wish.page.after.emplace(index_row{std::move(key), values.size() == 1 ? values[0] : ""});
+    for (std::size_t k = 0; values.size() > 1 && k < values.size(); ++k)
+        append_to_tuple(values[k], orders[k].descending != orders[0].descending, row.value);
+}
+
+void query_builder::count_by(indexed_field const& field) {
+    wish.settle_bounds();
+    wish.page.after.reset();
+    wish.page.result = index_result::most_frequent;
+    wish.orders.assign(1, {field});
+    with_json = false;
+}
+
+void query_builder::aggregate(std::optional<indexed_field> const& measured, std::vector<indexed_field> const& groups) {
+    require_whole("an aggregate");
+    wish.settle_bounds();
+    wish.page.result = index_result::sums;
+    wish.page.limit = SIZE_MAX;
+    wish.measured = measured;
+    wish.orders.clear();
+    with_json = false;
+    for (auto const& field : groups) {
+        if (groups.size() > (has_elements(*field.type) ? 1 : examination::orders_max))
+            throw_bad_call("groups are made by one set, or by up to 8 other fields");
+        wish.orders.push_back({field});
+    }
+}
+
+void query_builder::require_whole(char const* call) const {
+    if (has_limit || wish.page.skip || wish.page.after)
+        throw_bad_call(std::string(call) + " takes all objects that meet the conditions; leave out limit(), skip() and "
+                                           "after(), or loop over the page");
+}
+
+std::string query_builder::value_kinds() const {
+    std::string kinds;
+    for (auto const& by : wish.orders) kinds += kind_of_terms(by.field);
+    if (kinds.empty() && wish.value_field()) kinds += kind_of_terms(*wish.value_field());
+    return kinds;
+}
+
+query_body query_builder::body() const {
+    query_body made(scope_, *type_, plan());
+    made.has_limit = has_limit;
+    made.with_json = with_json;
+    return made;
+}
+
+bool query_builder::has_all() const {
+    return wish.where.empty() && wish.orders.empty() && !has_limit && !wish.page.skip && !wish.page.after;
+}
+
+query_body query_builder::body_for_loop() const {
+    return has_all() ? query_body(scope_, *type_, query_plan()) : body();
+}
+
+std::vector<std::string> values_in_row(std::string const& kinds, std::string const& value) {
+    auto all = kinds.size() > 1 ? split_tuple(value) : std::vector{value};
+    all.resize(kinds.size());
+    return all;
+}
+
+// ---- results
+
+static query_body first_row_of(query_builder& of) {
+    of.limit(std::min<std::size_t>(of.wish.page.limit, 1));
+    of.wish.page.wants_total = of.with_json = false;
+    return of.body();
+}
+
+/// The object of a row may be gone when it is loaded.
+awaitable<pinned> first_object(query_builder of) {
+    for (auto query = first_row_of(of);; query.range().skip = 0) {
+        auto page = co_await load_page(query);
+        if (!page.rows.exact) throw boost::system::system_error(node_errc::object_unknown);
+        auto found = page.objects.empty() ? pinned() : page.objects.front();
+        if (!found.is_empty() && !of.scope().shards())
+            found = co_await rules::unless_missing(rules::get(of.scope(), of.type(), found.key()));
+        if (!found.is_empty()) co_return found;
+        if (page.rows.rows.empty()) co_return pinned();
+        query.range().after = page.rows.rows.back();
+    }
+}
+
+awaitable<bool> has_rows(query_builder of) {
+    auto const page = co_await rules::read_exactly(first_row_of(of));
+    co_return !page.rows.empty();
+}
+
+awaitable<query_explanation> explain_query(query_builder of) {
+    of.wish.examines = of.wish.examines || of.wish.origin == row_origin::scan;
+    auto const shape = of.plan().shape;
+    auto const page = co_await rules::read_exactly(of.body());
+    query_explanation made{shape.examined ? "" : index_title(definition_of(shape, of.type())), page.examined,
+                           page.rows.size()};
+    for (auto const& title : page.indexes) made.index += (made.index.empty() ? "" : " or ") + title;
+    co_return made;
+}
+
+std::vector<group_sums> sums_in(query_builder const& of, index_page const& page) {
+    auto const kinds = of.value_kinds();
+    std::vector<group_sums> all(kinds.empty() && page.rows.empty() ? 1 : 0);
+    for (auto const& row : page.rows) all.push_back({values_in_row(kinds, row.value), value_sums::read(row.key)});
+    return all;
+}
+
+awaitable<std::vector<group_sums>> read_sums(query_builder of) {
+    auto const page = co_await rules::read_exactly(of.body());
+    co_return sums_in(of, page);
+}
+
+/// No change moves an object in the order of the keys.
+selected_objects::selected_objects(query_builder of, char const* call) : of_(std::move(of)) {
+    of_.require_whole(call);
+    of_.where({});
+    of_.wish.orders.clear();
+    of_.wish.page.wants_total = of_.with_json = false;
+}
+
+/// Joins are resolved once, so that the changes of the caller do not select further objects.
+awaitable<std::vector<pinned>> selected_objects::next() {
+    constexpr std::size_t objects_at_once = 128;
+    if (!query_) query_ = co_await rules::resolve_joins(of_.body());
+    auto& query = *query_;
+    std::vector<pinned> found;
+    while (found.empty() && (taken_ < ahead_.rows.size() || ahead_.has_more())) {
+        if (taken_ == ahead_.rows.size()) {
+            if (taken_) query.range().after = ahead_.rows.back();
+            query.range().limit = query.rows_at_once(std::exchange(taken_, 0));
+            ahead_ = co_await rules::read_exactly(query);
+        }
+        std::vector<std::string> keys;
+        while (keys.size() < objects_at_once && taken_ < ahead_.rows.size()) keys.push_back(ahead_.rows[taken_++].key);
+        found = co_await rules::load(query.scope(), query.type(), std::move(keys));
+        std::erase_if(found, [&](pinned const& one) { return !one.is_frozen() || !query.selects(object_in(one)); });
+    }
+    co_return found;
+}
+
+} // namespace dunlin

@@ -1,0 +1,92 @@
+// Query builder: collects the calls of a query in any order, and gives its results. The typed queries, the dynamic
+// ones, the gateway and the tool all use it. Its values are sortable (crdt/type/index_values.hpp).
+// Threads  Building needs no executor. body() and the results need that of the scope.
+#pragma once
+#include "index/value_sums.hpp"
+#include "query_body.hpp"
+
+namespace dunlin {
+
+/// How a query has found the rows of its page.
+struct query_explanation {
+    std::string index;        // as `dunlin indexes` names it; or "scan", or "keys". Several are joined by " or "
+    std::size_t examined = 0; // the objects that it had to test; 0 if the index alone had the answer
+    std::size_t rows = 0;
+};
+
+struct group_sums {
+    std::vector<std::string> values; // one for each field of the groups
+    value_sums sums;
+};
+
+class query_builder {
+public:
+    query_wish wish;
+    bool has_limit = false, with_json = false;
+
+    query_builder(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(&type) {}
+    query_scope const& scope() const { return scope_; }
+    struct_ops const& type() const { return *type_; }
+
+    void where(query_expression condition);
+    /// The same, but the rows keep their order and their values.
+    void also_where(query_expression condition);
+    /// Replaces the order.
+    void order_by(field_order const& by);
+    void then_by(field_order const& by);
+    /// It takes one value for each of value_kinds().
+    void after(std::string key, std::vector<std::string> const& values);
+    void limit(std::size_t n) {
+        wish.page.limit = n;
+        has_limit = true;
+    }
+    /// The rows become counts, or the sums of groups.
+    void count_by(indexed_field const& field);
+    void aggregate(std::optional<indexed_field> const& measured, std::vector<indexed_field> const& groups);
+    /// Throws bad_call if the query has a limit, a skip or a place to begin, which `call` would ignore.
+    void require_whole(char const* call) const;
+
+    /// The kinds of the values of a row. Several form a tuple (field_terms.hpp).
+    std::string value_kinds() const;
+    /// Makes the type known to the scope.
+    void declare() const { key_query const unused(scope_, *type_); }
+    query_plan plan() const { return plan_query(*type_, wish); }
+    query_body body() const;
+    /// For a loop over objects. If nothing was chosen, it has all, in the order that is quickest to read.
+    query_body body_for_loop() const;
+    bool has_all() const;
+
+private:
+    query_scope scope_;
+    struct_ops const* type_;
+
+    template <class F> void change_values(F f);
+};
+
+/// The values of a row of a query with these value_kinds().
+std::vector<std::string> values_in_row(std::string const& kinds, std::string const& value);
+
+/// The object of the first row, as get() returns it. Empty if there is none.
+awaitable<pinned> first_object(query_builder of);
+awaitable<bool> has_rows(query_builder of);
+awaitable<query_explanation> explain_query(query_builder of);
+/// After aggregate(). The groups are in the order of their values. Without fields for them, there is exactly one.
+awaitable<std::vector<group_sums>> read_sums(query_builder of);
+std::vector<group_sums> sums_in(query_builder const& of, index_page const& page);
+
+/// Gives each selected object once, also if the caller changes or erases those that it has got.
+class selected_objects {
+public:
+    /// `call` is for messages.
+    selected_objects(query_builder of, char const* call);
+    /// Snapshots of the next ones that still meet the conditions. There are none at the end.
+    awaitable<std::vector<pinned>> next();
+
+private:
+    query_builder of_;
+    std::optional<query_body> query_;
+    index_page ahead_{.total = 1};
+    std::size_t taken_ = 0;
+};
+
+} // namespace dunlin

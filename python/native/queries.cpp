@@ -1,0 +1,300 @@
+// Queries: their conditions, rows and sums.
+#include "bindings.hpp"
+#include "values.hpp"
+#include <boost/asio/co_spawn.hpp>
+#include <dunlin/lib/rules.hpp>
+
+namespace dunlin::python {
+
+namespace {
+using any_query = held<dynamic_query>;
+
+nb::object from_sortable(char kind, std::string const& value) { return from_value(kind, plain_value(kind, value)); }
+
+/// None, one value, or a list of several.
+nb::object from_values(std::string const& kinds, std::vector<std::string> const& values) {
+    if (kinds.size() < 2) return kinds.empty() ? nb::none() : from_sortable(kinds[0], values[0]);
+    nb::list all;
+    for (std::size_t k = 0; k < kinds.size(); ++k) all.append(from_sortable(kinds[k], values[k]));
+    return all;
+}
+
+/// Gives (rows, first, total, objects as JSON). A row is (key, value), or with `are_counts` (value, count).
+auto rows_for_python(dynamic_query const& of, bool are_counts = false) {
+    return [kinds = of.builder().value_kinds(), are_counts](std::optional<index_page> page) -> for_python {
+        if (!page) return later();
+        return [kinds, are_counts, page = std::move(*page)] {
+            if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
+            nb::list rows;
+            for (auto const& row : page.rows) {
+                auto const value = from_values(kinds, values_in_row(kinds, row.value));
+                rows.append(are_counts ? nb::make_tuple(value, count_in(row)) : nb::make_tuple(row.key, value));
+            }
+            return nb::make_tuple(rows, page.first, page.total, page.objects);
+        };
+    };
+}
+
+/// Calls to shards have a deadline, so they must not block in the disk.
+run_by reader_of(any_query const& q) { return q.get().is_sharded() ? run_by::caller : run_by::caller_with_disk; }
+
+struct later_rows {
+    std::shared_ptr<for_python> make;
+};
+
+/// Gives a function that returns the rows, and snapshots of their objects.
+operation read_page(any_query const& q) {
+    auto const start = [](dynamic_query const& rows, auto done) {
+        boost::asio::co_spawn(rows.executor(), rows.page(), std::move(done));
+    };
+    auto const convert = [q](loaded_page found) -> for_python {
+        std::vector<any_field> all;
+        all.reserve(found.objects.size());
+        for (auto& one : found.objects) all.push_back(q.with(dynamic_field(std::move(one), q.get().type().form())));
+        bool const is_exact = found.rows.exact;
+        auto rows = rows_for_python(q.get())(std::move(found.rows));
+        if (!is_exact) return rows; // it throws
+        return [rows = later_rows{std::make_shared<for_python>(std::move(rows))}, objects = later(std::move(all))] {
+            return nb::make_tuple(rows, objects());
+        };
+    };
+    return {q, start, convert, reader_of(q)};
+}
+
+struct iterated_query {
+    dynamic_query objects;
+    std::shared_ptr<iteration_place> place;
+};
+
+operation next_objects(held<iterated_query> const& i) {
+    auto const convert = [i](opened_objects found) -> for_python {
+        std::vector<held<dynamic_field>> all;
+        all.reserve(found.objects.size());
+        for (auto& o : found.take()) all.push_back(i.with(dynamic_field(std::move(o), i.get().objects.type().form())));
+        return later(std::move(all));
+    };
+    return {i, [](iterated_query const& q, auto done) { q.objects.next_objects(q.place, std::move(done)); }, convert};
+}
+
+/// Makes an operation of the coroutine make(query).
+template <class Make, class Convert> operation running_query(any_query const& q, Make make, Convert convert) {
+    auto const start = [&](dynamic_query const& rows, auto done) {
+        boost::asio::co_spawn(rows.executor(), make(rows), std::move(done));
+    };
+    return {q, start, convert, reader_of(q)};
+}
+
+auto as_objects(any_query const& q) {
+    return [q](std::vector<pinned> found) {
+        std::vector<any_field> all;
+        for (auto& one : found)
+            if (!one.is_empty()) all.push_back(q.with(dynamic_field(std::move(one), q.get().type().form())));
+        return later(std::move(all));
+    };
+}
+
+operation load_selected(any_query const& q, std::vector<std::string> const& keys) {
+    return running_query(
+        q,
+        [&](dynamic_query const& rows) {
+            return only_selected(rows.builder().plan(), rules::load(rows.builder().scope(), rows.type(), keys));
+        },
+        as_objects(q));
+}
+
+/// Gives (values of the group, objects, count, exact sum, real sum, least, greatest) for each group.
+operation read_groups(any_query const& q, std::string const& field, std::vector<std::string> const& groups) {
+    auto const measured = dynamic_query::field_of(q.get().type(), field);
+    indexed_fields by;
+    for (auto const& name : groups) by.push_back(dynamic_query::field_of(q.get().type(), name));
+    auto sums = q.get().builder();
+    sums.aggregate(measured, by);
+    auto const convert = [kind = kind_of_terms(measured),
+                          kinds = sums.value_kinds()](std::vector<group_sums> found) -> for_python {
+        return [kind, kinds, found = std::move(found)] {
+            nb::list all;
+            for (auto const& [values, s] : found)
+                all.append(nb::make_tuple(from_values(kinds, values), s.objects, s.count, s.exact_sum(), s.real_sum(),
+                                          s.count ? from_sortable(kind, s.least) : nb::none(),
+                                          s.count ? from_sortable(kind, s.greatest) : nb::none()));
+            return all;
+        };
+    };
+    return running_query(
+        q, [&](auto const&) { return read_sums(sums); }, convert);
+}
+
+using kept_selection = std::shared_ptr<selected_objects>;
+awaitable<std::vector<pinned>> next_selected(kept_selection of) { co_return co_await of->next(); }
+
+query_expression test_for_python(dynamic_type type, std::string const& field, std::string const& lookup, char kind,
+                                 nb::list const& values) {
+    std::vector<dynamic_value> all;
+    for (auto const one : values) all.push_back(to_value(kind, one));
+    return dynamic_query::test(type, field, lookup, all);
+}
+
+void bind_expressions(nb::module_& m) {
+    using form = query_expression::form;
+    bind_class<query_expression>(m, "Expression")
+        .def_static("test", test_for_python)
+        .def_static("null",
+                    [](dynamic_type type, std::string const& field, bool is_null, bool is_reference) {
+                        return query_expression::null_test(dynamic_query::field_of(type, field), is_null, is_reference);
+                    })
+        .def_static("combined",
+                    [](std::string const& how, std::vector<query_expression> parts) {
+                        return query_expression::combined(how == "all"   ? form::all
+                                                          : how == "any" ? form::any
+                                                                         : form::none,
+                                                          std::move(parts));
+                    })
+        .def_static(
+            "target",
+            [](dynamic_type type, std::string const& field, dynamic_type target, query_expression const& inner) {
+                return query_expression::joined(form::target, dynamic_query::field_of(type, field), target, inner);
+            })
+        .def_static("child", [](dynamic_type child, std::string const& field, query_expression const& inner) {
+            return query_expression::joined(form::child, dynamic_query::field_of(child, field), child, inner);
+        });
+}
+
+void bind_results(nb::class_<any_query>& query) {
+    query.def("aggregate", read_groups)
+        .def("first",
+             [](any_query const& q) {
+                 return running_query(
+                     q, [](auto const& rows) { return first_object(rows.builder()); },
+                     [q](pinned one) { return as_objects(q)({std::move(one)}); });
+             })
+        .def("exists",
+             [](any_query const& q) {
+                 return running_query(
+                     q, [](auto const& rows) { return has_rows(rows.builder()); }, [](bool has) { return later(has); });
+             })
+        .def("explain",
+             [](any_query const& q) {
+                 return running_query(
+                     q, [](auto const& rows) { return explain_query(rows.builder()); },
+                     [](query_explanation const& e) { return later(std::tuple(e.index, e.examined, e.rows)); });
+             })
+        .def("selection",
+             [](any_query const& q, std::string const& call) {
+                 return q.with(std::make_shared<selected_objects>(q.get().builder(), call.c_str()));
+             })
+        .def("next_selected",
+             [](any_query const& q, held<kept_selection> const& of) {
+                 return running_query(
+                     q, [&](auto const&) { return next_selected(of.get()); }, as_objects(q));
+             })
+        .def("rows_at_once", [](any_query const& q, std::size_t last) {
+            return q.read([&](auto const& rows) { return rows.builder().body().rows_at_once(last); });
+        });
+}
+
+struct followed_query {
+    dynamic_query rows;
+    std::shared_ptr<reported_page> last = std::make_shared<reported_page>();
+};
+
+/// A query is a plain value, so these need no lock.
+auto with_bound(dynamic_query (dynamic_query::*call)(dynamic_value const&) const) {
+    return [call](any_query const& q, nb::handle bound) {
+        return q.with((q.get().*call)(to_value(q.get().value_kind(), bound)));
+    };
+}
+
+} // namespace
+
+void bind_queries(nb::module_& m) {
+    bind_expressions(m);
+    bind_class<held<kept_selection>>(m, "Selection");
+    bind_class<later_rows>(m, "LaterRows").def("__call__", [](later_rows const& rows) { return (*rows.make)(); });
+    auto query = bind_class<any_query>(m, "Query");
+    bind_results(query);
+    query.def("where", [](any_query const& q, query_expression const& e) { return q.with(q.get().where(e)); })
+        .def("scan", [](any_query const& q) { return q.with(q.get().scan()); })
+        .def("without_total", [](any_query const& q) { return q.with(q.get().without_total()); })
+        .def("with_json", [](any_query const& q) { return q.with(q.get().with_json()); })
+        .def("count_rows",
+             [](any_query const& q) {
+                 return operation(
+                     q, [](auto& rows, auto done) { rows.count(std::move(done)); }, reader_of(q));
+             })
+        .def("count_by",
+             [](any_query const& q, std::string const& field, std::size_t limit) {
+                 auto const counts = q.get().count_by(field).skip(0).limit(limit);
+                 return operation(
+                     q, [&](auto&, auto done) { counts.read(std::move(done)); }, rows_for_python(counts, true),
+                     reader_of(q));
+             })
+        .def("objects",
+             [](any_query const& q) {
+                 return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
+             })
+        .def("load", load_selected)
+        .def("page", read_page)
+        .def("order_by",
+             [](any_query const& q, std::string const& field, bool is_descending) {
+                 return q.with(q.get().order_by(field, is_descending ? descending : ascending));
+             })
+        .def("then_by",
+             [](any_query const& q, std::string const& field, bool is_descending) {
+                 return q.with(q.get().then_by(field, is_descending ? descending : ascending));
+             })
+        .def("at_least", with_bound(&dynamic_query::at_least))
+        .def("at_most", with_bound(&dynamic_query::at_most))
+        .def("after",
+             [](any_query const& q, std::string const& key, nb::list const& values) {
+                 std::vector<dynamic_value> all;
+                 for (char const kind : q.get().builder().value_kinds())
+                     all.push_back(to_value(kind, values[all.size()]));
+                 return q.with(q.get().after_values(key, all));
+             })
+        .def("skip", [](any_query const& q, std::size_t n) { return q.with(q.get().skip(n)); })
+        .def("limit", [](any_query const& q, std::size_t n) { return q.with(q.get().limit(n)); })
+        .def("rank",
+             [](any_query const& q, std::string const& key) {
+                 return operation(
+                     q, [&](auto& rows, auto done) { rows.read_rank(key, std::move(done)); }, reader_of(q));
+             })
+        .def("read",
+             [](any_query const& q) {
+                 return operation(
+                     q, [](auto& rows, auto done) { rows.read(std::move(done)); }, rows_for_python(q.get()),
+                     reader_of(q));
+             })
+        .def("watch",
+             [](any_query const& q) {
+                 q.read([](auto const& rows) { rows.builder().body().require_watchable(); });
+                 return q.with(followed_query{q.get()});
+             })
+        .def("keys",
+             [](any_query const& q, std::string const& prefix, std::string const& after, std::size_t limit) {
+                 auto const start = [&](auto& all, auto done) {
+                     all.keys().prefix(prefix).after(after).limit(limit).read(std::move(done));
+                 };
+                 return operation(q, start, [](key_page page) { return later(std::move(page.keys)); });
+             })
+        .def("keys_with_json",
+             [](any_query const& q, std::string const& after, std::size_t limit) {
+                 auto const start = [&](auto& all, auto done) {
+                     all.keys().after(after).limit(limit).with_objects().read(std::move(done));
+                 };
+                 return operation(q, start, [](key_page page) {
+                     return later(std::tuple(std::move(page.keys), std::move(page.objects), page.has_more));
+                 });
+             })
+        .def("count", [](any_query const& q, std::string const& prefix) {
+            return operation(
+                q, [&](auto& all, auto done) { all.keys().prefix(prefix).count(std::move(done)); }, run_by::caller);
+        });
+    bind_class<held<iterated_query>>(m, "Iteration").def("next", next_objects);
+    bind_class<held<followed_query>>(m, "QueryWatch").def("next", [](held<followed_query> const& w) {
+        return operation(
+            w, [](followed_query const& f, auto done) { f.rows.next(f.last, std::move(done)); },
+            rows_for_python(w.get().rows));
+    });
+}
+
+} // namespace dunlin::python
