@@ -45,7 +45,15 @@ from ._pydantic import schema_of
 from ._references import Later, Ref, refs_to, typed_key
 from ._snapshot import are_equal
 from ._transactional import keep_frozen, redirect_fields
-from ._values import FIELD_MARKS, KEY, SEARCHABLE, UNIQUE, codec_of, is_strict, warn_of_marks
+from ._values import (
+    FIELD_MARKS,
+    KEY,
+    SEARCHABLE,
+    UNIQUE,
+    codec_of,
+    is_strict,
+    warn_of_marks,
+)
 
 if TYPE_CHECKING:
     from ._sharded import Sharded

@@ -16,7 +16,7 @@ from typing import (
 )
 
 from . import _conditions, _many, _native, _rules
-from ._aggregates import Aggregate, aggregate_of, sum_of
+from ._aggregates import aggregate_of, sum_of
 from ._arguments import count_of, shown, text, typed
 from ._attempt import Scope, running
 from ._caller import warn

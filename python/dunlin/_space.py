@@ -28,7 +28,17 @@ from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import AnyKey, Ref, key_text
 from ._transactions import atransact, transact
 from ._values import require
-from ._waiting import Lasting, Pause, Steps, await_, only, steady_time, take_turns, twins, wait
+from ._waiting import (
+    Lasting,
+    Pause,
+    Steps,
+    await_,
+    only,
+    steady_time,
+    take_turns,
+    twins,
+    wait,
+)
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
@@ -394,7 +404,8 @@ class Space:
     def _get_or_create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object], defaults: Mapping[str, object]) -> Steps[tuple[T, bool]]:
         """The object of a rival may take a moment to arrive. If none does, another of the unique values was taken."""
         fields, pause = dict(fields), 0.001
-        name = _given_key(cls, fields.pop("key", None) if key is None and "key" not in cls._forms else key, fields)
+        given: Any = fields.pop("key", None) if key is None and "key" not in cls._forms else key
+        name = _given_key(cls, given, fields)
         if (name is None) == (not fields):
             raise TypeError("get_or_create() takes either a key or fields to look for; pass other values as defaults={...}")
         is_direct = len(fields) < 2 and all(v is not None and _rules.is_unique_alone(cls, field) for field, v in fields.items())

@@ -1,5 +1,6 @@
 // Queries: their conditions, rows and sums.
 #include "bindings.hpp"
+#include "members.hpp"
 #include "values.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/rules.hpp>

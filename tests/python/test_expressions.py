@@ -140,7 +140,8 @@ class World:
         order = [draw.choice(["", "-"]) + name for name in draw.sample([*VALUES, "key"], draw.randrange(4))]
         right = sorted(filter(test.holds, self.rows[self.of.Volume].values()), key=lambda r: r["key"], reverse="".join(order).startswith("-"))
         for one in reversed(order):
-            right.sort(key=lambda r, name=one.lstrip("-"): (r[name] is not None, r[name]), reverse=one[0] == "-")
+            name = one.lstrip("-")
+            right.sort(key=lambda r, name=name: (r[name] is not None, r[name]), reverse=one[0] == "-")
         keys, why = [row["key"] for row in right], (test.sql, test.values, order)
         if database:
             assert {key for (key,) in database.execute(f"SELECT key FROM Volume WHERE {test.sql}", test.values)} == set(keys), why
