@@ -13,7 +13,7 @@ using any_query = held<dynamic_query>;
 nb::object from_sortable(char kind, std::string const& value) { return from_value(kind, plain_value(kind, value)); }
 
 /// None, one value, or a list of several.
-nb::object from_values(std::string const& kinds, std::vector<std::string> const& values) {
+nb::object from_row_values(std::string const& kinds, std::vector<std::string> const& values) {
     if (kinds.size() < 2) return kinds.empty() ? nb::none() : from_sortable(kinds[0], values[0]);
     nb::list all;
     for (std::size_t k = 0; k < kinds.size(); ++k) all.append(from_sortable(kinds[k], values[k]));
@@ -28,7 +28,7 @@ auto rows_for_python(dynamic_query const& of, bool are_counts = false) {
             if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
             nb::list rows;
             for (auto const& row : page.rows) {
-                auto const value = from_values(kinds, values_in_row(kinds, row.value));
+                auto const value = from_row_values(kinds, values_in_row(kinds, row.value));
                 rows.append(are_counts ? nb::make_tuple(value, count_in(row)) : nb::make_tuple(row.key, value));
             }
             return nb::make_tuple(rows, page.first, page.total, page.objects);
@@ -115,8 +115,8 @@ operation read_groups(any_query const& q, std::string const& field, std::vector<
         return [kind, kinds, found = std::move(found)] {
             nb::list all;
             for (auto const& [values, s] : found)
-                all.append(nb::make_tuple(from_values(kinds, values), s.objects, s.count, s.exact_sum(), s.real_sum(),
-                                          s.count ? from_sortable(kind, s.least) : nb::none(),
+                all.append(nb::make_tuple(from_row_values(kinds, values), s.objects, s.count, s.exact_sum(),
+                                          s.real_sum(), s.count ? from_sortable(kind, s.least) : nb::none(),
                                           s.count ? from_sortable(kind, s.greatest) : nb::none()));
             return all;
         };

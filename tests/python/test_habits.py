@@ -111,7 +111,7 @@ def test_an_inner_atomic_is_part_of_the_outer(club):
             a.wins += 1
         with contextlib.suppress(KeyError), node.atomic():
             raise KeyError  # before any change
-    assert inner.token() == outer.token()
+    assert inner.token == outer.token
     with pytest.raises(dunlin.BadCall, match="nothing was changed"), node.atomic():
         with node.atomic() as undone:
             a.wins += 10
@@ -144,7 +144,7 @@ def test_a_queue_and_a_space_can_be_named_in_an_atomic(pair):
     one, other = pair
     done = []
     other.queue("mails").push("first")
-    one.reach(other.receipt().token())
+    one.reach(other.receipt().token)
     with one.atomic():
         one.open(Score, "a").points += 1
         one.queue("mails").push("second")
