@@ -31,6 +31,7 @@ private:
     std::size_t const batch_max_;
     std::vector<narrowing> ways_;
     boost::unordered_flat_set<std::uint64_t> seen_;
+    std::array<std::string, object_cache::prefetched_max> ahead_;
     std::size_t work_ = 0; // since other work has run
 
     field_index& index_of(row_supply const& from) const { return body_.features().indexes.of(type_, from.plan.shape); }
@@ -44,6 +45,7 @@ private:
     awaitable<void> follow(row_supply const& from);
     awaitable<bool> examine(std::vector<index_row> const& rows, bool stops_early, bool may_repeat);
     bool is_step_over(std::size_t more_work);
+    void prefetch(std::span<index_row const> rows);
     awaitable<void> read_all();
 };
 
@@ -131,6 +133,13 @@ bool scanning::is_behind_page(index_row const& row) const {
         {plan_.shape.examined->orders.size() > 1 ? row.key : last->key, first_value_in(*last)}, row);
 }
 
+/// Most of the time of a warm query is the wait for memory.
+void scanning::prefetch(std::span<index_row const> rows) {
+    auto const count = std::min(rows.size(), ahead_.size());
+    std::ranges::transform(rows.first(count), ahead_.begin(), &index_row::key);
+    body_.objects().cache().prefetch(type_, std::span(ahead_).first(count));
+}
+
 /// Returns false if later rows do not matter.
 awaitable<bool> scanning::examine(std::vector<index_row> const& rows, bool stops_early, bool may_repeat) {
     constexpr std::size_t work_of_object = 128, cold_at_once = 64;
@@ -142,6 +151,7 @@ awaitable<bool> scanning::examine(std::vector<index_row> const& rows, bool stops
         bool pauses = false;
         for (bool const serves = rules::serves_at_once(in_); !pauses && cold.size() < cold_at_once && goes_on();
              ++row) {
+            if (std::size_t(row - rows.begin()) % ahead_.size() == 0) prefetch({row, rows.end()});
             if (may_repeat && !seen_.insert(hash_bytes(row->key)).second) continue;
             auto const* const o = serves ? body_.find(type_, row->key) : nullptr;
             o ? answer_->add(*o) : cold.push_back(*row);

@@ -1,7 +1,7 @@
 """Conditions: turns lookups such as `author__name__iexact="ada"` into the expressions of the library."""
 
 from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from typing import Any
 
 from . import _native
 from ._arguments import shown, text
@@ -57,19 +57,15 @@ class Q:
         return _combined(self._how, parts)
 
 
-class Field(NamedTuple):
-    name: str  # for the library
-    codec: Codec
-
-
-def field_of(cls: type[Object], name: str) -> Field:
+def field_of(cls: type[Object], name: str) -> tuple[str, Codec]:
+    """Its name for the library, and its values."""
     form = cls._forms.get(name)
     if form and cls._dunlin_declared[name].convert:
         raise error("not_indexed", f"a query cannot call convert= of '{cls.__name__}.{name}'; loop over objects()")
     if form and (form.codec or isinstance(form, TextForm)):
-        return Field(name, form.codec or codec_of(str))
+        return name, form.codec or codec_of(str)
     if not form and _is_key(cls, name):
-        return Field("$number" if cls._dunlin_key_type is int else "$key", codec_of(cls._dunlin_key_type))
+        return "$number" if cls._dunlin_key_type is int else "$key", codec_of(cls._dunlin_key_type)
     usable = [n for n, f in cls._forms.items() if f.codec or isinstance(f, TextForm)]
     raise error("not_indexed", f"'{cls.__name__}' has no field {shown(name)} that a query can use; it has {', '.join([*usable, 'key'])}")
 
@@ -102,7 +98,7 @@ def is_test(cls: type[Object], name: str, rest: str) -> bool:
 
 def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Expression:
     field, codec = field_of(cls, name)
-    path, kind = name if how == "exact" else f"{name}__{how}", type_of(cls)
+    path, kind = _path(name, how), type_of(cls)
     if how not in _LOOKUPS:
         raise TypeError(f"where() does not know '__{how}'; it has __{', __'.join(_LOOKUPS[1:])}")
     if how == "isnull":
@@ -125,17 +121,21 @@ def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Expressi
         return _combined("all", [test(cls, name, "gte", values[0]), test(cls, name, "lte", values[1])])
     if field != name:  # the key may also come as text, or as its object
         values = [cls._dunlin_key_type(Reference(cls).to_native(one)) for one in values]
-    return _native.Expression.test(kind, field, how, codec.kind, [_native_of(codec, path, name, one) for one in values])
+    return _native.Expression.test(kind, field, how, codec.kind, [native_of(codec, name, how, one) for one in values])
 
 
-def _native_of(codec: Codec, path: str, name: str, value: object) -> object:
+def _path(name: str, how: str) -> str:
+    return name if how == "exact" else f"{name}__{how}"
+
+
+def native_of(codec: Codec, name: str, how: str, value: object) -> object:
     try:
         return codec.to_native(value)
     except OverflowError:
-        raise OverflowError(f"where({path}=...): {shown(value)} is out of the range of this field") from None
+        raise OverflowError(f"where({_path(name, how)}=...): {shown(value)} is out of the range of this field") from None
     except TypeError as e:
         advice = f"; for one of several values, use {name}__in" if isinstance(value, list | set) else ""
-        raise TypeError(f"where({path}=...): {e}{advice}") from None
+        raise TypeError(f"where({_path(name, how)}=...): {e}{advice}") from None
 
 
 def _child_of(cls: type[Object], name: str) -> tuple[type[Object], str]:

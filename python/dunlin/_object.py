@@ -485,7 +485,7 @@ def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_D
     of_value = [] if form else [mark for mark in marks if mark not in FIELD_MARKS]
     indexing = ("indexed", UNIQUE) if is_field else ("indexed",)
     is_indexed = any(mark in indexing for mark in marks)
-    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, *of_value, *indexing)])
+    warn_of_marks(hint, [mark for mark in marks if mark not in (*used, *of_value, *indexing, *[SEARCHABLE] * is_field)])
     if form is None:
         codec = codec_of(Annotated[base, *of_value] if of_value else base)
         if not codec.has_order and (view or is_indexed):

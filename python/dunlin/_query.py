@@ -305,14 +305,14 @@ class _Selection(Generic[T]):
         cls, is_tuple = self._source.cls, isinstance(by, tuple | list)
         name, codec = field_of(cls, self._name_of(field))
         groups = [field_of(cls, self._name_of(one)) for one in (by if isinstance(by, tuple | list) else [by] * (by is not None))]
-        read = _reader_of(tuple(one.codec for one in groups))
-        rows = yield (yield from self._make()).aggregate(name, [one.name for one in groups])
+        read = _reader_of(tuple(of for _, of in groups))
+        rows = yield (yield from self._make()).aggregate(name, [one for one, _ in groups])
         found = {(read(group),) if is_tuple and len(groups) == 1 else read(group): aggregate_of(codec, sums) for group, *sums in rows}
         return found if groups else found[None]
 
     def _part_of_aggregate(self, part: str, field: object, by: object) -> Steps[Any]:
         name = self._name_of(field)
-        if part in ("sum", "average") and sum_of(field_of(self._source.cls, name).codec) is None:
+        if part in ("sum", "average") and sum_of(field_of(self._source.cls, name)[1]) is None:
             raise TypeError(f"{part}() needs a field with numbers or durations, and not {name!r}")
         found = yield from self._aggregate(name, by=by)
         return {group: getattr(one, part) for group, one in found.items()} if isinstance(found, dict) else getattr(found, part)
@@ -424,12 +424,17 @@ class _Selection(Generic[T]):
         cls = self._source.cls
         if how != "exact" and how not in BOUNDS:
             return self._with_expression(_conditions.test(cls, field, how, value))
-        codec = field_of(cls, field).codec
-        if value is None and how in BOUNDS:
+        name, codec = field_of(cls, field)
+        if value is None and how != "exact":
             _conditions.test(cls, field, how, value)  # it raises
-        # The value is converted later, because the class of a Ref may not be defined yet.
-        news = {} if self._source.order else {"codecs": (codec,), "has_order": how in BOUNDS}
-        return self._then(lambda query: query.where(_conditions.test(cls, field, how, value)), **news)
+
+        def change(query: _native.Query) -> _native.Query:
+            """The value is converted only now, because the class of a Ref may not have been defined before."""
+            if name != field:
+                return query.where(_conditions.test(cls, field, how, value))
+            return query.where(_native.Expression.test(type_of(cls), name, how, codec.kind, [_conditions.native_of(codec, name, how, value)]))
+
+        return self._then(change) if self._source.order else self._then(change, codecs=(codec,), has_order=how != "exact")
 
     def _with_expression(self, condition: _native.Expression) -> "Query[T]":
         news = {} if self._source.order else {"codecs": (), "has_order": False}
@@ -618,8 +623,8 @@ def _natives_of_row(codecs: tuple[Codec, ...], value: Any) -> list[object]:
 
 
 def _rows(codecs: tuple[Codec, ...], found: list[tuple[str, object]]) -> Rows:
-    read = _reader_of(codecs)
-    return Rows([Row(key, read(value)) for key, value in found])
+    read, new = _reader_of(codecs), tuple.__new__  # Row() takes twice as long
+    return Rows([new(Row, (key, read(value))) for key, value in found])
 
 
 class Query(_Selection[T]):

@@ -50,12 +50,12 @@ OF_TEXT = {
 Case = collections.namedtuple("Case", "q holds sql values")
 
 
-def library_on(node, **options):
-    class Shelf(dunlin.Object, **{**options, "sharded": None}):
+def library_on(node, suffix="", **options):
+    class Shelf(dunlin.Object, name=f"Shelf{suffix}", **{**options, "sharded": None}):
         title: Indexed[str]
         year: int | None
 
-    class Volume(dunlin.Object, **options):
+    class Volume(dunlin.Object, name=f"Volume{suffix}", **options):
         title: Indexed[str]
         note: str | None
         rank: Indexed[int]
@@ -215,8 +215,8 @@ def test_random_queries_see_the_changes_of_their_transaction(served, is_sharded)
 
 
 @pytest.fixture
-def library(served):
-    of = library_on(served)
+def library(served, request):
+    of = library_on(served, getattr(request, "param", ""))
     served.create_many(of.Shelf, ({"key": f"s{n}", "title": f"shelf {n}", "year": n % 2} for n in range(300)))
     rows = ({"key": f"{n:04}", "title": f"common w{n % 500}x", "rank": n // 3, "shelf": f"s{n % 300}", "done": n < 300} for n in range(3000))
     assert served.create_many(of.Volume, rows) == 3000
@@ -280,13 +280,14 @@ def test_case_is_folded_as_in_python(served):
     assert of.all.where(title__iexact=letters.casefold(), note__words="京").exists()
 
 
+@pytest.mark.parametrize("library", ["2"], indirect=True)  # the inspector needs a name that only one class has
 def test_the_tool_and_http_take_expressions(library):
     def over_http(**words):
-        target = "/v1/main/Volume?" + urlencode(words)
+        target = "/v1/main/Volume2?" + urlencode(words)
         return json.loads(call("GET", "/?" + urlencode({"target": target}), app=dunlin.WsgiInspector(library.node, lambda _: "read"))[-1])
 
     def by_tool(*words):
-        return [json.loads(line) for line in tool(library.node, "query", "Volume", *words).splitlines()]
+        return [json.loads(line) for line in tool(library.node, "query", "Volume2", *words).splitlines()]
 
     condition = json.dumps({"shelf__title": "shelf 7", "or": [{"done": True}, {"not": {"rank__lt": 900}}]})
     rows = [{"key": "0007", "value": [True, 2]}, {"key": "2707", "value": [False, 902]}]

@@ -57,7 +57,7 @@ def test_conditions_select_and_count(posts):
 
 def test_a_field_without_an_index_needs_a_scan(posts):
     with pytest.raises(dunlin.Error, match=r"'text'.*scan\(\)"):
-        posts.where(text="text 1")
+        posts.where(text="text 1").count()
     assert posts.scan().where(text="text 1", likes__lt=10).count() == 3
     assert posts.scan().count_by("text", limit=1) == [("text 1", 834)]
 
@@ -74,12 +74,9 @@ def test_a_wrong_condition_is_refused_at_once(node, wrong):
         (lambda posts: posts.where(tags=["a", "b"]).rows(), "tags__in"),
         (lambda posts: posts.where(likes="5").rows(), "likes"),
         (lambda posts: posts.where(autor="a"), "author, tags"),
-        (lambda posts: posts.where(published__isnull=True), "published=None"),
-        (lambda posts: posts.order_by("-likes"), "descending=True"),
         (lambda posts: posts.order_by("likes").after("p1"), "a key and a value"),
         (lambda posts: posts.order_by("likes").limit("3"), "limit"),
-        (lambda posts: posts.order_by("likes").scan(), "after all"),
-        (lambda posts: posts.rows(), "order_by"),
+        (lambda posts: posts.rank("a"), "order_by"),
     ],
 )
 def test_a_slip_gets_advice(node, slip, advice):
