@@ -1,4 +1,5 @@
-// Export: writes the objects of one moment as JSON Lines, CSV or SQLite. It reads them from a copy of the data file, so the
+// Export: writes the objects of one moment as JSON Lines, CSV or SQLite. It reads them from a copy of the data file, so
+// the
 // node only has to send that file.
 #include "copy.hpp"
 #include "sql_export.hpp"

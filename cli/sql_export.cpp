@@ -106,6 +106,7 @@ void sql_export::add_fields(table& to, std::string_view type, std::vector<dunlin
             return other.described && other.described->is_secret && stored_name(other) == stored_name(f);
         };
         if (!dunlin::is_lasting(f.kind) || std::ranges::any_of(fields, is_secret)) continue;
+        if (f.name != stored_name(f) && !types_->kinds().find(type, dunlin::field_id(stored_name(f), f.kind))) continue;
         auto const* const stored = types_->kinds().description(type, dunlin::field_id(stored_name(f), f.kind));
         part one{f.name, f.kind, f.described ? *f.described : stored ? *stored->field : dunlin::field_description()};
         if (!one.said.value.kind && f.is_time) one.said.value = {"time", 'i'};
@@ -126,9 +127,11 @@ void sql_export::add_part(table& to, part one) {
                       : letter == 'F' || letter == 'D' ? 'b'
                       : letter == 'A'                  ? 's'
                                                        : one.kind.back();
-    if (!made.type.kind) made.type = {"any", kind};
+    if (!made.type.kind) made.type = {kind == 'y' ? "bytes" : "any", kind};
     if (letter == 'E' || letter == 'V')
         made.type = {letter == 'E' && to.keys.size() == 1 ? "time" : "any", letter == 'E' ? 'i' : 's'};
+    else if (one.field && one.field->find(':') != std::string::npos) // each object has one of the field's types
+        made.if_empty = nullptr;
     else if (boost::system::error_code no_json; !one.said.default_json.empty())
         made.if_empty = dunlin::parse_json(one.said.default_json, no_json);
     else if (kind >= 'a' && kind <= 'z')

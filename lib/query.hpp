@@ -14,7 +14,8 @@
 //   node.all<article>().count_by(&article::tags).limit(10).read()
 //
 // query_condition.hpp has "or", "not", tests of text and references. With these, or with a field that has no index, one
-// index narrows the query, and its objects are then examined. If none does, it fails with not_indexed, unless it is a scan().
+// index narrows the query, and its objects are then examined. If none does, it fails with not_indexed, unless it is a
+// scan().
 //
 // A query object is cheap to create and to copy. The first read builds the index, and waits for that. Then the index
 // stays in the data file, and follows every change, made here or at peers (indexes.hpp). Objects with equal values are
@@ -179,7 +180,8 @@ public:
     std::size_t objects() const { return sums_.objects; }
     /// How many values they have. An empty optional has none.
     std::size_t count() const { return sums_.count; }
-    /// A double, a decimal, a duration or a std::int64_t. Throws out_of_bound if it does not fit. It is 0 without values.
+    /// A double, a decimal, a duration or a std::int64_t. Throws out_of_bound if it does not fit. It is 0 without
+    /// values.
     auto sum() const {
         if constexpr (std::floating_point<value>) {
             return sums_.real_sum();
@@ -331,7 +333,8 @@ public:
     awaitable<query_explanation> explain() const { return explain_query(built_); }
     ///@{
     /// Calls space::update() for each of these objects, or erases it. Returns their number. After an error, the
-    /// changes so far stay. Outside of a transaction this is no lock: two callers may both find an object, and change it.
+    /// changes so far stay. Outside of a transaction this is no lock: two callers may both find an object, and change
+    /// it.
     template <class F> awaitable<std::size_t> update(F change) const;
     awaitable<std::size_t> erase() const;
     ///@}

@@ -165,7 +165,14 @@ selected_objects::selected_objects(query_builder of, char const* call) : of_(std
     of_.wish.page.wants_total = of_.with_json = false;
 }
 
-/// Joins are resolved once, so that the changes of the caller do not select further objects.
+/// False if the caller's own changes could alter its result, or if each batch would need a scan.
+static bool can_join_again(query_expression const& e, struct_ops const& changed) {
+    if (e.is_join() &&
+        (e.other->name() == changed.name() || (e.is == query_expression::form::child && !e.field.is_indexed)))
+        return false;
+    return std::ranges::all_of(e.parts, [&](auto const& part) { return can_join_again(part, changed); });
+}
+
 awaitable<std::vector<pinned>> selected_objects::next() {
     constexpr std::size_t objects_at_once = 128;
     if (!query_) query_ = co_await rules::resolve_joins(of_.body());
@@ -179,8 +186,15 @@ awaitable<std::vector<pinned>> selected_objects::next() {
         }
         std::vector<std::string> keys;
         while (keys.size() < objects_at_once && taken_ < ahead_.rows.size()) keys.push_back(ahead_.rows[taken_++].key);
+        std::optional<query_body> again; // an object may have got a child since the first batch
+        if (query_expression const all{.parts = of_.wish.where}; all.has_join() && can_join_again(all, of_.type())) {
+            auto these = of_;
+            these.where(query_expression::among(key_for_query(), keys));
+            again = co_await rules::resolve_joins(these.body());
+        }
+        auto const& test = again ? *again : query;
         found = co_await rules::load(query.scope(), query.type(), std::move(keys));
-        std::erase_if(found, [&](pinned const& one) { return !one.is_frozen() || !query.selects(object_in(one)); });
+        std::erase_if(found, [&](pinned const& one) { return !one.is_frozen() || !test.selects(object_in(one)); });
     }
     co_return found;
 }

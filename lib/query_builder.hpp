@@ -85,7 +85,7 @@ public:
 private:
     query_builder of_;
     std::optional<query_body> query_;
-    index_page ahead_{.total = 1};
+    index_page ahead_{.rows = {}, .total = 1};
     std::size_t taken_ = 0;
 };
 

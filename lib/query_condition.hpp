@@ -84,8 +84,9 @@ template <class T> struct query_condition {
     }
 };
 
-/// The tests of one field, whose type is M.
-template <class T, class M> class field_tests {
+/// The tests of one field. Its type is that of a null pointer, so that the compiler does not try the field's operators.
+template <class T, auto* Field> class field_tests {
+    using M = std::remove_pointer_t<decltype(Field)>;
     using condition = query_condition<T>;
     using value = value_for_query<M>;
     indexed_field field_;
@@ -156,12 +157,12 @@ public:
 };
 
 /// Names a field for a condition. For an inherited one, name the type too: the<admin>(&admin::email).
-template <class T = void, class M, class B> field_tests<named_or<T, B>, M> the(M B::*member) {
-    return field_tests<named_or<T, B>, M>(indexed_field_of<named_or<T, B>, M>(member));
+template <class T = void, class M, class B> auto the(M B::*member) {
+    return field_tests<named_or<T, B>, static_cast<M*>(nullptr)>(indexed_field_of<named_or<T, B>, M>(member));
 }
 /// The same for the key of an object.
-template <class T> field_tests<T, latest<std::string>> the_key() {
-    return field_tests<T, latest<std::string>>(key_for_query());
+template <class T> auto the_key() {
+    return field_tests<T, static_cast<latest<std::string>*>(nullptr)>(key_for_query());
 }
 
 } // namespace dunlin

@@ -86,7 +86,8 @@ public:
     template <class T, class F> awaitable<ref<T>> create(F fill) const;
     template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const;
     ///@}
-    /// The same inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key becomes a UUID.
+    /// The same inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key
+    /// becomes a UUID.
     template <class T, class F> ref<T> create_now(object_key const& key, F fill) const;
     /// Changes an object that exists, in the same way. If a function of these calls returns false, nothing is changed,
     /// and the result converts to false.
@@ -157,7 +158,8 @@ public:
     /// Runs f now. Either all of its changes are made, here and on every peer, or none. If f throws, its changes are
     /// undone and the exception propagates. If f returns false, they are undone, and the receipt converts to false. f
     /// must not suspend, and may change only objects of this space. A change in another space,
-    /// seal() and snapshot() throw bad_call there. An atomic inside becomes part of this one. If the inner one fails, and f
+    /// seal() and snapshot() throw bad_call there. An atomic inside becomes part of this one. If the inner one fails,
+    /// and f
     /// goes on, all is undone at the end, and this throws bad_call.
     template <class F> receipt atomic(F&& f) const {
         atomic_scope scope(body());

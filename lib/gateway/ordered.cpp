@@ -306,10 +306,10 @@ row_source ordered_list::source() const {
     return std::bind_front(read_by_value, what_);
 }
 
-/// A scan and counts by value read many objects for a small answer. So they need a permission of their own.
+/// A scan, counts by value and sums read many objects for a small answer. So they need a permission of their own.
 awaitable<void> ordered_list::read(response& a) const {
     bool is_allowed = true;
-    if (only_ && (gives_ == result::counts || what_.plan().origin == row_origin::scan))
+    if (only_ && (gives_ == result::counts || gives_ == result::sums || what_.plan().origin == row_origin::scan))
         is_allowed = co_await only_->allows(access::inspect);
     if (!is_allowed) throw permit::refusal();
     if (gives_ == result::explanation) {

@@ -28,7 +28,8 @@ awaitable<void> require_no_heritage(space in, std::string type, std::string key)
 void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target);
 
-/// For an object whose target is gone. Returns false if the caller must erase it. With set_none, this empties the field.
+/// For an object whose target is gone. Returns false if the caller must erase it. With set_none, this empties the
+/// field.
 /// That removes only the writes that this node has seen, so a concurrent assignment stays.
 bool outlives_target(object const& o, std::string const& field);
 /// For a new object in an atomic. Throws not_found unless its targets are in the same space.

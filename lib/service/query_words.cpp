@@ -4,6 +4,7 @@
 #include "../../crdt/json/value_from_json.hpp"
 #include "../../crdt/type/description.hpp"
 #include "../../net/explain.hpp"
+#include "../index/unicode.hpp"
 #include "../space/space_body.hpp"
 #include "shard_queries.hpp"
 
@@ -36,6 +37,10 @@ std::string target_of(struct_ops const& type, std::string_view field) {
     return m == type.members().end() ? "" : target_of(*m);
 }
 
+bool is_name_of_key(struct_ops const& type, std::string_view name) {
+    return (name == "key" || name == "pk" || name == "id") && !find_field(type, name);
+}
+
 bool is_lookup_of_filter(std::string_view name) {
     return query_expression::is_lookup(name) || name == "isnull" || name == "range";
 }
@@ -43,9 +48,9 @@ bool is_lookup_of_filter(std::string_view name) {
 std::string word_in(boost::json::value const& v) { return v.is_string() ? std::string(v.get_string()) : json_text(v); }
 
 bool is_true(boost::json::value const& v) {
-    if (word_in(v) != "true" && word_in(v) != "false")
-        throw_bad_call("isnull is true or false, and not " + short_json(v));
-    return word_in(v) == "true";
+    auto const word = folded_case(word_in(v));
+    if (word != "true" && word != "false") throw_bad_call("isnull is true or false, and not " + short_json(v));
+    return word == "true";
 }
 
 std::string sortable_json(char kind, std::string const& sortable) {
@@ -77,15 +82,16 @@ indexed_field public_field(struct_ops const& type, std::string_view name) {
     if (is_secret_field(type, name, nullptr))
         throw_bad_call("the field '" + printable(name) + "' is secret, so only the program itself can query by it");
     auto const found = indexed_field_named(type, name);
-    if (found.term != term_kind::value && found.term != term_kind::key) // these could tell of a secret field
+    if (found.term != term_kind::value && found.term != term_kind::key &&
+        found.term != term_kind::key_number) // these could tell of a secret field
         throw_bad_call("'" + printable(name) + "' is no field of " + printable(type.name()));
     return found;
 }
 
 std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view text) {
     auto const found = public_field(type, field);
-    if (found.is_key() || found.type->kind() == "A") return std::string(text);
-    auto const& m = type.at_offset(found.offset);
+    if (found.term == term_kind::key || found.type->kind() == "A") return std::string(text);
+    auto const m = found.is_key() ? struct_ops::member{{}, 0, 0, found.type, 0} : type.at_offset(found.offset);
     bool const is_optional = index_kind(*m.type) == 'a';
     auto const as = m.description ? m.description->value.without_optional() : logical_type();
     char const kind = !is_optional ? index_kind(*m.type) : as.kind && as.kind != 'a' ? as.kind : optional_kind(*m.type);
@@ -99,7 +105,9 @@ std::string read_sortable(struct_ops const& type, std::string_view field, std::s
 }
 
 indexed_field query_reader::field(struct_ops const& type, std::string_view name) const {
-    auto found = public_field(type, name == "key" && !find_field(type, name) ? "$key" : name);
+    auto found = public_field(type, !is_name_of_key(type, name)                          ? name
+                                    : type.keys() && type.keys()->value.name == "digits" ? "$number"
+                                                                                         : "$key");
     if (found.is_key()) return found;
     auto const* const rules = type.at_offset(found.offset).rules;
     found.is_searchable = rules && rules->is_searchable;
@@ -207,7 +215,7 @@ query_expression query_reader::filter(struct_ops const& type, boost::json::value
                                                      : path == "or" ? form::any
                                                                     : form::all,
                                                      std::move(parts)));
-        } else if (name == path || name == "key" ||
+        } else if (name == path || is_name_of_key(type, name) ||
                    (find_field(type, name) && (is_lookup_of_filter(rest) || target_of(type, name).empty()))) {
             all.push_back(test(type, name, rest, value));
         } else {
@@ -251,9 +259,12 @@ std::string value_json(query_plan const& plan, index_row const& row) {
 std::string sums_json(query_builder const& of, index_page const& page) {
     auto const real_json = [](double x) { return sortable_json('d', index_bytes_of<latest<double>>(x)); };
     auto const kind = of.wish.measured ? kind_of_terms(*of.wish.measured) : '\0';
+    auto const* const m =
+        kind && !of.wish.measured->is_key() ? &of.type().at_offset(of.wish.measured->offset) : nullptr;
+    bool const has_times = m && (m->type->is_time() || (m->description && m->description->value.has_times()));
     std::string out;
     for (auto const& [values, s] : sums_in(of, page)) {
-        auto const sum = s.count && !s.has_numbers()                  ? "null"
+        auto const sum = has_times || (s.count && !s.has_numbers())   ? "null"
                          : s.kind == 'd'                              ? real_json(s.real_sum())
                          : s.kind == 'n' || s.exact_sum().size() > 18 ? '"' + s.exact_sum() + '"'
                                                                       : s.exact_sum();

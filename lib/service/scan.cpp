@@ -85,7 +85,7 @@ awaitable<std::size_t> scanning::size_of(narrowing const& way, std::size_t most)
         range.skip = most - sum;
         range.limit = 0;
         range.wants_total = false;
-        index_page page{.total = it->keys ? it->keys->size() : 0};
+        index_page page{.rows = {}, .total = it->keys ? it->keys->size() : 0};
         if (!it->keys) page = co_await read(*it, range);
         sum += page.total;
     }

@@ -1,6 +1,6 @@
 """Conditions: turns lookups such as `author__name__iexact="ada"` into the expressions of the library."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from . import _native
@@ -53,8 +53,44 @@ class Q:
     def _expression(self, cls: type[Object], depth: int = 0) -> _native.Expression:
         if depth > 32:
             raise error("bad_call", "the condition of a query has at most 32 levels; test many values with one list")
-        parts = [one._expression(cls, depth + 1) for one in self._parts] + expressions(cls, self._conditions)
-        return _combined(self._how, parts)
+        if self._how != "all":
+            return _combined(self._how, [one._expression(cls, depth + 1) for one in self._parts])
+        found = []
+        joins: dict[str, list[Q]] = {}  # the conditions through one reference must hold for the same object
+        for one in self._each_required():
+            if name := one._only_join(cls):
+                joins.setdefault(name, []).append(one)
+            else:
+                found += [test(cls, *split(cls, path), value) for path, value in one._conditions.items()] or [one._expression(cls, depth + 1)]
+        return _combined("all", found + [_join(cls, name, Q(*parts), depth + 1) for name, parts in joins.items()])
+
+    def _each_required(self) -> Iterator["Q"]:
+        """Each is a single condition, an "or" or a "not"."""
+        for one in self._parts:
+            yield from one._each_required() if one._how == "all" else [one]
+        yield from (Q(**{path: value}) for path, value in self._conditions.items())
+
+    def _only_join(self, cls: type[Object]) -> str | None:
+        """The reference through which all its conditions go."""
+        if self._how == "none":
+            return None
+        paths = [split(cls, path) for path in self._conditions]
+        names = {None if is_test(cls, *path) else path[0] for path in paths} | {one._only_join(cls) for one in self._parts}
+        return names.pop() if len(names) == 1 else None
+
+    def _behind_join(self, cls: type[Object], other: type[Object]) -> "Q":
+        made = Q(*(one._behind_join(cls, other) for one in self._parts))
+        made._how = self._how
+        for path, given in self._conditions.items():
+            rest = split(cls, path)[1]
+            rest, value = ("isnull", True) if rest == "exact" and given is None else (rest, given)
+            made._conditions[f"pk__{rest}" if rest in _LOOKUPS and rest not in other._forms else rest] = value
+        return made
+
+    def _takes_missing(self) -> bool:
+        """As in Django, a missing object has None in all its fields."""
+        own = [value is None or (value is True and path.endswith("isnull")) for path, value in self._conditions.items()]
+        return (any if self._how == "any" else all)(own + [one._takes_missing() for one in self._parts])
 
 
 def field_of(cls: type[Object], name: str) -> tuple[str, Codec]:
@@ -119,6 +155,8 @@ def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Expressi
         if len(values) != 2:
             raise TypeError(f"{path} takes the least and the greatest value, and got {shown(value)}")
         return _combined("all", [test(cls, name, "gte", values[0]), test(cls, name, "lte", values[1])])
+    if how == "in" and (field != name or _target_of(cls, name)):  # the rows of another query
+        values = [getattr(one, "key", one) if isinstance(one, tuple) else one for one in values]
     if field != name:  # the key may also come as text, or as its object
         values = [cls._dunlin_key_type(Reference(cls).to_native(one)) for one in values]
     return _native.Expression.test(kind, field, how, codec.kind, [native_of(codec, name, how, one) for one in values])
@@ -130,7 +168,8 @@ def _path(name: str, how: str) -> str:
 
 def native_of(codec: Codec, name: str, how: str, value: object) -> object:
     try:
-        return codec.to_native(value)
+        native = codec.to_native(value)
+        return native if type(native) is not int or 0 <= native < 2**63 else _native.decode(codec.kind, _native.encode(codec.kind, native))
     except OverflowError:
         raise OverflowError(f"where({_path(name, how)}=...): {shown(value)} is out of the range of this field") from None
     except TypeError as e:
@@ -141,21 +180,22 @@ def native_of(codec: Codec, name: str, how: str, value: object) -> object:
 def _child_of(cls: type[Object], name: str) -> tuple[type[Object], str]:
     """`comment` is the class Comment, and `comment_author` names one of its references too."""
     found = {
-        f"{child.__name__.lower()}_{field}": (child, field)
+        (f"{child.__name__.lower()}_{field}", child._name): (child, field)
         for child in list(classes)
         for field in child._forms
         if name in (child.__name__.lower(), f"{child.__name__.lower()}_{field}")
         and (target := _target_of(child, field))
         and issubclass(cls, target)
+        and target._name == cls._name
     }
     if not found:
         field_of(cls, name)  # it raises
     if len(found) > 1:
-        raise error("bad_call", f"'{name}' has several references to '{cls.__name__}'; write {' or '.join(sorted(found))}")
+        raise error("bad_call", f"'{name}' has several references to '{cls.__name__}'; write {' or '.join(sorted(path for path, _ in found))}")
     return found.popitem()[1]
 
 
-def _join(cls: type[Object], name: str, inner: dict[str, Any]) -> _native.Expression:
+def _join(cls: type[Object], name: str, inner: Q, depth: int) -> _native.Expression:
     target = _target_of(cls, name)
     other, field = (target, name) if target else _child_of(cls, name)
 
@@ -164,22 +204,5 @@ def _join(cls: type[Object], name: str, inner: dict[str, Any]) -> _native.Expres
             return _native.Expression.target(type_of(cls), field, type_of(other), _combined("all", parts))
         return _native.Expression.child(type_of(other), field, _combined("all", parts))
 
-    inner = dict(("isnull", True) if path == "exact" and v is None else (path, v) for path, v in inner.items())
-    found = link(expressions(other, {f"pk__{p}" if p in _LOOKUPS and p not in other._forms else p: v for p, v in inner.items()}))
-    # As in Django, a missing object has None in all its fields.
-    if all(v is None or (v is True and path.endswith("isnull")) for path, v in inner.items()):
-        return _combined("any", [found, _combined("none", [link([])])])
-    return found
-
-
-def expressions(cls: type[Object], conditions: Mapping[str, object]) -> list[_native.Expression]:
-    """The conditions through one reference must hold for the same object."""
-    found = []
-    joins: dict[str, dict[str, object]] = {}
-    for path, value in conditions.items():
-        name, rest = split(cls, path)
-        if is_test(cls, name, rest):
-            found.append(test(cls, name, rest, value))
-        else:
-            joins.setdefault(name, {})[rest] = value
-    return found + [_join(cls, name, inner) for name, inner in joins.items()]
+    found = link([inner._behind_join(cls, other)._expression(other, depth)])
+    return _combined("any", [found, _combined("none", [link([])])]) if inner._takes_missing() else found

@@ -1,7 +1,6 @@
 """Many: runs the writes of many objects at a time, so that they share decisions and syncs."""
 
-import itertools
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, TypeVar
 
 from . import _native, _rules
@@ -58,10 +57,22 @@ def _together(calls: list[Steps[object]]) -> Steps[int]:
     return count
 
 
-def write_each(elements: Iterable[E], write: Callable[[E], Steps[object]]) -> Steps[int]:
+def _batches(elements: Iterable[E], name_of: Callable[[E], object]) -> Iterator[list[E]]:
+    """Two writes of one object must not overtake each other."""
+    some: dict[object, E] = {}
+    for one in elements:
+        if (name := name_of(one)) in some:
+            yield [some.pop(each) for each in list(some)]
+        some[name] = one
+        if len(some) == _AT_ONCE or running():
+            yield [some.pop(each) for each in list(some)]
+    yield list(some.values())
+
+
+def write_each(elements: Iterable[E], write: Callable[[E], Steps[object]], name_of: Callable[[E], object] = id) -> Steps[int]:
     """Returns how many of the writes have not returned False."""
-    count, rest = 0, iter(elements)
-    while some := list(itertools.islice(rest, 1 if running() else _AT_ONCE)):
+    count = 0
+    for some in _batches(elements, name_of):
         count += yield from _together([_patiently(write, one) for one in some])
         if len(some) == _AT_ONCE and not _native.is_in_atomic():
             yield Pause(0)  # other tasks must run, also if no write has waited

@@ -132,11 +132,10 @@ class Source(Generic[T]):
     scope: Callable[[], Steps[Scope]]
     is_sharded: bool = False
     scans: bool = False
-    skips: bool = False
     has_total: bool = True
     limit: int | None = None
     codecs: tuple[Codec, ...] = ()  # of the values of its rows
-    order: tuple[str, ...] = ()  # from order_by, such as "-created"
+    is_sorted: bool = False  # by order_by
     after: tuple[str, Any] | None = None
     has_order: bool = False  # a change can move an object to a later row
 
@@ -196,11 +195,10 @@ class _Selection(Generic[T]):
 
         "-created" reverses one field, and `descending` all. It replaces an earlier order.
         """
-        order, fields = [], []
+        fields = []
         for name in map(self._name_of, (field, *further)):
             bare = name.removeprefix("-")
             falls = descending == (bare == name)
-            order.append("-" * falls + bare)
             fields.append((*field_of(self._source.cls, bare), falls))
 
         def change(query: _native.Query) -> _native.Query:
@@ -208,7 +206,7 @@ class _Selection(Generic[T]):
                 query = query.then_by(name, falls) if at else query.order_by(name, falls)
             return query
 
-        return self._then(change, codecs=tuple([one[1] for one in fields]), order=tuple(order), has_order=True)
+        return self._then(change, codecs=tuple([one[1] for one in fields]), is_sorted=True, has_order=True)
 
     def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
         """For the next page. Pass the last row of the page before."""
@@ -222,7 +220,7 @@ class _Selection(Generic[T]):
     def skip(self, count: int) -> "Query[T]":
         """Leaves out the first `count` rows."""
         count = count_of(count, "skip")
-        return self._then(lambda query: query.skip(count), skips=count > 0)
+        return self._then(lambda query: query.skip(count))
 
     def limit(self, count: int) -> "Query[T]":
         """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
@@ -275,21 +273,16 @@ class _Selection(Generic[T]):
         return await await_(self._first())
 
     def last(self) -> T | None:
-        """Like `first`, in the reverse of `order_by`, or else of the keys."""
-        return self._reversed().first()
+        """Like `first`, from the other end."""
+        return wait(self._first(is_reversed=True))
 
     async def alast(self) -> T | None:
         """`last` for asyncio."""
-        return await self._reversed().afirst()
+        return await await_(self._first(is_reversed=True))
 
-    def _reversed(self) -> "Query[T]":
-        source = self._source
-        if source.limit is not None or source.after or source.skips:
-            raise error("bad_call", "last() takes a query without limit(), skip() and after(); take the last object of its page()")
-        return self.order_by(*source.order or ["pk"], descending=True)
-
-    def _first(self) -> Steps[T | None]:
-        fields = yield (yield from self._make()).first()
+    def _first(self, *, is_reversed: bool = False) -> Steps[T | None]:
+        by_number = self._source.cls._dunlin_key_type is int and not (self._source.has_order or self._source.after)
+        fields = yield (yield from (self.order_by("pk") if by_number else self)._make()).first(is_reversed)
         return _rules.object_of(self._source.cls, (yield from self._source.scope()), fields[0]) if fields else None
 
     def _exists(self) -> Steps[bool]:
@@ -434,11 +427,16 @@ class _Selection(Generic[T]):
                 return query.where(_conditions.test(cls, field, how, value))
             return query.where(_native.Expression.test(type_of(cls), name, how, codec.kind, [_conditions.native_of(codec, name, how, value)]))
 
-        return self._then(change) if self._source.order else self._then(change, codecs=(codec,), has_order=how != "exact")
+        return self._narrowed(change, (codec,), has_order=how != "exact")
 
     def _with_expression(self, condition: _native.Expression) -> "Query[T]":
-        news = {} if self._source.order else {"codecs": (), "has_order": False}
-        return self._then(lambda query: query.where(condition), **news)
+        return self._narrowed(lambda query: query.where(condition), (), has_order=False)
+
+    def _narrowed(self, change: _Change, codecs: tuple[Codec, ...], *, has_order: bool) -> "Query[T]":
+        source = self._source
+        if source.after and source.codecs and not source.is_sorted:  # that row is from the order of the last condition so far
+            return Query(source, (change, *self._changes))
+        return self._then(change) if source.is_sorted else self._then(change, codecs=codecs, has_order=has_order)
 
     def _name_of(self, field: object) -> str:
         if isinstance(field, str):
@@ -448,7 +446,7 @@ class _Selection(Generic[T]):
             if any(vars(base).get(name, cls) is field for base in cls.__mro__):
                 return name
         example = f"{cls.__name__}.{next(iter(cls._forms))}"
-        raise error("not_indexed", f"this is no field of '{cls.__name__}'; name one as in {example}")
+        raise error("not_indexed", f"this is no field of '{cls.__name__}'; name one as in {example}, or pass a dunlin.Q")
 
     if not TYPE_CHECKING:  # which would take any name for an attribute
 

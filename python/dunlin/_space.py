@@ -22,6 +22,7 @@ from ._board import USUAL_WAIT
 from ._errors import Error, NotFound, Taken, error
 from ._life import Part
 from ._object import Object, require_object, type_of
+from ._object import key as key_of
 from ._origins import origin, read_from
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
@@ -82,6 +83,11 @@ def shard_of_method(cls: type[Object], key: object, *, needs_atomic: bool = True
 def _given_key(cls: type[Object], key: AnyKey | None, values: dict[str, object]) -> Any:
     """It may be among the values, under the name of the Key."""
     return key_text(cls, values.pop(getattr(cls, "_dunlin_key", ""), None) if key is None else key)
+
+
+def _refuse_query(objects: object, call: str) -> None:
+    if isinstance(objects, Objects | Query):
+        raise TypeError(f"{call}_many() takes objects; for a query, call its own {call}()")
 
 
 class Space:
@@ -312,19 +318,21 @@ class Space:
         """
         if isinstance(rows, Mapping):
             raise TypeError("create_many() takes several dicts; for one, use create()")
-        return _many.write_each(rows, lambda row: self._create(cls, None, {**row}))
+        return _many.write_each(({**row} for row in rows), lambda row: self._create(cls, None, dict(row)))  # a generator may reuse its dict
 
     def _update_many(self, objects: Iterable[Object | tuple[Object, Mapping[str, object]]], /, **fields: object) -> Steps[int]:
         """Calls `update` for each object, or for each pair of an object and its own values. Returns how many still existed."""
 
-        def update(one: Object | tuple[Object, Mapping[str, object]]) -> Steps[bool]:
-            of, own = one if isinstance(one, tuple) else (one, {})
-            return (yield from _many.update_unless_gone(of, (yield from self._scope_of(of, "update_many")), {**fields, **own}))
+        def update(one: tuple[Object, dict[str, object]]) -> Steps[bool]:
+            return (yield from _many.update_unless_gone(one[0], (yield from self._scope_of(one[0], "update_many")), one[1]))
 
-        return _many.write_each(objects, update)
+        _refuse_query(objects, "update")
+        pairs = ((one[0], {**fields, **one[1]}) if isinstance(one, tuple) else (one, fields) for one in objects)
+        return _many.write_each(pairs, update, lambda one: isinstance(one[0], Object) and key_of(one[0]))
 
     def _erase_many(self, objects: Iterable[Object], /) -> Steps[int]:
         """Calls `erase` for each object. Returns their number."""
+        _refuse_query(objects, "erase")
         return _many.write_each(objects, self._erase)
 
     create_many, acreate_many = twins(_create_many)
@@ -392,8 +400,8 @@ class Space:
         return (yield from _rules.get(cls, (yield from self._scope(cls, name)), name, unique))
 
     def _only_one(self, cls: type[T], fields: dict[str, object]) -> Steps[T]:
-        _rules.check_values(cls, fields)
-        conditions = {name + "__iexact" * (cls._dunlin_declared[name].ignore_case and v is not None): v for name, v in fields.items()}
+        folded = [name for name, one in cls._dunlin_declared.items() if one.ignore_case]
+        conditions = {name + "__iexact" * (name in folded and v is not None): v for name, v in fields.items()}
         rows = yield from self.all(cls).where(**dict(sorted(conditions.items()))).without_total().limit(1)._rows()
         if rows.has_more:
             raise error("bad_call", f"several objects of '{cls.__name__}' have these values of {', '.join(fields)}; use a query with first()")
@@ -404,16 +412,17 @@ class Space:
     def _get_or_create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object], defaults: Mapping[str, object]) -> Steps[tuple[T, bool]]:
         """The object of a rival may take a moment to arrive. If none does, another of the unique values was taken."""
         fields, pause = dict(fields), 0.001
-        given: Any = fields.pop("key", None) if key is None and "key" not in cls._forms else key
+        given: Any = next((fields.pop(one) for one in ("key", "pk") if key is None and one in fields and one not in cls._forms), key)
         name = _given_key(cls, given, fields)
         if (name is None) == (not fields):
             raise TypeError("get_or_create() takes either a key or fields to look for; pass other values as defaults={...}")
         is_direct = len(fields) < 2 and all(v is not None and _rules.is_unique_alone(cls, field) for field, v in fields.items())
+        values = {field: value for field, value in fields.items() if field in cls._forms}  # without lookups
         while True:
             with contextlib.suppress(NotFound):
                 return (yield from _many.catchable(self._find(cls, name, fields) if is_direct else self._only_one(cls, fields))), False
             try:
-                return (yield from _many.catchable(self._create(cls, name, {**defaults, **fields}))), True
+                return (yield from _many.catchable(self._create(cls, name, {**values, **defaults}))), True
             except Taken:
                 if running() or pause > 0.1:
                     raise

@@ -163,9 +163,13 @@ void bind_expressions(nb::module_& m) {
 void bind_results(nb::class_<any_query>& query) {
     query.def("aggregate", read_groups)
         .def("first",
-             [](any_query const& q) {
+             [](any_query const& q, bool is_reversed) {
+                 auto of = q.get().builder();
+                 if (is_reversed) of.require_whole("last()");
+                 of.wish.page.descending = is_reversed;
+                 for (auto& by : of.wish.orders) by.descending = by.descending != is_reversed;
                  return running_query(
-                     q, [](auto const& rows) { return first_object(rows.builder()); },
+                     q, [&](auto const&) { return first_object(of); },
                      [q](pinned one) { return as_objects(q)({std::move(one)}); });
              })
         .def("exists",

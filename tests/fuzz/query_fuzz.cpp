@@ -1,4 +1,5 @@
-// Fuzzes the queries that other nodes send to a shard, the definitions of indexes in a file, and the filters of clients.
+// Fuzzes the queries that other nodes send to a shard, the definitions of indexes in a file, and the filters of
+// clients.
 //
 //   input := 0 query | 1 definition | 2 examination | 3 filter | 4 sums | 5 text
 #include "driver.hpp"

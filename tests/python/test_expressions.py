@@ -111,7 +111,8 @@ class World:
         form = draw.choice(["field"] * 5 + ["tag", "shelf", "loan", "key"] + ["and", "and", "or", "not"] * 2 * depth)
         if form in ("and", "or"):
             a, b, join = self.condition(depth - 1), self.condition(depth - 1), getattr(operator, form + "_")
-            return Case(join(a.q, b.q), lambda r: join(a.holds(r), b.holds(r)), f"({a.sql} {form} {b.sql})", a.values + b.values)
+            second = ~~b.q if "Loan" in a.sql and "Loan" in b.sql else b.q  # so each may hold for another loan
+            return Case(join(a.q, second), lambda r: join(a.holds(r), b.holds(r)), f"({a.sql} {form} {b.sql})", a.values + b.values)
         if form == "not":
             a = self.condition(depth - 1)
             return Case(~a.q, lambda r: not a.holds(r), f"(NOT {a.sql})", a.values)
@@ -130,7 +131,7 @@ class World:
         if form == "loan":
             a, b = self.leaf("rank", "loan__"), self.leaf("done", "loan__")
             lent = {one["volume"] for one in loans.values() if a.holds(one) and b.holds(one)}
-            return Case(Q(**a.q, **b.q), lambda r: r["key"] in lent, f"key IN (SELECT volume FROM Loan WHERE {a.sql} AND {b.sql})", a.values + b.values)
+            return Case(draw.choice([Q(**a.q, **b.q), Q(**a.q) & (Q(**b.q) | Q(loan__rank=7))]), lambda r: r["key"] in lent, f"key IN (SELECT volume FROM Loan WHERE {a.sql} AND {b.sql})", a.values + b.values)
         a = self.leaf(draw.choice(list(VALUES)))
         return a._replace(q=Q(**a.q))
 
@@ -162,6 +163,7 @@ class World:
             assert [row.key for row in found] == keys[skipped:], why
         first = query.first()
         assert ([dunlin.key(first)] if first else [], query.exists()) == (keys[:1], bool(keys)), why
+        assert not keys or dunlin.key(query.last()) == keys[-1], why
         assert query.rank("k5") == (keys.index("k5") if "k5" in keys else None), why
         assert dict(query.count_by("tags")) == collections.Counter(tag for row in right for tag in row["tags"]), why
         self.check_sums(query, right, draw.choice(["rank", "price"]), tuple(draw.sample(list(VALUES), draw.randrange(1, 3))))
@@ -334,3 +336,33 @@ def test_the_export_has_proper_types(served):
     }
     frame = pd.read_sql("SELECT * FROM Trip", database, index_col="key", parse_dates={"begins": {"utc": True}})
     assert (frame.begins[1], frame.lasts.sum()) == (begins, 7200)
+
+
+def test_an_object_without_values_is_on_its_page(served):
+    of = library_on(served)
+    served.create(of.Shelf, "empty")
+    query = served.all(of.Shelf).where(title="")
+    assert (len(query.page()), dunlin.key(query.first()), query.erase()) == (1, "empty", 1)
+
+
+def test_a_bulk_erase_spares_an_object_that_has_got_a_child(library):
+    async def race():
+        erasing = asyncio.create_task(library.all.where(year=None, loan__isnull=True).aerase())
+        while library.all.count() == 3000:
+            await asyncio.sleep(0)
+        library.node.create(library.Loan, volume="2999")
+        return await erasing
+
+    assert asyncio.run(race()) == 2999
+    assert list(library.all) == ["2999"]
+
+
+def test_integer_keys_compare_as_numbers(served):
+    class Invoice(dunlin.Object):
+        id: dunlin.Key[int]
+        paid: bool
+
+    row = {}
+    served.create_many(Invoice, (row.update(id=n) or row for n in (2, 9, 10)))
+    assert (served.all(Invoice).first().id, served.all(Invoice).last().id) == (2, 10)
+    assert tool(served, "query", "Invoice", "id__gt=9", "--scan", "--count") == "1\n"

@@ -101,6 +101,8 @@ def test_many_at_once(club):
     assert node.update_many((one, {"number": -one.number}) for one in few) == 7
     assert athletes.where(squad="b").erase() == 140
     assert athletes.sum("number", by="squad") == {"a": -42}
+    node.update_many((few[5], {"number": n}) for n in (50, None))
+    assert node.get(club.Athlete, dunlin.key(few[5])).number is None
 
 
 @plain

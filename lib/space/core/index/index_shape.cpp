@@ -116,14 +116,9 @@ std::string index_title(bytes_view definition) {
     return names.empty() ? "count" : is_counted ? "count:" + names : names;
 }
 
-void read_terms(index_shape const& shape, object const& o, object_terms& into,
-                std::vector<std::string> const* elements) {
+static void read_values(index_shape const& shape, object const& o, object_terms& into,
+                        std::vector<std::string> const* elements) {
     auto& values = into.values;
-    values.clear();
-    into.filtered.clear();
-    into.ends_ms = never_ms;
-    into.is_certain = true;
-    if (!read_life(o, into)) return;
     if (shape.examined) return examiner().add_rows(*shape.examined, o, values);
     shape.fields.empty() ? void(values.emplace_back()) : add_values_of(shape.fields.back(), o, values, elements);
     for (auto k = shape.fields.size(); k > 1; --k) {
@@ -151,6 +146,15 @@ void read_terms(index_shape const& shape, object const& o, object_terms& into,
     }
 }
 
+void read_terms(index_shape const& shape, object const& o, object_terms& into,
+                std::vector<std::string> const* elements) {
+    into.values.clear();
+    into.filtered.clear();
+    into.ends_ms = never_ms;
+    into.is_certain = true;
+    if (read_life(o, into)) read_values(shape, o, into, elements);
+}
+
 std::optional<frozen_rows> indexed_elements(index_shape const& shape, object const& o, std::size_t least) {
     for (auto const& field : shape.fields)
         if (has_elements(*field.type) && !field.put && field.term == term_kind::value)
@@ -158,10 +162,11 @@ std::optional<frozen_rows> indexed_elements(index_shape const& shape, object con
     return std::nullopt;
 }
 
+/// The caller knows that the object exists. The snapshot of an empty one does not show that.
 std::optional<index_row> selected_row(object const& o, index_shape const& shape, index_range const& range) {
     auto const named = named_elements(o, shape, range);
     object_terms terms;
-    read_terms(shape, o, terms, named ? &*named : nullptr);
+    read_values(shape, o, terms, named ? &*named : nullptr);
     return selected_row(range, o.key, terms);
 }
 

@@ -38,7 +38,8 @@ struct query_wish {
     std::optional<indexed_field> measured{};
     bool examines = false; // also if one index of all its fields would do
 
-    /// Without an order, the last condition gives the rows their values if it is a bound or an equality. Otherwise this is null, and the keys give the order.
+    /// Without an order, the last condition gives the rows their values if it is a bound or an equality. Otherwise this
+    /// is null, and the keys give the order.
     indexed_field const* value_field() const;
     /// Makes conditions of `from` and `to`.
     void settle_bounds();
