@@ -78,7 +78,7 @@ std::string name_of_field(struct_ops const& type, indexed_field const& field) {
 std::optional<indexed_field> find_field(struct_ops const& type, std::string_view name) {
     for (auto const& m : type.members())
         if (m.name == name && kind_for_query(*m.type)) return field_for_query(m);
-    for (std::uint8_t k = 1; k < term_names.size(); ++k) {
+    for (std::size_t k = 1; k < term_names.size(); ++k) {
         if (!name.starts_with(term_names.at(k))) continue;
         if (auto const key = key_for_query(term_kind(k)); key.is_key() && name == term_names.at(k)) return key;
         for (auto const& m : type.members()) {
