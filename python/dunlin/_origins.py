@@ -16,7 +16,6 @@ from typing import Any
 
 from . import _native
 from ._attempt import running
-from ._errors import BadCall
 
 _REMEMBERED_MAX = 1024
 _UNKNOWN = (None, 0)
@@ -73,9 +72,8 @@ def one_step(view: object) -> Iterator[None]:
         return
     atomic = None
     for parent in _parents(view):
-        if isinstance(parent, _native.Space):
-            with contextlib.suppress(BadCall):
-                atomic = _native.Atomic(parent)
+        if isinstance(parent, _native.Space) and not _native.is_in_atomic():
+            atomic = _native.Atomic(parent)
     try:
         yield
         if atomic:

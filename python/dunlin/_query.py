@@ -156,13 +156,17 @@ class _Selection(Generic[T]):
         self._changes = changes
 
     @overload
-    def where(self, /, *others: Q, **conditions: object) -> "Query[T]": ...  # type: ignore[overload-overlap]
+    def where(self, /, **conditions: object) -> "Query[T]": ...
     @overload
     def where(self, field: Set[V], /) -> "Condition[T, V]": ...
     @overload
     def where(self, field: _native.Counter | BoundedCounter, /) -> "Condition[T, int]": ...
     @overload
+    def where(self, field: Q, /) -> "Query[T]": ...  # type: ignore[overload-overlap]
+    @overload
     def where(self, field: V, /) -> "Condition[T, V]": ...
+    @overload
+    def where(self, field: Q, /, *others: Q, **conditions: object) -> "Query[T]": ...
     def where(self, /, *others: Any, **conditions: object) -> "Query[T] | Condition[T, Any]":
         """Selects the objects whose fields have these values. A Set must have the value as an element.
 

@@ -36,7 +36,7 @@ def test_an_atomic_is_whole_or_undone(pair):
 
 def test_an_atomic_refuses_what_waits(node):
     ada = node.open(Player, "ada")
-    for call in (node.receipt, node.stop, node.atomic().__enter__, node.all(Player).count):
+    for call in (node.receipt, node.stop, node.all(Player).count):
         with pytest.raises(dunlin.BadCall, match="inside an atomic"), node.atomic():
             ada.score += 1
             call()
@@ -141,7 +141,7 @@ def test_queries_select_order_and_follow(node):
     node.open(Player, "a").score += 10
     assert next(leader) == [("a", 11)]
     with pytest.raises(dunlin.BadCall, match="'name'"):
-        players.order_by("name")
+        players.order_by("name").rows()
 
 
 def test_decisions_have_one_winner(pair):

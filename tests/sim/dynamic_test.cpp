@@ -140,7 +140,7 @@ TEST(dynamic_type, has_indexes_watches_and_spending) {
     ASSERT_EQ(page.rows.size(), 2u);
     EXPECT_EQ(page.rows[0], (dunlin::index_row{"p3", dynamic_value(3).bytes()}));
     EXPECT_EQ(same.at_most(2).rank("p1"), 0u);
-    EXPECT_FAILS_WITH("not_indexed", c.all().all(c.sheet_type).order_by("best"));
+    EXPECT_FAILS_WITH("not_indexed", c.all().all(c.sheet_type).order_by("best").rank("p1"));
     EXPECT_TRUE(c.await(0, c.dynamic("p1")["coins"].spend(7, 10s, use_awaitable)));
     EXPECT_FALSE(c.await(0, c.dynamic("p1")["coins"].spend(7, 10s, use_awaitable)));
 }

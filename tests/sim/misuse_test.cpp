@@ -91,7 +91,7 @@ TEST_F(misuse, of_amounts_by_name) {
     EXPECT_REFUSED(change("deposit", std::to_string(most)), crdt_errc::out_of_bound);
     EXPECT_REFUSED(change("spend", std::to_string(most)), crdt_errc::too_few_rights);
     EXPECT_TRUE(change("spend", "0"));
-    EXPECT_REFUSED(n.atomic([&] { change("spend", "1"); }), node_errc::bad_call);
+    EXPECT_FALSE(n.atomic([&] { return change("spend", "1"), false; }));
     expect_no_change();
 }
 
@@ -121,7 +121,7 @@ TEST_F(misuse, of_receipts) {
 
 TEST_F(misuse, inside_an_atomic) {
     auto inside = [&](auto f) { n.atomic([&] { p->balance.try_spend(5), f(); }); };
-    EXPECT_REFUSED(inside([&] { n.atomic([] {}); }), node_errc::bad_call);
+    EXPECT_REFUSED(inside([&] { n.atomic([] { return false; }); }), node_errc::bad_call);
     EXPECT_REFUSED(inside([&] { n.seal(); }), node_errc::bad_call);
     EXPECT_REFUSED(inside([&] { p.snapshot(); }), node_errc::bad_call);
     n.atomic([&] { p.spend(p->balance, 1, 1s, noted()); });
@@ -132,7 +132,7 @@ TEST_F(misuse, inside_an_atomic) {
 TEST_F(misuse, that_an_atomic_catches_leaves_it_whole) {
     n.atomic([&] {
         p->balance.try_spend(5);
-        EXPECT_REFUSED(n.atomic([] {}), node_errc::bad_call);
+        EXPECT_REFUSED(n.seal(), node_errc::bad_call);
         p->balance.try_spend(5);
         return false;
     });
