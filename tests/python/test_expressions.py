@@ -366,3 +366,13 @@ def test_integer_keys_compare_as_numbers(served):
     served.create_many(Invoice, (row.update(id=n) or row for n in (2, 9, 10)))
     assert (served.all(Invoice).first().id, served.all(Invoice).last().id) == (2, 10)
     assert tool(served, "query", "Invoice", "id__gt=9", "--scan", "--count") == "1\n"
+
+
+def test_conditions_through_one_reference_hold_for_one_object(served):
+    of = library_on(served)
+    served.create_many(of.Volume, [{"key": "apart"}, {"key": "together"}])
+    loans = [("apart", 5, False), ("apart", 1, True), ("together", 5, True)]
+    served.create_many(of.Loan, ({"volume": key, "rank": rank, "done": done} for key, rank, done in loans))
+    for query in (of.all.where(loan__rank=5, loan__done=True), of.all.where(Q(loan__rank=5) | Q(loan__rank=7), Q(loan__done=True))):
+        assert [row.key for row in query] == ["together"]
+    assert of.all.where(loan__rank=5).where(loan__done=True).count() == 2
