@@ -7,7 +7,7 @@ from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
 from . import _native
-from ._forms import CounterForm, Form, TextForm
+from ._forms import CounterForm, ExpiryForm, Form, TextForm
 from ._values import Codec, Reference, codec_of, inside_optional
 
 NO_DEFAULT: Any = object()
@@ -152,6 +152,8 @@ def _cascade_target(form: Form, rule: str) -> str:
         raise TypeError(f"the target of a cascade must be defined first; move '{target.name}' up")
     if rule == "protect" and not target._dunlin_transactional:
         raise TypeError(f"protect=True needs coordination; write class {target.__name__}(..., transactional=True)")
+    if rule == "protect" and any(isinstance(one, ExpiryForm) for one in target._forms.values()):
+        raise TypeError(f"protect=True cannot keep a {target.__name__} from expiring; remove its Expiry, or use cascade=True")
     if not target._dunlin_erase_wins:
         raise TypeError(f"the target of a cascade must stay erased; write class {target.__name__}(..., erase_wins=True)")
     name: str = target._name

@@ -90,6 +90,16 @@ def test_a_reference_protects_its_target(club):
     assert not node.all(club.Bout).exists()
 
 
+def test_a_target_that_expires_cannot_be_protected():
+    class Permit(dunlin.Object, transactional=True):
+        until: dunlin.Expiry
+
+    with pytest.raises(TypeError, match="cannot keep a Permit from expiring"):
+
+        class Stall(dunlin.Object, transactional=True):
+            permit: Ref[Permit] = field(protect=True)
+
+
 def test_many_at_once(club):
     node, athletes = club.node, club.node.all(club.Athlete)
     assert node.create_many(club.Athlete, ({"squad": "a", "number": n} for n in range(150))) == 150
