@@ -19,13 +19,13 @@ import time
 import dunlin
 import pytest
 from conftest import PROGRAMS, eventually
-from dunlin import Indexed, Ref, Unique
+from dunlin import Indexed, Q, Ref, Unique
 
 pytestmark = pytest.mark.usefixtures("like_processes")
 FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
-FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart"]
+FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart", "pay", "seat", "reseat", "bulk"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -84,7 +84,24 @@ class Shop:
         class Wish(dunlin.Object):
             things: dunlin.Set[str]
 
+        class Seat(dunlin.Object):
+            row: str = dunlin.field(ignore_case=True, unique_with="number")
+            number: int
+            user: Ref[User] | None = dunlin.field(set_none=True)
+
+        class Purse(dunlin.Object, transactional=True):
+            user: Ref[User] = dunlin.field(cascade=True)
+            coins: Indexed[int] = 5
+
+            @dunlin.method
+            def pay(self, to: str, coins: int) -> None:
+                node.get(Purse, to).coins += coins
+                if self.coins < coins:
+                    raise ValueError("too little")
+                self.coins -= coins
+
         self.User, self.Order, self.Cart, self.Wish = map(node.declare, (User, Order, Cart, Wish))
+        self.Seat, self.Purse = map(node.declare, (Seat, Purse))
         if stage == "moving":
             shards.declare(User)
         self.tenant, self.gifts = node.space("tenant"), node.queue("gifts")
@@ -105,7 +122,7 @@ class History:
         self.dice = random.Random(seed)
         self.names = (f"{seed}-{n}" for n in itertools.count())
         self.users, self.orders, self.carts, self.wishes, self.claims = {}, {}, {}, {}, {}
-        self.tenants, self.left = {}, 0
+        self.tenants, self.seats, self.purses, self.left = {}, {}, {}, 0
         self.stage, self.folder = "main", next(self.names)
         self.shop = Shop(self.stage, data=self.folder)
         self.tenant()
@@ -132,6 +149,21 @@ class History:
             assert node.all(shop.Order).where(user=key).count() == list(self.orders.values()).count(key)
             with pytest.raises(dunlin.Taken):
                 node.create(shop.User, email=user["email"])
+        self.compare_seats_and_purses(shop)
+
+    def compare_seats_and_purses(self, shop):
+        node = shop.node
+        seats, purses = node.all(shop.Seat), node.all(shop.Purse)
+        eventually(lambda: purses.count() <= len(self.purses) and all(one.user in (None, *self.users) for one in seats.page()))
+        assert (shop.read(shop.Seat), shop.read(shop.Purse)) == (self.seats, self.purses)
+        assert node.transact(lambda: purses.where(coins__gte=0).sum("coins")) == sum(one["coins"] for one in self.purses.values())
+        wanted = {key for key, one in self.seats.items() if not one["user"] or self.users[one["user"]]["active"]}
+        assert {row.key for row in seats.where(Q(user=None) | Q(user__active=True))} == wanted
+        for key, seat in self.seats.items():
+            pair = {"row": seat["row"].swapcase(), "number": seat["number"]}
+            assert dunlin.key(node.get(shop.Seat, **pair)) == key
+            with pytest.raises(dunlin.Taken):
+                node.create(shop.Seat, **pair)
 
     def play(self, feature, event):
         while len(self.users) < 3 or len(self.orders) < 2:
@@ -187,6 +219,8 @@ class History:
     def forget(self, key):
         del self.users[key]
         self.orders = {order: user for order, user in self.orders.items() if user != key}
+        self.purses = {name: one for name, one in self.purses.items() if one["user"] != key}
+        self.seats |= {name: one | {"user": None} for name, one in self.seats.items() if one["user"] == key}
 
     def erase(self):
         key, user = self.some_user()
@@ -195,13 +229,14 @@ class History:
         return key, user
 
     def recreate(self):
-        parents = set(self.orders.values())
+        parents = {*self.orders.values(), *(one["user"] for one in (self.seats | self.purses).values())}
         key, old = self.erase()
         if self.stage == "moving" and key in parents:  # its copy still has the children
             with pytest.raises(dunlin.Taken, match="--prune"):
                 self.create(key)
             tool("copy", self.node.address, "User", "--to=users", "--prune", "--replace")
-            eventually(lambda: not self.node.all(self.shop.Order).where(user=key).count())
+            children = self.shop.Order, self.shop.Seat, self.shop.Purse
+            eventually(lambda: not any(self.node.all(one).where(user=key).count() for one in children))
         self.create(key)
         for late in (lambda: self.node.update(old, days=1), lambda: old.put("late", 1)):
             with pytest.raises(dunlin.NotFound):
@@ -224,6 +259,41 @@ class History:
         order, key = self.dice.choice(sorted(self.orders)), self.some_user()[0]
         self.node.update(self.node.get(self.shop.Order, order), user=key)
         self.orders[order] = key
+
+    def pay(self):
+        for user in sorted(set(self.users) - {one["user"] for one in self.purses.values()}):
+            self.purses[dunlin.key(self.node.create(self.shop.Purse, next(self.names), user=user))] = {"user": user, "coins": 5}
+        key, to = self.dice.sample(sorted(self.purses), 2)
+        purse, coins, once = self.node.get(self.shop.Purse, key), self.purses[key]["coins"], next(self.names)
+        with pytest.raises(ValueError, match="too little"):
+            purse.pay(to, coins + 1)
+        for _ in range(2):
+            self.node.transact(lambda: purse.pay(to, coins), id=once)
+        self.purses[key]["coins"] = 0
+        self.purses[to]["coins"] += coins
+
+    def free_number(self, row):
+        taken = {one["number"] for one in self.seats.values() if one["row"].lower() == row.lower()}
+        return next(n for n in itertools.count() if n not in taken)
+
+    def seat(self):
+        for user in self.users:
+            key, row = next(self.names), self.dice.choice("äÄb")
+            self.seats[key] = {"row": row, "number": self.free_number(row), "user": user}
+            self.node.create(self.shop.Seat, key, **self.seats[key])
+
+    def reseat(self):
+        for key, seat in self.seats.items():
+            values = {"number": self.free_number(seat["row"]), "user": self.some_user()[0]}
+            self.node.update(self.node.get(self.shop.Seat, key), **values)
+            self.seats[key] = seat | values
+
+    def bulk(self):
+        wanted = {key: user | {"days": 1} for key, user in self.users.items() if user["active"] and user["days"] != 7}
+        assert self.node.all(self.shop.User).where(active=True).exclude(days=7).update(days=1) == len(wanted)
+        self.users |= wanted
+        self.node.all(self.shop.Order).where(user__active=False).erase()
+        self.orders = {order: user for order, user in self.orders.items() if self.users[user]["active"]}
 
     def cart(self):
         key, values = next(self.names), self.some_values()
@@ -324,7 +394,8 @@ class History:
         use()
         self.compare(self.shop)
         files = {f"{next(self.names)}.{suffix}": ("--type=Cart", "--space=tenant")}
-        for name in self.dice.sample(["User", "Order", "Cart", "Wish"], 4):
+        names = ["User", "Order", "Cart", "Wish", *["Seat"] * bool(self.seats), *["Purse"] * bool(self.purses)]
+        for name in self.dice.sample(names, len(names)):
             space = "users" if (name, self.stage) == ("User", "shards") else "main"
             files[f"{next(self.names)}.{suffix}"] = f"--type={name}", f"--space={space}"
         for file, options in files.items():
@@ -427,6 +498,8 @@ def play(seed, steps):
         "method worker, create jsonl, recreate shard",
         "stock leave, job backup, tenant csv, erase_by_tool purge",
         "fill_cart worker, job worker, fill_cart kill, erase purge",
+        "pay backup, seat csv, erase kill, pay leave, reseat jsonl, bulk verify",
+        "seat worker, pay replace, recreate shard, bulk purge, expire restart, reseat verify",
         "swap shard, recreate restart, erase kill",
         "claim worker, stock replace, job shard, tenant worker, erase replace",
         "create worker, create shard, erase verify, erase purge",  # shards move during the purge
@@ -441,7 +514,8 @@ def test_random_steps():
     until, reached = time.monotonic() + SECONDS, set()
     for seed in itertools.count(FIRST_SEED):
         dice = random.Random(seed)
-        reached |= play(seed, [(dice.choice(FEATURES), dice.choice(EVENTS)) for _ in range(12)])
+        features = ["pay", "seat"] * (seed % 2) + dice.choices(FEATURES, k=12)  # half of the histories have these from the start
+        reached |= play(seed, [(one, dice.choice(EVENTS)) for one in features])
         if time.monotonic() > until:
             break
     print("never reached:", ", ".join(map(" with ".join, sorted(set(itertools.product(FEATURES, EVENTS)) - reached))))

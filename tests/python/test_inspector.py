@@ -4,6 +4,7 @@ import asyncio
 import io
 import json
 import re
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import quote, urlencode, urljoin, urlsplit
 
 import dunlin
@@ -160,3 +161,22 @@ def test_asgi_awaits_the_right_and_reads_a_body_in_parts(filled):
     scope["headers"] = [(b"sec-fetch-site", b"same-origin")]
     asyncio.run(dunlin.AsgiInspector(store, access)(scope, receive, send))
     assert (sent[0]["status"], store.get(Essay, "a").likes) == (200, 3)
+
+
+def test_it_changes_a_transactional_object_by_a_transaction(filled):
+    class Till(dunlin.Object, transactional=True):
+        coins: int
+
+    till, seen = store.create(Till, "a", coins=1), []
+
+    def double():
+        seen.append(till.coins)
+        if len(seen) == 1:
+            with ThreadPoolExecutor() as pool:
+                assert pool.submit(ask, "PATCH", "/v1/main/Till/a", {"op": "set", "path": "/coins", "value": 5}).result()[0] == 200
+        till.coins *= 2
+
+    store.transact(double)
+    assert (seen, till.coins) == ([1, 5], 10)
+    assert ask("DELETE", "/v1/main/Till/a")[0] == 204
+    assert not store.load(Till, ["a"])
