@@ -357,7 +357,8 @@ void history::run_when_known(std::size_t i, std::function<awaitable<void>(dunlin
         try {
             return c.run(i, look);
         } catch (boost::system::system_error const& e) {
-            has_damage = what.rot && i == menu::victim && e.code() == dunlin::store_errc::damaged_file;
+            using enum dunlin::store_errc; // another read may have found the damage first, and closed the file
+            has_damage = what.rot && i == menu::victim && (e.code() == damaged_file || e.code() == reopen_needed);
             if ((e.code() != dunlin::node_errc::object_unknown && !has_damage) || tries == 10) throw;
         }
         c.advance(seconds(1));

@@ -1,6 +1,5 @@
 // Random histories of claims, sequences, stock, owners, jobs and transactions on real nodes, with every fault that the
-// guarantees
-// cover. Each seed draws its faults and its thresholds. DUNLIN_SEED names the first seed.
+// guarantees cover. Each seed draws its faults and its thresholds. DUNLIN_SEED names the first seed.
 #include "ledger.hpp"
 #include "menu.hpp"
 #include <dunlin/lib/node/node_body.hpp>
@@ -225,9 +224,17 @@ class decision_history {
         for (std::size_t i = 0; i < c_.size(); ++i) mend(i);
     }
 
+    std::string reports() {
+        std::string all;
+        for (std::size_t i = 0; i < c_.size(); ++i) {
+            all += "\n" + c_.node(i).status();
+            for (auto const& alarm : c_.alarms(i)) all += "\n  " + alarm;
+        }
+        return all;
+    }
     void check_the_end() {
         auto const [failed, won] = try_claim(c_, 0, "last", "test", 5min);
-        ASSERT_FALSE(failed) << failed.message();
+        ASSERT_FALSE(failed) << failed.message() << reports();
         auto& n = c_.node(0);
         for (auto const& [name, me] : seen_.holders) EXPECT_FALSE(claim(c_, 0, name, "test")) << name << " is lost";
         value_of(call<bool>(c_, 0, [&](auto&, auto done) { n.stock("tea").add(stock_at_first, "first", 1min, done); }));

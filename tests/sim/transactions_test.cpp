@@ -110,6 +110,20 @@ TEST(transactions, leave_nothing_behind) {
     for (std::size_t i = 0; i < 3; ++i) EXPECT_EQ(figures(c, i).commit_bytes, 0U);
 }
 
+TEST(transactions, go_on_if_the_recent_commits_are_larger_than_the_memory) {
+    voting_cluster c(3, seed(7), [](std::size_t, dunlin::options& o) { o.memory(16 << 10); });
+    for (int k = 0; k < 200; ++k) add(c, 0, 1);
+    for (std::size_t i = 0; i < 3; ++i) c.kill(i);
+    c.advance(1min);
+    for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+    c.advance(1min);
+    EXPECT_TRUE(claim(c, 0, "ada", "test"));
+    EXPECT_TRUE(add(c, 1, 1));
+    EXPECT_EQ(purse_at(c, 1)->coins.value(), 201);
+    c.advance(1min);
+    EXPECT_EQ(figures(c, 0).commit_bytes, 0U);
+}
+
 TEST(transactions, go_on_after_force_and_two_orders_converge_with_an_alarm) {
     for (bool const others_commit : {false, true}) {
         voting_cluster c(3, seed(6));
