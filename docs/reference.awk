@@ -34,13 +34,14 @@ $0 ~ "^(template <.*> )?(class|struct) " name " .*[{]" { described = 1 }
 /^\/\/\/ / { sub(/<ranges>/, "`&`") }
 
 name == "object" && /^namespace/ { print "/// \\cond" }
-/^ *static type_ops const& of\(\)|^ *[^ ].* const& body\(\) const|^template <> struct boost|^template .* fields_of<sim/ ||
+/^ *static type_ops const& of\(\)|^ *[^ ].* const& body\(\) const|^template <> struct boost|^inline .* fields_of<sim/ ||
 /^[^ \/].* (next_change|as_refs|index_value_in|throw_not_found|object_json|node_of|net_category|make_error_code)\(/ ||
-/^    (object_type\* held_type|call_start<receipt> spending|template .* void (order_by|where))\(/ {
+/^    (object_type\* held_type|call_start<receipt> spending|template .* (void order_by|void where|Result changed))\(/ ||
+/^    using group::/ {
     match($0, /^ */)
     end = "^" substr($0, 1, RLENGTH) "}"
     one_line = /[;}]$/
-    if (/=$/) end = ";$"
+    if (/=$|^    using /) end = ";$"
     hidden = 1
     print "/// \\cond"
 }
