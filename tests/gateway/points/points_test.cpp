@@ -37,7 +37,7 @@ std::map<std::string, std::string> const left_out{
     {"co_await asio::async_initiate<asio::use_awaitable_t<> const, void()>(", "the same, inside of pause()"},
     {"co_await from->read(c.a.body);", "the feed of a text reads without waiting"},
     {"co_await from->read(report);", "the feed of an object reads without waiting"},
-    {"co_await ask_program();", "no list element moves during an edit"},
+    {"co_await require_change(*asks_, q_, true);", "no list element moves during an edit"},
     {"if (++hidden_ == hidden_least) secrets_ = co_await only_.secrets();", "too few objects are hidden"},
     {"if (found) json_ = co_await list_.json_of(std::move(*found));", "a watched order has no objects to read"},
     {"std::string const json = co_await list_.json_of(page, page.rows.size());", "the same"},

@@ -120,9 +120,10 @@ awaitable<bool> scene::asks(tcp::socket& s) {
         request("GET", "/v1/main/thing?count") + request("GET", "/v1/main/thing?fields") +
         request("GET", "/v1/main/thing?usage") + request("GET", "/v1/side/thing/small") +
         request("GET", "/inspector/rights?space=main&type=thing&key=small&erase") +
+        request("GET", "/v1/main/thing?order=text&scan&explain") + request("GET", "/v1/main/thing?aggregate=n&scan") +
         request("GET", "/v1", {}, "Connection: close\r\n");
     co_await send(s, all);
-    bool answered = co_await read(s, "HTTP/1.1 ", 25);
+    bool answered = co_await read(s, "HTTP/1.1 ", 27);
     char byte[1];
     for (boost::system::error_code ec; !ec;) {
         auto [failed, n] = co_await s.async_read_some(asio::buffer(byte), asio::as_tuple(asio::use_awaitable));
@@ -202,11 +203,13 @@ awaitable<bool> scene::asks_shard(tcp::socket& s) {
     co_await connect(s);
     auto tokens = shard_token_; // so many that the gateway shortens the list
     for (int k = 0; k < 31; ++k) tokens += "," + shard_token_;
-    auto const all = request("GET", "/v1/far/thing/small") +
+    auto const all = request("GET", "/v1/far/thing/small") + request("GET", "/v1/far/thing/small?text=note") +
+                     request("GET", "/v1/far/thing/small", {}, "Dunlin-Token: " + shard_token_ + "\r\n") +
+                     request("PATCH", "/v1/far/thing/small?text=note", R"({"at":0,"erase":0,"insert":"x"})") +
                      request("PATCH", "/v1/far/thing/small", add, "Dunlin-Token: " + tokens + "\r\n") +
                      request("GET", "/v1/far/thing?objects", {}, "Dunlin-Token: " + shard_token_ + "\r\n");
     co_await send(s, all);
-    co_return co_await read(s, "HTTP/1.1 ", 3);
+    co_return co_await read(s, "HTTP/1.1 ", 6);
 }
 
 awaitable<bool> scene::watches_slowly(tcp::socket& s) {

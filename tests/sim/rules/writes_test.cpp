@@ -6,6 +6,7 @@
 #include <dunlin/lib/space/core/schema/schema.hpp>
 #include <dunlin/lib/space/space_body.hpp>
 #include <dunlin/lib/write/request.hpp>
+#include <dunlin/net/explain.hpp>
 #include <random>
 
 namespace writes {
@@ -123,6 +124,7 @@ TEST(sharded_writes, concurrent_updates_see_each_other) {
     EXPECT_EQ(done, 60);
     EXPECT_EQ(h.get()->level, 60);
     EXPECT_GT(runs, 60);
+    decided::expect_paths_reached("write:");
 }
 
 TEST(sharded_writes, what_is_refused_changes_nothing) {
