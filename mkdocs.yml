@@ -59,99 +59,97 @@ markdown_extensions:
       toc_depth: 3
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}} # anchors as on GitHub
 
+# These pages only point to their new places.
+not_in_nav: |
+  /docs/*.md
+  !/docs/architecture.md
+
 nav:
   - Home: README.md
   - Tutorials:
-      - Concepts: docs/concepts.md
-      - Python:
-          - A service: docs/python_tutorial.md
-          - docs/django.md
-      - C++:
-          - A service: docs/tutorial.md
-          - docs/shop.md
-  - Tasks:
-      - docs/install.md
-      - docs/schema.md
-      - Python:
-          - Basics: docs/python.md
-          - Create, get and erase: docs/python_objects.md
-          - Queries: docs/python_queries.md
-          - Changing classes: docs/python_changes.md
-          - Transactions: docs/transactions.md
-          - Decisions: docs/python_decisions.md
-          - Jobs: docs/python_jobs.md
-          - Sharding: docs/python_sharding.md
-          - Web applications: docs/python_web.md
-          - Servers and task queues: docs/python_hosts.md
-          - Testing: docs/python_testing.md
-      - C++:
-          - Basics: docs/using.md
-          - docs/rules.md
-          - docs/queries.md
-          - docs/changes.md
-          - Decisions: docs/decisions.md
-          - Jobs: docs/jobs.md
-          - Sharding: docs/sharding.md
-          - Spaces: docs/spaces.md
-          - docs/threads.md
-          - docs/own_types.md
-          - docs/dynamic.md
-          - Testing: docs/testing.md
-          - Recipes:
-              - Overview: docs/recipes/README.md
-              - docs/recipes/web_service.md
-              - docs/recipes/sessions.md
-              - docs/recipes/rate_limit.md
-              - docs/recipes/feature_flags.md
-              - docs/recipes/leaderboard.md
-              - docs/recipes/balance.md
-              - docs/recipes/run_once.md
-              - docs/recipes/chat.md
-              - docs/recipes/note.md
-              - docs/recipes/todo.md
-      - Running a cluster:
-          - docs/operating.md
-          - docs/tool.md
-          - docs/backups.md
-          - Import and export: docs/import.md
-          - docs/operating_shards.md
-          - docs/deploy.md
-          - docs/disposable.md
-          - docs/upgrading.md
-          - docs/capacity.md
-      - Finding a problem:
-          - docs/monitoring.md
-          - docs/inspector.md
-          - docs/troubleshooting.md
-          - Comparing nodes: docs/verify.md
+      - docs/tutorials/concepts.md
+      - docs/tutorials/python.md
+      - docs/tutorials/django.md
+      - docs/tutorials/cpp.md
+      - docs/tutorials/shop.md
+  - Guides:
+      - docs/guides/install.md
+      - Objects:
+          - docs/guides/objects.md
+          - docs/guides/rules.md
+          - docs/guides/schema.md
+          - docs/guides/queries.md
+          - docs/guides/changes.md
+          - docs/guides/spaces.md
+          - docs/guides/testing.md
+      - Coordination:
+          - docs/guides/transactions.md
+          - docs/guides/decisions.md
+          - docs/guides/jobs.md
+          - docs/guides/sharding.md
+      - Only in Python:
+          - docs/guides/python_web.md
+          - docs/guides/python_hosts.md
+      - Only in C++:
+          - docs/guides/threads.md
+          - docs/guides/own_types.md
+          - docs/guides/dynamic.md
       - Browsers and scripts:
-          - docs/serve.md
-          - docs/javascript.md
+          - docs/guides/serve.md
+          - docs/guides/javascript.md
+      - Recipes:
+          - docs/guides/recipes/README.md
+          - docs/guides/recipes/web_service.md
+          - docs/guides/recipes/sessions.md
+          - docs/guides/recipes/rate_limit.md
+          - docs/guides/recipes/feature_flags.md
+          - docs/guides/recipes/leaderboard.md
+          - docs/guides/recipes/balance.md
+          - docs/guides/recipes/run_once.md
+          - docs/guides/recipes/chat.md
+          - docs/guides/recipes/note.md
+          - docs/guides/recipes/todo.md
+  - Operating:
+      - Running a cluster:
+          - docs/operating/cluster.md
+          - docs/operating/tool.md
+          - docs/operating/backups.md
+          - docs/operating/import.md
+          - docs/operating/shards.md
+          - docs/operating/deploy.md
+          - docs/operating/disposable.md
+          - docs/operating/upgrading.md
+          - docs/operating/capacity.md
+      - Finding a problem:
+          - docs/operating/monitoring.md
+          - docs/operating/inspector.md
+          - docs/operating/troubleshooting.md
+          - docs/operating/verify.md
   - Reference:
       - Python:
-          - Python reference: docs/python_reference.md
-          - Fields: docs/python_fields.md
+          - docs/reference/python_reference.md
+          - docs/reference/python_fields.md
       - C++:
           - C++ reference: cpp/index.html
-          - docs/types.md
+          - docs/reference/types.md
       - All languages:
-          - docs/options.md
-          - docs/commands.md
-          - docs/gateway.md
-          - docs/changes_by_name.md
-          - docs/errors.md
-          - docs/guarantees.md
-          - docs/limits.md
-          - docs/performance.md
+          - docs/reference/options.md
+          - docs/reference/commands.md
+          - docs/reference/gateway.md
+          - docs/reference/changes_by_name.md
+          - docs/reference/errors.md
+          - docs/reference/guarantees.md
+          - docs/reference/limits.md
+          - docs/reference/performance.md
           - CHANGELOG.md
   - Internals:
       - CONTRIBUTING.md
       - docs/architecture.md
-      - docs/life_of_a_change.md
-      - docs/adding_a_type.md
-      - docs/verification.md
-      - docs/conformance.md
+      - docs/internals/life_of_a_change.md
+      - docs/internals/adding_a_type.md
+      - docs/internals/verification.md
+      - docs/internals/conformance.md
       - Formats:
-          - Network: docs/wire.md
-          - Data file: docs/disk.md
-          - Fields: docs/formats.md
+          - docs/internals/wire.md
+          - docs/internals/disk.md
+          - docs/internals/formats.md

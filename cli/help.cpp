@@ -14,9 +14,9 @@ A terminal gets tables; other outputs, and --json, get JSON.
 
 constexpr char page_head[] = R"(# Commands
 
-<!-- Generated from cli/commands.cpp: dunlin help --markdown > docs/commands.md -->
+<!-- Generated from cli/commands.cpp: dunlin help --markdown > docs/reference/commands.md -->
 
-This page lists all commands of the tool `dunlin`. [Using the tool](tool.md) has examples.
+This page lists all commands of the tool `dunlin`. [Using the tool](../operating/tool.md) has examples.
 `dunlin help COMMAND` prints the same texts, and `dunlin --version` prints the release.
 )";
 

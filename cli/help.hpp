@@ -1,4 +1,4 @@
-// Help: the texts of `dunlin help`, and the page docs/commands.md. All come from the table in commands.cpp.
+// Help: the texts of `dunlin help`, and the page docs/reference/commands.md. All come from the table in commands.cpp.
 #pragma once
 #include "commands.hpp"
 

@@ -1,5 +1,5 @@
 // SQL export: writes objects into plain tables of SQLite, for reports. Each type has a table, and so has each of its
-// sets, maps and lists. docs/queries.md lists the columns. Secret fields are left out.
+// sets, maps and lists. docs/guides/queries.md lists the columns. Secret fields are left out.
 // Errors  runtime_error
 #pragma once
 #include "database.hpp"

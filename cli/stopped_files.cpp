@@ -254,7 +254,8 @@ class file_reader {
                              std::to_string(shards.count) + " shards of '" + name + "'",
                          purpose_ != file_purpose::backup && only_.empty()
                              ? "Name a running member or a folder with the files of enough members, or add --space main"
-                             : "Name a running member, or a folder with the files of enough members (docs/tool.md)");
+                             : "Name a running member, or a folder with the files of enough members "
+                               "(docs/operating/tool.md)");
             if (records.common.is_restoring)
                 note_gap(needs_all, "the restore of '" + name + "' has not ended, so objects are missing",
                          "Start the cluster, and see `dunlin health`");

@@ -1,4 +1,4 @@
-# The example of docs/sharding.md, and its test with a cluster that grows and shrinks.
+# The example of docs/guides/sharding.md, and its test with a cluster that grows and shrinks.
 dunlin_program(fleet examples/fleet/fleet.cpp)
 target_link_libraries(fleet PRIVATE dunlin_gateway)
 add_dependencies(extended fleet)

@@ -6,7 +6,7 @@ foreach(program gateway_tests gateway fuzz_edit fuzz_request)
 endforeach()
 target_link_libraries(gateway_tests PRIVATE OpenSSL::SSL) # for a client, and for certificates
 dunlin_test(extended gateway_page bash ${PROJECT_SOURCE_DIR}/tests/gateway/page.sh $<TARGET_FILE:gateway>
-  ${PROJECT_SOURCE_DIR}/docs/gateway.md)
+  ${PROJECT_SOURCE_DIR}/docs/reference/gateway.md)
 dunlin_test(long_suites gateway_schemathesis bash ${PROJECT_SOURCE_DIR}/tests/gateway/schemathesis.sh $<TARGET_FILE:gateway>)
 set_tests_properties(gateway_schemathesis PROPERTIES SKIP_RETURN_CODE 77)
 

@@ -1,7 +1,7 @@
 # The site builds without a warning, and the commands of the C++ tutorial work. cmake/snippets.cmake has the C++ blocks.
 dunlin_test(long_suites site bash ${PROJECT_SOURCE_DIR}/run docs)
 
-set(tutorial ${PROJECT_SOURCE_DIR}/docs/tutorial.md)
+set(tutorial ${PROJECT_SOURCE_DIR}/docs/tutorials/cpp.md)
 file(READ ${tutorial} page)
 string(REGEX MATCH "<!-- fragment: stopped -->\n```cpp\n([^`]*)```" block "${page}")
 file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/tutorial_service.cpp CONTENT "${CMAKE_MATCH_1}" @ONLY)

@@ -1,4 +1,4 @@
-# The example of docs/shop.md, and its test with three processes that fail.
+# The example of docs/tutorials/shop.md, and its test with three processes that fail.
 dunlin_program(shop examples/shop/shop.cpp)
 target_link_libraries(shop PRIVATE dunlin_gateway OpenSSL::Crypto)
 add_dependencies(extended shop)

@@ -1,7 +1,7 @@
 # The C++ blocks of the pages become programs in snippets/, see tests/snippets/extract.awk.
 # Blocks that cannot be extracted are listed in snippets/errors.txt. A test fails if that file is not empty.
-file(GLOB pages CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/README.md
-  ${PROJECT_SOURCE_DIR}/docs/*.md ${PROJECT_SOURCE_DIR}/docs/recipes/*.md)
+file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/docs/*.md)
+list(PREPEND pages README.md)
 file(GLOB wrappers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/snippets/*)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${pages} ${wrappers})
 

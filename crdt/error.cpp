@@ -16,11 +16,12 @@ public:
             return "dunlin.crdt.out_of_bound: the value is out of range, so nothing was changed; keep counters within "
                    "64 bits, strings within 1 MiB and positions within their text";
         case crdt_errc::malformed:
-            return "dunlin.crdt.malformed: bytes were ignored, because they do not follow the format (docs/wire.md); "
+            return "dunlin.crdt.malformed: bytes were ignored, because they do not follow the format "
+                   "(docs/internals/wire.md); "
                    "check the version of the node that sent them";
         case crdt_errc::bad_operation:
             return "dunlin.crdt.bad_operation: the operation is not possible there, so nothing was changed; correct "
-                   "its name, its path or its value (docs/changes_by_name.md lists what each type can do)";
+                   "its name, its path or its value (docs/reference/changes_by_name.md lists what each type can do)";
         case crdt_errc::too_few_rights:
             return "dunlin.crdt.too_few_rights: this node cannot spend so much now, so nothing was changed. If the "
                    "counter is high enough, try again: other nodes are sending their rights";

@@ -7,7 +7,7 @@
 //   bad_amount     an amount for a bounded counter is negative; nothing has changed
 //   bad_struct     a struct or a field type of the program cannot be used as it is declared
 //   invalid_value  the declaration of a field does not allow a value; nothing has changed
-//   malformed      bytes from outside do not follow docs/wire.md; no part of them was joined
+//   malformed      bytes from outside do not follow docs/internals/wire.md; no part of them was joined
 //
 // `require` checks an invariant. It also aborts in release builds, because continuing would damage data on every node.
 // Never use it for something that a caller can get wrong: throw an error then.

@@ -1,5 +1,5 @@
 // type: kind V
-// Joined: holds a value of your own lattice type, that is, a type with a `join` function (docs/own_types.md).
+// Joined: holds a value of your own lattice type, that is, a type with a `join` function (docs/guides/own_types.md).
 //
 //   struct extent {                           a described struct of values, or a class with bytes of its own
 //       std::uint32_t width = 0, height = 0;

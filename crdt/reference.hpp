@@ -1,4 +1,4 @@
-// Reference: the key of an object of the type T (docs/rules.md). It is indexed.
+// Reference: the key of an object of the type T (docs/guides/rules.md). It is indexed.
 //
 //   struct comment {
 //       dunlin::reference<user> author;

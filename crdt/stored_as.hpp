@@ -1,4 +1,4 @@
-// Stored as: a field F that had another name before, and keeps its values (docs/changes.md).
+// Stored as: a field F that had another name before, and keeps its values (docs/guides/changes.md).
 //
 //   dunlin::stored_as<"nick", dunlin::latest<std::string>> name;
 //

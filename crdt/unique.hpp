@@ -1,4 +1,4 @@
-// Unique: a latest<T> whose value no other object of the type has (docs/rules.md). It is indexed.
+// Unique: a latest<T> whose value no other object of the type has (docs/guides/rules.md). It is indexed.
 //
 //   struct user {
 //       dunlin::unique<std::string> email;

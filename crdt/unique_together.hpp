@@ -1,4 +1,4 @@
-// Unique together: unique fields that ignore case, or that are unique only with other fields (docs/rules.md).
+// Unique together: unique fields that ignore case, or that are unique only with other fields (docs/guides/rules.md).
 //
 //   struct post {
 //       dunlin::paired<dunlin::reference<blog>> in;

@@ -1,4 +1,4 @@
-// With rules: a field F that allows only some values, is required, or is secret. docs/schema.md lists the rules.
+// With rules: a field F that allows only some values, is required, or is secret. docs/guides/schema.md lists the rules.
 //
 //   dunlin::with_rules<dunlin::latest<int>, "min 0, max 150"> age;
 //   dunlin::with_rules<dunlin::unique<std::string>, "required, max_length 80"> name;

@@ -1,4 +1,4 @@
-# An image with the program `dunlin`. docs/deploy.md has the steps. Build it in this folder:
+# An image with the program `dunlin`. docs/operating/deploy.md has the steps. Build it in this folder:
 #   docker build -f Dockerfile -t dunlin ..
 FROM debian:12-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends g++ make cmake \

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. Add this file to `rule_files`. docs/monitoring.md explains the metrics.
+# Alert rules for Prometheus. Add this file to `rule_files`. docs/operating/monitoring.md explains the metrics.
 groups:
   - name: dunlin
     rules:

@@ -1,4 +1,4 @@
-# Three nodes with Docker Compose. docs/deploy.md has the steps.
+# Three nodes with Docker Compose. docs/operating/deploy.md has the steps.
 name: dunlin
 
 x-node: &node

@@ -1,4 +1,4 @@
-# Three nodes whose disks end with their pods. If all pods go at once, only a backup has the data: see docs/disposable.md.
+# Three nodes whose disks end with their pods. If all pods go at once, only a backup has the data: see docs/operating/disposable.md.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# Three nodes on Kubernetes. docs/deploy.md has the steps.
+# Three nodes on Kubernetes. docs/operating/deploy.md has the steps.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-// Web: the page of the demo. It is the inspector of a node (docs/inspector.md) with buttons above it.
+// Web: the page of the demo. It is the inspector of a node (docs/operating/inspector.md) with buttons above it.
 //
 //   /node3/                    the page, as node 3 sees the cluster: files in examples/demo_page/
 //   /node3/v1/..., .../inspector/...    passed on to the gateway of node 3

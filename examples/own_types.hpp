@@ -1,4 +1,4 @@
-// Own types: a top-k and a histogram, as examples of field types that a service can define (docs/own_types.md).
+// Own types: a top-k and a histogram, as examples of field types that a service can define (docs/guides/own_types.md).
 #pragma once
 #include <dunlin/dunlin.hpp>
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# todo.sh PROGRAM: Ada and Bob reorder their list while they are disconnected, and meet again. docs/recipes/todo.md
+# todo.sh PROGRAM: Ada and Bob reorder their list while they are disconnected, and meet again. docs/guides/recipes/todo.md
 set -euo pipefail
 todo=$(realpath "$1")
 folder=$(mktemp -d)

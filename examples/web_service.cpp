@@ -1,4 +1,4 @@
-// Web service: the server for the request handlers in web_service.hpp. docs/recipes/web_service.md explains it.
+// Web service: the server for the request handlers in web_service.hpp. docs/guides/recipes/web_service.md explains it.
 //
 //   web_service [ADDRESS:PORT]      default 127.0.0.1:8080; prints where it listens
 #include "web_service.hpp"

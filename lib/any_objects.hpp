@@ -7,7 +7,7 @@
 //   co_await r.saved();
 //   std::cout << alice.json();
 //
-// docs/changes_by_name.md lists the operations of each type. Types and spaces whose names begin with `dunlin` belong to
+// docs/reference/changes_by_name.md lists the operations of each type. Types and spaces whose names begin with `dunlin` belong to
 // dunlin: they can be read and watched, but not changed.
 // Threads  Use it on the executor of the space.
 // Errors   open() and list() can fail with unknown_type, and with the errors of space::open. A change fails with
@@ -104,7 +104,7 @@ public:
     }
 };
 
-/// A field of a type: the name by which operations find it, and its kind (docs/formats.md).
+/// A field of a type: the name by which operations find it, and its kind (docs/internals/formats.md).
 struct any_field {
     std::string name, kind;
 };

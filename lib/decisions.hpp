@@ -1,4 +1,4 @@
-// Decisions: the handles for what needs one winner. node.hpp has the calls that return them, and docs/decisions.md
+// Decisions: the handles for what needs one winner. node.hpp has the calls that return them, and docs/guides/decisions.md
 // explains them.
 //
 // Each call takes a round trip to most voters. If its deadline passes, it fails with no_majority, which names the

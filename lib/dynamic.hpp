@@ -1,5 +1,5 @@
 // Dynamic objects: opens, watches and queries objects whose types are declared at run time. Bindings for other
-// languages and generic servers use it (docs/dynamic.md).
+// languages and generic servers use it (docs/guides/dynamic.md).
 //
 //   dunlin::dynamic_objects const all(node.space("main"));
 //   dunlin::dynamic_ref home = co_await all.open(page, "home");

@@ -1,5 +1,5 @@
 // Dynamic type: a type of objects that is declared at run time, from the names and types of its fields. Nodes cannot
-// tell it from a struct with the same fields (docs/dynamic.md).
+// tell it from a struct with the same fields (docs/guides/dynamic.md).
 //
 //   dunlin::dynamic_type const page("page", {{"title", "string"}, {"likes", "map<string, counter>"}});
 //

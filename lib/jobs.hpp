@@ -1,4 +1,4 @@
-// Jobs: work that must happen at least once, on any one node. docs/jobs.md explains it.
+// Jobs: work that must happen at least once, on any one node. docs/guides/jobs.md explains it.
 //
 //   auto mails = node.queue("mails");
 //   node.atomic([&] { order->paid = true; mails.push(order.key()); });

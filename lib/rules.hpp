@@ -1,5 +1,5 @@
 // Rules: creating, finding and changing objects that exist or do not, with unique fields and references. space.hpp
-// describes the calls, and docs/rules.md explains them.
+// describes the calls, and docs/guides/rules.md explains them.
 //
 //   auto ada = co_await node.create<user>([&](user& u) { u.email = email; });       throws `taken`
 //   auto again = co_await node.get(&user::email, email);                            throws not_found

@@ -1,5 +1,5 @@
 // Sharded: a set of objects that is divided into shards. Each shard is an ordinary space that only a few nodes hold, so
-// more nodes hold more. Calls travel to the data (docs/sharding.md).
+// more nodes hold more. Calls travel to the data (docs/guides/sharding.md).
 //
 //   dunlin::sharded devices = node.sharded("devices");
 //   auto report = devices.function("report", [](space here, std::string id, double celsius) -> awaitable<void> {

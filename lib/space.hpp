@@ -82,7 +82,7 @@ public:
     ///@{
     /// Makes an object, and calls fill(T&) in one atomic. Without a key, it makes a UUID. Throws `taken` if the key or
     /// a unique value is in use, and not_found if the target of a cascade is missing. `fill` runs again only if
-    /// an object that it has changed gets another change while the call waits (docs/rules.md).
+    /// an object that it has changed gets another change while the call waits (docs/guides/rules.md).
     template <class T, class F> awaitable<ref<T>> create(F fill) const;
     template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const;
     ///@}

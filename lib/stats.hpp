@@ -67,7 +67,7 @@ struct space_stats {
     std::uint64_t memory_bytes = 0;        // used by the objects in memory
     std::uint64_t log_in_memory_bytes = 0; // past changes in memory, for peers
     duration_histogram saves;              // from the end of a turn until its change was on the disk
-    std::uint64_t comparisons = 0;         // complete comparisons of this space with a peer (docs/verify.md)
+    std::uint64_t comparisons = 0;         // complete comparisons of this space with a peer (docs/operating/verify.md)
     std::uint64_t objects_compared = 0;    // by the comparisons that this node has begun
     /// Rights of bounded counters in the pockets of this node's earlier runs. Nobody can spend them. The stranded ones
     /// become free when their run is closed, the withheld ones when an operator releases them.

@@ -1,4 +1,4 @@
-// Threaded node: a node with a thread of its own, for programs without an event loop (docs/threads.md).
+// Threaded node: a node with a thread of its own, for programs without an event loop (docs/guides/threads.md).
 //
 //   dunlin::threaded_node db{dunlin::options().data("state.db")};
 //   db.change<page>("home", [](page& p) { p.visits += 1; });

@@ -1,5 +1,5 @@
 // Transactions: a check and its change as one step, for objects whose struct has a `transactional` member.
-// docs/transactions.md explains them.
+// docs/guides/transactions.md explains them.
 //
 //   bool const paid = co_await node.transact([&](dunlin::transaction t) -> dunlin::awaitable<bool> {
 //       auto ada = co_await t.get<account>("ada");

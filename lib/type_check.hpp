@@ -1,4 +1,4 @@
-// Type check: finds the changes of a program's types that would hide stored values (docs/changes.md).
+// Type check: finds the changes of a program's types that would hide stored values (docs/guides/changes.md).
 //
 //   TEST(types, hide_nothing) { EXPECT_EQ((dunlin::check_types<user, article>(text_of("fields.json"))), ""); }
 //

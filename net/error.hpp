@@ -1,7 +1,7 @@
 // Errors of net/: the errors that can occur between nodes. Each has a name that never changes, and a text that says
 // what to do.
 //
-// The table below is the whole list; docs/errors.md has a row for each. A code is thrown as
+// The table below is the whole list; docs/reference/errors.md has a row for each. A code is thrown as
 // boost::system::system_error, or returned with as_tuple. message() is "dunlin.net.NAME: TEXT".
 // Errors of the operating system (connection refused, no route) keep their codes.
 //

@@ -33,7 +33,7 @@ TEST(tidy, no_co_await_is_compiled_wrongly_by_gcc_12) { expect_clean(awaits); }
 TEST(tidy, nothing_is_left_for_later) { expect_clean(finished); }
 
 TEST(tidy, every_type_has_its_test_its_benchmark_and_its_row) {
-    std::ifstream file(std::filesystem::path(source_dir()) / "docs/types.md");
+    std::ifstream file(std::filesystem::path(source_dir()) / "docs/reference/types.md");
     std::string page{std::istreambuf_iterator<char>(file), {}};
     for (auto const& complaint : types_complete(tree(), page)) ADD_FAILURE() << complaint;
 }
@@ -60,7 +60,7 @@ TEST(tidy, no_public_header_reaches_the_inside_of_a_space_or_of_the_store) {
 }
 
 TEST(tidy, the_life_of_a_change_names_functions_that_are_there) {
-    std::ifstream file(std::filesystem::path(source_dir()) / "docs/life_of_a_change.md");
+    std::ifstream file(std::filesystem::path(source_dir()) / "docs/internals/life_of_a_change.md");
     std::string page{std::istreambuf_iterator<char>(file), {}};
     ASSERT_NE(page.find("| `"), page.npos);
     for (auto const& complaint : names_of_page(page, tree())) ADD_FAILURE() << complaint;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of docs/tutorial.md that follow the build: tutorial.sh SERVICE DUNLIN PAGE
+# Runs the commands of docs/tutorials/cpp.md that follow the build: tutorial.sh SERVICE DUNLIN PAGE
 # tests/consumers/link.sh runs the build.
 set -euo pipefail
 work=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-tutorial-XXXXXX")

@@ -1,4 +1,4 @@
-"""What an ordinary application costs in Python: on dunlin, on SQLite and on PostgreSQL. docs/performance.md has the method."""
+"""What an ordinary application costs in Python: on dunlin, on SQLite and on PostgreSQL. docs/reference/performance.md has the method."""
 
 import argparse
 import contextlib

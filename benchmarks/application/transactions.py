@@ -1,4 +1,4 @@
-"""Transfers on three nodes, beside PostgreSQL with one of two replicas synchronous. docs/performance.md has the method."""
+"""Transfers on three nodes, beside PostgreSQL with one of two replicas synchronous. docs/reference/performance.md has the method."""
 
 import argparse
 import contextlib

@@ -1,4 +1,4 @@
-"""Measures dunlin and its competitors in one run, and writes the tables of docs/performance.md.
+"""Measures dunlin and its competitors in one run, and writes the tables of docs/reference/performance.md.
 
 A table stands between the lines `<!-- measured: NAME -->` and `<!-- end -->`. The page is written after each part, so a
 part that fails loses only its own table. The output of all programs stays in build/page.
@@ -206,7 +206,7 @@ def read_arguments() -> argparse.Namespace:
                         help="measure only these of %(choices)s, and keep the other tables")
     parser.add_argument("--programs", type=Path, default=TOP / "build/release", metavar="FOLDER",
                         help="use the programs of this build folder, and build nothing")
-    parser.add_argument("--page", type=Path, default=TOP / "docs/performance.md", metavar="FILE")
+    parser.add_argument("--page", type=Path, default=TOP / "docs/reference/performance.md", metavar="FILE")
     parser.add_argument("--short", action="store_true",
                         help="only check that the command works, and write to a copy of the page in build/page")
     return parser.parse_args()

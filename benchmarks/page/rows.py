@@ -54,7 +54,7 @@ TABLES = {
         Row("leaderboard of a million players: change a score", LIB, "leaderboard_of_1M/score_top_rank:0",
             "cpu_time", S, is_long=True),
         Row("the same: read the top ten", LIB, "leaderboard_of_1M/score_top_rank:1", "cpu_time", S, is_long=True),
-        Row("a request of the [web service](recipes/web_service.md), without HTTP, with one peer", LIB,
+        Row("a request of the [web service](../guides/recipes/web_service.md), without HTTP, with one peer", LIB,
             "web_service_request/linked:1", "p50_us", US, is_long=True),
         Row("the same, after the peer has gone", LIB, "web_service_request/linked:0", "p50_us", US, is_long=True),
     ],

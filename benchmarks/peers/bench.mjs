@@ -31,7 +31,7 @@ const rows = [ // title, name of the figure, and how many of the title's units i
 const usage = `./run bench peers [--rounds N] [--limit SECONDS] [--generate EDITS] [--table FILE]
 
 Replays recorded editing sessions with dunlin and with ${Object.keys(libraries).join(", ")}.
-Without the recorded sessions (docs/conformance.md), it generates sessions.
+Without the recorded sessions (docs/internals/conformance.md), it generates sessions.
 --rounds N        how often each library is measured (3); the table has the medians
 --limit SECONDS   CPU time after which a library is too slow for a measure (30)
 --generate EDITS  uses a generated session of this length, even if the recorded ones are there
@@ -64,7 +64,7 @@ function readArguments() {
 function chooseSessions(edits) {
     const isRecorded = sessionFiles.every((name) => existsSync(join(process.env.DUNLIN_CONFORMANCE, "text", name)))
     if (isRecorded && !edits) return "The editing sessions are recorded ones."
-    if (!isRecorded) console.error(`No recorded sessions in ${process.env.DUNLIN_CONFORMANCE}: see docs/conformance.md`)
+    if (!isRecorded) console.error(`No recorded sessions in ${process.env.DUNLIN_CONFORMANCE}: see docs/internals/conformance.md`)
     const count = Number(edits ?? 260_000)
     process.env.DUNLIN_CONFORMANCE = join(installed, "generated")
     generateSessions(process.env.DUNLIN_CONFORMANCE, count)

@@ -1,4 +1,4 @@
-// Makes editing sessions in the format of the recorded ones, for machines that do not have those (docs/conformance.md).
+// Makes editing sessions in the format of the recorded ones, for machines that do not have those (docs/internals/conformance.md).
 // The sessions are the same on every machine.
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"

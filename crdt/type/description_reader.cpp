@@ -144,7 +144,7 @@ field_description description_reader::description() {
         else if (take_word("cascade"))
             made.has_cascade = true;
         else if (!take_rule(made))
-            fail(word_for_message(std::string(rest_)) + " is no rule; docs/schema.md lists them");
+            fail(word_for_message(std::string(rest_)) + " is no rule; docs/guides/schema.md lists them");
     }
     made.default_json = default_.value_or("");
     return made;

@@ -7,7 +7,7 @@
 //
 // A program that does not know the name treats the field as the kind that follows the name. So deltas, states, digests,
 // erases and bounds are the same on all nodes, and older programs need no new code. To add a kind, follow the rules in
-// docs/wire.md, "Kinds of later releases".
+// docs/internals/wire.md, "Kinds of later releases".
 #pragma once
 #include "type_ops.hpp"
 

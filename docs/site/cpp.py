@@ -14,7 +14,7 @@ BUILD = Path(__file__).resolve().parents[2] / "build/site"
 
 @event_priority(-10)
 def on_files(files: Files, config: MkDocsConfig) -> Files:
-    """docs/reference.sh has made these files."""
+    """docs/site/reference.sh has made these files."""
     for file in sorted((BUILD / "files").rglob("*")):
         if file.is_file():
             files.append(File.generated(config, file.relative_to(BUILD / "files").as_posix(), abs_src_path=str(file)))

@@ -1,4 +1,4 @@
-// Fleet: devices report to a sharded space, and a page shows where the shards are. docs/sharding.md explains it.
+// Fleet: devices report to a sharded space, and a page shows where the shards are. docs/guides/sharding.md explains it.
 //
 //   fleet [HOST:PORT [REPORTS]]     default 127.0.0.1:8080; it makes up REPORTS (100) reports a second
 //

@@ -1,4 +1,4 @@
-// The client of dunlin's HTTP gateway, for browsers and Node.js. docs/javascript.md is its manual.
+// The client of dunlin's HTTP gateway, for browsers and Node.js. docs/guides/javascript.md is its manual.
 //
 // The gateway serves all files of this folder as one module, /dunlin.js. It joins them in alphabetical order, and drops
 // the lines that name another file. So each import is one line without `as`, top-level names are unique in the folder,

@@ -21,7 +21,7 @@ class thread_check {
     [[noreturn]] static void report() {
         programmers_error("two threads use one node or space at the same time. Use it only on its executor: from other "
                           "threads, post or co_spawn to node.executor(). If several threads run its io_context, create "
-                          "the node with a strand: boost::asio::make_strand(io). See docs/threads.md");
+                          "the node with a strand: boost::asio::make_strand(io). See docs/guides/threads.md");
     }
 
 public:

@@ -25,7 +25,7 @@
 
 namespace dunlin {
 
-/// What an alarm is about. See docs/monitoring.md.
+/// What an alarm is about. See docs/operating/monitoring.md.
 enum class alarm_kind : std::uint8_t { file, link, clock, entry, membership, setting, difference, job, event };
 /// The number of kinds, without `event`: an event is no alarm, and only a handler set with on_log receives it.
 constexpr std::size_t alarm_kinds = std::size_t(alarm_kind::event);

@@ -6,7 +6,7 @@
 //   ...
 //   co_await web.stop();                                finishes the running requests; stop the node after this
 //
-// docs/gateway.md lists the requests. The gateway must not outlive its executor.
+// docs/reference/gateway.md lists the requests. The gateway must not outlive its executor.
 // Threads  Use it on the executor of the node.
 //
 // Folder lib/gateway/: the objects of a node over HTTP. Read next: connection.hpp (bytes become requests), router.hpp

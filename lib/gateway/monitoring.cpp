@@ -1,4 +1,4 @@
-// Monitoring: the pages from which monitoring systems read the state of a node. See docs/monitoring.md.
+// Monitoring: the pages from which monitoring systems read the state of a node. See docs/operating/monitoring.md.
 #include "../metrics.hpp"
 #include "../node/node_status.hpp"
 #include "pages.hpp"

@@ -1,4 +1,4 @@
-// Disk reserve: decides how much of a small or nearly full disk the store may use (docs/disk.md).
+// Disk reserve: decides how much of a small or nearly full disk the store may use (docs/internals/disk.md).
 //
 // An erase needs room before it frees any: for the WAL, and for all writes that were queued before it. So the store
 // calls the disk full while some room is left. It lends this reserve to the queue once erases can pay it back.

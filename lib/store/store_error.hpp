@@ -1,5 +1,5 @@
 // Store errors: what can go wrong with the file of a node. The error category is "dunlin.store". Each error has a
-// stable name, and a text that says what to do. docs/errors.md has a row for each error.
+// stable name, and a text that says what to do. docs/reference/errors.md has a row for each error.
 //
 // When the file is opened:
 //   locked, no_locks, newer_file, foreign_file, unwritable, not_a_database, damaged_file

@@ -1,5 +1,5 @@
 // Store file: the file of a node. It is one SQLite database with the log of entries, the states of objects, and all
-// other stored data. These are its tables (docs/disk.md explains each column):
+// other stored data. These are its tables (docs/internals/disk.md explains each column):
 //
 //   table        columns                                              a row holds
 //   log          id, at, heads, sum, bytes                            the entries of a commit; at most 256 KiB, unless

@@ -3,7 +3,7 @@
 //
 // The reply is an object in the space of the request, and is written in the same atomic as the change. So every node
 // that has the change also has the reply. A node that has not received them yet accepts the request again, and the
-// change is made twice. docs/gateway.md says when that can happen.
+// change is made twice. docs/reference/gateway.md says when that can happen.
 // Size  A reply takes about 200 bytes plus the body of the answer, and is kept for a day. daily_total adds up these
 //       sizes, so that they can be limited.
 #pragma once

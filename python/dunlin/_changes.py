@@ -1,4 +1,4 @@
-"""Changes of classes: finds those that would hide stored values, and says which line to write (docs/changes.md)."""
+"""Changes of classes: finds those that would hide stored values, and says which line to write (docs/guides/changes.md)."""
 
 import json
 import logging

@@ -1,4 +1,4 @@
-"""Decisions: what needs one winner, and therefore a majority of the voters. docs/decisions.md has the rules."""
+"""Decisions: what needs one winner, and therefore a majority of the voters. docs/guides/decisions.md has the rules."""
 
 from typing import Self
 

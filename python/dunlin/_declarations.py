@@ -1,4 +1,4 @@
-"""Declarations: what `field()` says of a field, in the words of docs/dynamic.md."""
+"""Declarations: what `field()` says of a field, in the words of docs/guides/dynamic.md."""
 
 import dataclasses
 from collections.abc import Callable, Iterable

@@ -31,7 +31,7 @@ class Form:
         self.advice = advice
 
     def declaration(self) -> str:
-        """As in docs/dynamic.md."""
+        """As in docs/guides/dynamic.md."""
         return self.name + self.rules
 
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:

@@ -1,4 +1,4 @@
-"""Hosts: stops the nodes under programs that end a worker without atexit (docs/python_hosts.md).
+"""Hosts: stops the nodes under programs that end a worker without atexit (docs/guides/python_hosts.md).
 
 A host counts only if it is imported when a node starts. python/native/last_stop.hpp has the ends that Python does not see.
 """

@@ -1,4 +1,4 @@
-"""Inspector: the admin page of docs/inspector.md, at one URL of a web application.
+"""Inspector: the admin page of docs/operating/inspector.md, at one URL of a web application.
 
 One URL is enough, so it needs no prefix, and no server can decode the slashes in a key:
 

@@ -1,4 +1,4 @@
-"""Jobs: work that must happen at least once, on any one node. docs/jobs.md has the rules."""
+"""Jobs: work that must happen at least once, on any one node. docs/guides/jobs.md has the rules."""
 
 from collections.abc import Callable
 from datetime import UTC, datetime

@@ -1,4 +1,4 @@
-"""Sharded spaces: each node holds only a share of the objects, and calls travel to the data (docs/sharding.md)."""
+"""Sharded spaces: each node holds only a share of the objects, and calls travel to the data (docs/guides/sharding.md)."""
 
 import copy
 import functools

@@ -80,7 +80,7 @@ class Codec:
     has_validator = False  # reading runs code of the program, which may refuse a stored value
 
     def __init__(self, name: str, kind: str) -> None:
-        self.name = name  # its logical type, as in docs/dynamic.md
+        self.name = name  # its logical type, as in docs/guides/dynamic.md
         self.kind = kind
         self.native_type = _NATIVE_TYPES.get(kind, bytes)
         self.structs: list[type] = []  # the dataclasses in it

@@ -1,4 +1,4 @@
-// The page docs/commands.md is what the program `dunlin` makes of its table of commands.
+// The page docs/reference/commands.md is what the program `dunlin` makes of its table of commands.
 #include "../source_dir.hpp"
 #include <cstdio>
 #include <filesystem>
@@ -23,7 +23,7 @@ TEST(reference, of_the_commands_is_up_to_date) {
     std::string made;
     for (int c = std::fgetc(pipe); c != EOF; c = std::fgetc(pipe)) made += char(c);
     ASSERT_EQ(::pclose(pipe), 0);
-    auto const path = source_dir() + "/docs/commands.md";
+    auto const path = source_dir() + "/docs/reference/commands.md";
     std::ostringstream page;
     page << std::ifstream(path).rdbuf();
     EXPECT_TRUE(page.str() == made) << "The page is outdated. Write it again with:\n" << command << " > " << path;

@@ -1,4 +1,4 @@
-// Files as people have them give the right rows, or a message that names the cause (docs/import.md).
+// Files as people have them give the right rows, or a message that names the cause (docs/operating/import.md).
 #include "../../cli/table/dates.hpp"
 #include "../../cli/table/rows.hpp"
 #include <boost/json.hpp>

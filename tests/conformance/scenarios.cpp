@@ -1,7 +1,7 @@
 // Runs scenarios whose steps are written as text, and compares each result with `expected`. Most steps follow the
 // grammar of notation.cpp. The other scenarios are coded here, and are looked up by their exact steps, not by name.
 //
-// A scenario that names a conflict policy applies only if dunlin has that policy (docs/types.md). If a scenario expects
+// A scenario that names a conflict policy applies only if dunlin has that policy (docs/reference/types.md). If a scenario expects
 // a property instead of a value, its function here checks that property.
 #include "stage.hpp"
 #include <functional>
@@ -142,7 +142,7 @@ std::map<std::string, act> map_acts() {
              return s.value([](replica& r) { return json::value{{"k", std::int64_t(r->keys.counters["k"])}}; });
          }},
         {"A: k -> {a}, sync, A: remove k then put k -> {b} || B: add c to k / sync",
-         [k](stage& s) { // B's "c" survives, although A replaces the whole set (docs/types.md)
+         [k](stage& s) { // B's "c" survives, although A replaces the whole set (docs/reference/types.md)
              s.in("A", [&](subject& x) { k(x)->insert("a"); }), s.sync();
              s.in("A", [&](subject& x) { x.keys.sets.erase("k"), k(x)->insert("b"); });
              s.in("B", [&](subject& x) { k(x)->insert("c"); }), s.sync();

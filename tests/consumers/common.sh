@@ -16,7 +16,7 @@ expect() { # TEXT COMMAND...
 
 # block MARK [PAGE]: the block of that page, or of the C++ tutorial, that follows the line <!-- MARK -->.
 block() {
-    local page=${2:-docs/tutorial.md}
+    local page=${2:-docs/tutorials/cpp.md}
     awk -v mark="<!-- $1 -->" '$0 == mark { on = 1; next } on && /^```/ { if (++fence == 2) exit; next } fence == 1' "$top/$page" |
         grep . || die "$page has no block '$1'"
 }

@@ -2,12 +2,12 @@
 # Links dunlin as its users do, in projects outside of the source tree.
 #
 #   link.sh installed         static libraries in a prefix, a .tar.gz and a .deb; shared ones in a prefix and a .tar.gz
-#   link.sh requirements      the packages that docs/install.md names exist, and the Dockerfile names no others
+#   link.sh requirements      the packages that docs/guides/install.md names exist, and the Dockerfile names no others
 #   link.sh headers           only the installed headers: the promised ones are there and compile, internal ones are not
 #   link.sh subproject        add_subdirectory: what it brings into a project and what it leaves as it was (`readme` builds one)
-#   link.sh readme            docs/tutorial.md, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
+#   link.sh readme            docs/tutorials/cpp.md, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
 #   link.sh readme PREFIX     the same with find_package, and the dunlin that is installed in PREFIX
-#   link.sh gateway PREFIX    the example of the gateway with that dunlin, and the requests of docs/gateway.md
+#   link.sh gateway PREFIX    the example of the gateway with that dunlin, and the requests of docs/reference/gateway.md
 #   link.sh tool PREFIX       the tool of that dunlin: the help of each command, and some commands against a server
 #   link.sh boost PREFIX      that dunlin refuses a program with another version of Boost
 #
@@ -99,7 +99,7 @@ installed() { # BUILD_SHARED_LIBS
     # Both kinds of libraries get the same flags, so the sources are compiled only once.
     local flags="-DBUILD_SHARED_LIBS=$1 -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG=-O0"
     flags+=" -DCMAKE_POSITION_INDEPENDENT_CODE=ON -DCMAKE_CXX_VISIBILITY_PRESET=default"
-    block 'shell: package' docs/install.md |
+    block 'shell: package' docs/guides/install.md |
         sed "s|-DCMAKE_BUILD_TYPE=Release|-S '$top' $flags|; s|build/package|build|; s|~/dunlin|'$work/prefix'|" >install.sh
     . ./install.sh
     cpack --config build/CPackConfig.cmake -B "$work/packages"
@@ -131,10 +131,10 @@ dependencies() {
 
 requirements() {
     local named package
-    named=" $(block 'shell: packages' docs/install.md | sed 's/^apt-get install //' | xargs) "
+    named=" $(block 'shell: packages' docs/guides/install.md | sed 's/^apt-get install //' | xargs) "
     apt-get install --simulate $named >/dev/null
     for package in $(grep -ohE 'lib[a-z0-9.-]+-dev' "$top/deploy/Dockerfile"); do
-        [[ $named == *" $package "* ]] || die "docs/install.md does not name $package"
+        [[ $named == *" $package "* ]] || die "docs/guides/install.md does not name $package"
     done
 }
 
@@ -175,7 +175,7 @@ gateway() { # PREFIX
     cp -r "$top/tests/consumers/find_package" "$top/tests/consumers/hello.cpp" "$top/examples/gateway.cpp" consumer
     cmake -S consumer/find_package -B consumer/build -DCMAKE_PREFIX_PATH="$1"
     cmake --build consumer/build --target gateway
-    bash "$top/tests/gateway/page.sh" "$work/consumer/build/gateway" "$top/docs/gateway.md"
+    bash "$top/tests/gateway/page.sh" "$work/consumer/build/gateway" "$top/docs/reference/gateway.md"
 }
 
 # The page's ports may be taken: two nodes say which were free.

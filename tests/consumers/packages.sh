@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs the packages for Python and JavaScript as docs/install.md says, outside of the source tree.
+# Installs the packages for Python and JavaScript as docs/guides/install.md says, outside of the source tree.
 #
 #   packages.sh wheel [PYTHON]    `./run wheel`: the wheel works without a compiler, and uses only its own libraries
 #   packages.sh git               pip install of a git URL brings the package and the command
@@ -121,7 +121,7 @@ missing() {
 
 npm_package() {
     repository
-    (cd dunlin && . <(block 'shell: npm' docs/install.md))
+    (cd dunlin && . <(block 'shell: npm' docs/guides/install.md))
     mkdir project
     cd project
     echo '{"type": "module"}' >package.json

@@ -140,7 +140,7 @@ inline bool reload(replica<>& r) {
     return r.text() == text && r.save() == state;
 }
 
-/// The folder with results that other implementations have computed (docs/verification.md).
+/// The folder with results that other implementations have computed (docs/internals/verification.md).
 inline std::filesystem::path material() {
     if (auto named = std::getenv("DUNLIN_CONFORMANCE")) return std::filesystem::path(named) / "text";
     return std::filesystem::path(source_dir()) / "../shared/conformance/text";

@@ -1,4 +1,4 @@
-// Fuzzes the parsers of objects whose erase wins (docs/rules.md).
+// Fuzzes the parsers of objects whose erase wins (docs/guides/rules.md).
 //
 //   input := 0 mod 4 | u8 | delta      for a replica with two lives; if u8 is odd, it lacks the struct
 //          | 1 mod 4 | u8 | state      likewise

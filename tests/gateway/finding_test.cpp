@@ -1,4 +1,4 @@
-// Keys in their order, counts and selections over HTTP (docs/gateway.md).
+// Keys in their order, counts and selections over HTTP (docs/reference/gateway.md).
 #include "fixture.hpp"
 #include <boost/json/serialize.hpp>
 

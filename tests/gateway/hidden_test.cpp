@@ -1,4 +1,4 @@
-// Two clusters that differ only in hidden objects give a client the same answers and events (docs/gateway.md). The
+// Two clusters that differ only in hidden objects give a client the same answers and events (docs/reference/gateway.md). The
 // nodes run in the simulator, so the test also sees that no event comes.
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>

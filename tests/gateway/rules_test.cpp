@@ -1,4 +1,4 @@
-// The gateway obeys the rules of a type (docs/rules.md).
+// The gateway obeys the rules of a type (docs/guides/rules.md).
 #include "fixture.hpp"
 
 namespace gateway_rules {

@@ -1,4 +1,4 @@
-// Sharded spaces over HTTP, at a node that holds no shard (docs/sharding.md).
+// Sharded spaces over HTTP, at a node that holds no shard (docs/guides/sharding.md).
 #include "watcher.hpp"
 #include <boost/json/serialize.hpp>
 #include <future>

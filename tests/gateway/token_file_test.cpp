@@ -1,4 +1,4 @@
-// A token that is removed from its file stops working (docs/gateway.md).
+// A token that is removed from its file stops working (docs/reference/gateway.md).
 #include "../lib/folder.hpp"
 #include "fixture.hpp"
 #include <dunlin/lib/gateway/token_file.hpp>

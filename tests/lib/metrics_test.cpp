@@ -140,7 +140,7 @@ TEST(metrics, show_what_the_node_did) {
 TEST(metrics, are_those_of_the_page_about_monitoring) {
     auto shown = matches(text_of_a_node(), "# TYPE (\\w+) ");
     EXPECT_GT(shown.size(), 10u);
-    EXPECT_EQ(matches(read("docs/monitoring.md"), "\n\\| `(dunlin_\\w+)`"), shown);
+    EXPECT_EQ(matches(read("docs/operating/monitoring.md"), "\n\\| `(dunlin_\\w+)`"), shown);
 }
 
 TEST(metrics, of_the_alerts_exist_and_are_in_rules_that_promtool_accepts) {

@@ -1,4 +1,4 @@
-// Ordinary C++ works, throws, or does not compile (docs/types.md). ASan sees what the values cannot show.
+// Ordinary C++ works, throws, or does not compile (docs/reference/types.md). ASan sees what the values cannot show.
 #include "folder.hpp"
 #include "lone_space.hpp"
 #include "satchel.hpp"

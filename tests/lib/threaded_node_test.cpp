@@ -1,4 +1,4 @@
-// A node that runs by itself (docs/threads.md). These tests also run under ThreadSanitizer.
+// A node that runs by itself (docs/guides/threads.md). These tests also run under ThreadSanitizer.
 #include "folder.hpp"
 #include "satchel.hpp"
 #include <boost/asio/signal_set.hpp>

@@ -134,7 +134,7 @@ TEST_F(key, an_identity_is_made_once_with_mode_0600_whatever_the_umask) {
     auto before = ::umask(0777);
     auto made = identity::open_file(file, source);
     ::umask(before);
-    struct stat s{};
+    struct stat s {};
     ASSERT_EQ(::stat(file.c_str(), &s), 0);
     EXPECT_EQ(s.st_mode & 0777, 0600u);
     EXPECT_EQ(files(), 1u) << "something was left beside it";
@@ -177,7 +177,7 @@ TEST(net_errors, each_has_its_name_in_its_message_and_nothing_else_has_one) {
 }
 
 TEST(net_errors, each_has_its_row_in_the_documentation) {
-    std::ifstream file(fs::path(source_dir()) / "docs/errors.md");
+    std::ifstream file(fs::path(source_dir()) / "docs/reference/errors.md");
     std::string page(std::istreambuf_iterator<char>(file), {});
     int rows = 0;
     for (int code = 1; error_code(code, net_category()).message() != "dunlin.net: unknown error"; ++code, ++rows)

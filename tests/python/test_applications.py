@@ -1,4 +1,4 @@
-"""What a web application needs: middleware, response models, test fixtures and checked queries (docs/python_web.md)."""
+"""What a web application needs: middleware, response models, test fixtures and checked queries (docs/guides/python_web.md)."""
 
 import asyncio
 import json
@@ -268,7 +268,7 @@ def test_mypy_finds_a_wrong_field_or_value_in_a_query():
 
 
 def test_the_fixture_gives_each_test_fresh_nodes_and_leaves_their_folder_alone():
-    page = (TOP / "docs/python_testing.md").read_text()
+    page = (TOP / "docs/guides/testing.md").read_text()
     app, tests = re.findall(r"```python\n# (?:shop|test_shop).py\n(.*?)```", page, re.DOTALL)
     Path("shop.py").write_text(app)
     Path("test_shop.py").write_text(tests + "\ntest_again = test_a_visit_counts\n")

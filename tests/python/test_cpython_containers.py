@@ -78,7 +78,7 @@ SUITES = {
     "set": type("OfSet", (sets.TestSet,), {"thetype": Set, "basetype": set}),
 }
 
-# docs/python_fields.md lists these differences.
+# docs/reference/python_fields.md lists these differences.
 MEANT = {
     "a copy has the built-in type": "map.copy set.pickling",
     "a collection is made only as a field": "map.fromkeys",

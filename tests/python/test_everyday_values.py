@@ -1,4 +1,4 @@
-"""Defaults, and the values of an ordinary application (docs/python_fields.md)."""
+"""Defaults, and the values of an ordinary application (docs/reference/python_fields.md)."""
 
 import enum
 import json

@@ -1,4 +1,4 @@
-"""Random queries give what plain Python gives, and what SQLite gives on the export. Then the promises of docs/python_queries.md."""
+"""Random queries give what plain Python gives, and what SQLite gives on the export. Then the promises of docs/guides/queries.md."""
 
 import asyncio
 import collections

@@ -1,4 +1,4 @@
-"""One bad job harms no other (docs/jobs.md)."""
+"""One bad job harms no other (docs/guides/jobs.md)."""
 
 import asyncio
 import queue

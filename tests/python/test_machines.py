@@ -1,4 +1,4 @@
-"""The promises of docs/disposable.md that need Python's folders or the tool. tests/sim/machines/ has the others."""
+"""The promises of docs/operating/disposable.md that need Python's folders or the tool. tests/sim/machines/ has the others."""
 
 import contextlib
 import subprocess

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 from conftest import TOP
 
-TUTORIAL = TOP / "docs/python_tutorial.md"
+TUTORIAL = TOP / "docs/tutorials/python.md"
 DJANGO_SETTINGS = 'ROOT_URLCONF, ALLOWED_HOSTS, SECRET_KEY = "urls", ["testserver"], "for tests"\n'
 
 

@@ -58,7 +58,7 @@ def general_messages():
 
 def test_each_error_of_the_manual_is_short_and_has_no_words_of_cpp():
     shown = {one.partition(":")[0]: _errors.error_for(one.encode(), b"") for one in general_messages()}
-    assert set(shown) == set(re.findall(r"`(dunlin\.\w+\.\w+)`", (TOP / "docs/errors.md").read_text()))
+    assert set(shown) == set(re.findall(r"`(dunlin\.\w+\.\w+)`", (TOP / "docs/reference/errors.md").read_text()))
     for name, error in shown.items():
         assert error.code == name.rpartition(".")[2]
         assert 10 < len(str(error)) < 250, name

@@ -1,4 +1,4 @@
-"""Queries and their indexes (docs/queries.md)."""
+"""Queries and their indexes (docs/guides/queries.md)."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""A declaration says what a field allows, and every writer keeps to it (docs/schema.md)."""
+"""A declaration says what a field allows, and every writer keeps to it (docs/guides/schema.md)."""
 
 import enum
 import io

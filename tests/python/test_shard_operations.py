@@ -1,4 +1,4 @@
-"""The commands of docs/operating_shards.md, with real processes."""
+"""The commands of docs/operating/shards.md, with real processes."""
 
 import json
 import os

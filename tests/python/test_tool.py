@@ -1,4 +1,4 @@
-"""The tool takes a Python folder, the files of stopped nodes, and pipes (docs/tool.md)."""
+"""The tool takes a Python folder, the files of stopped nodes, and pipes (docs/operating/tool.md)."""
 
 import gzip
 import json

@@ -1,4 +1,4 @@
-"""What docs/transactions.md promises. tests/sim/ledger.hpp and tests/python/hosts/test_histories.py add faults."""
+"""What docs/guides/transactions.md promises. tests/sim/ledger.hpp and tests/python/hosts/test_histories.py add faults."""
 
 import asyncio
 import contextlib

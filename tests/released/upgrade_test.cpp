@@ -266,7 +266,7 @@ TEST_P(upgrade, node_after_node_with_its_file) {
     }
 }
 
-/// The steps of docs/deploy.md. The other nodes have work to do while each is away, and while it catches up.
+/// The steps of docs/operating/deploy.md. The other nodes have work to do while each is away or catches up.
 TEST_P(upgrade, under_load) {
     for (auto const* name : {"a", "b", "c"}) add(name, old_);
     change_all("0");

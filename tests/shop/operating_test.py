@@ -1,4 +1,4 @@
-"""Runs the commands of docs/operating.md and backups.md against three processes of the shop, while customers buy.
+"""Runs the commands of docs/operating/cluster.md and backups.md against three processes of the shop, while customers buy.
 
     operating_test.py SHOP DUNLIN
 
@@ -21,8 +21,8 @@ from pathlib import Path
 
 from shop_test import PATIENCE, Failure, Node, ask, expect, wait_for
 
-DOCS = Path(__file__).resolve().parents[2] / "docs"
-MANUAL = (DOCS / "operating.md").read_text() + (DOCS / "backups.md").read_text()
+DOCS = Path(__file__).resolve().parents[2] / "docs/operating"
+MANUAL = (DOCS / "cluster.md").read_text() + (DOCS / "backups.md").read_text()
 FIRST = "127.0.0.1:7710"
 SHOP, DUNLIN = (Path(program).resolve() for program in sys.argv[1:])
 

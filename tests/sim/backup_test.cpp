@@ -1,4 +1,4 @@
-// node.backup() (docs/backups.md). The nodes are simulated, but the backup is a real file.
+// node.backup() (docs/operating/backups.md). The nodes are simulated, but the backup is a real file.
 #include "../lib/folder.hpp"
 #include "damage.hpp"
 #include "shard_fixture.hpp"

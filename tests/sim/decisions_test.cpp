@@ -1,4 +1,4 @@
-// Claims, sequences and stock, and the voters that decide them (docs/decisions.md).
+// Claims, sequences and stock, and the voters that decide them (docs/guides/decisions.md).
 #include "decision_fixture.hpp"
 #include <dunlin/lib/node/node_body.hpp>
 

@@ -1,4 +1,4 @@
-// Defaults and decimals, in structs and in types that are declared at run time (docs/types.md).
+// Defaults and decimals, in structs and in types that are declared at run time (docs/reference/types.md).
 #include "query_fixture.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <dunlin/lib/dynamic.hpp>

@@ -1,4 +1,4 @@
-// Erased objects leave the file of every node, and a full disk has a way out (docs/disk.md).
+// Erased objects leave the file of every node, and a full disk has a way out (docs/internals/disk.md).
 #include "../lib/folder.hpp"
 #include "damage.hpp"
 #include "decision_fixture.hpp"

@@ -1,4 +1,4 @@
-// Types that are declared at run time (docs/dynamic.md). Node 0 has only these, and node 1 the C++ structs.
+// Types that are declared at run time (docs/guides/dynamic.md). Node 0 has only these, and node 1 the C++ structs.
 #include "decision_fixture.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <dunlin/lib/dynamic.hpp>

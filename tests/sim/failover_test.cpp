@@ -1,4 +1,4 @@
-// Ordinary deployments and failures need no operator (docs/decisions.md, docs/monitoring.md).
+// Ordinary deployments and failures need no operator (docs/guides/decisions.md, docs/operating/monitoring.md).
 #include "shard_fixture.hpp"
 
 namespace failover {

@@ -1,4 +1,4 @@
-// Keys in their order, counts, and where() (docs/using.md, "Finding objects").
+// Keys in their order, counts, and where() (docs/guides/objects.md, "Finding objects").
 #include "decision_fixture.hpp"
 #include <set>
 

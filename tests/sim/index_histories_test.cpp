@@ -1,4 +1,4 @@
-// Random queries must equal a plain scan of the same node, whatever has happened to it (docs/queries.md).
+// Random queries must equal a plain scan of the same node, whatever has happened to it (docs/guides/queries.md).
 // DUNLIN_SEED replays a history, and is the first seed of a long run.
 #include "damage.hpp"
 #include "menu.hpp"
@@ -529,7 +529,7 @@ private:
         EXPECT_TRUE(q.limit > 20 || std::ranges::equal(a.iterated, right.rows, {}, {}, &dunlin::index_row::key));
     }
 
-    /// 48 KiB hold the patches of only about 60 objects that exist through expiring elements (docs/limits.md).
+    /// 48 KiB hold the patches of only about 60 objects that exist through expiring elements (docs/reference/limits.md).
     std::optional<answers> answers_within_memory(std::size_t i, question const& q, std::string const& key) {
         try {
             return c_.run(i, [&](dunlin::node& n) { return ask(n, q, key); });

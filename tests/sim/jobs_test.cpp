@@ -1,4 +1,4 @@
-// Jobs, reminders and periodic work (docs/jobs.md).
+// Jobs, reminders and periodic work (docs/guides/jobs.md).
 #include "decision_fixture.hpp"
 
 namespace decided {

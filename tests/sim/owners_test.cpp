@@ -1,4 +1,4 @@
-// Owners of names (docs/decisions.md).
+// Owners of names (docs/guides/decisions.md).
 #include "decision_fixture.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 

@@ -1,4 +1,4 @@
-// After a purge, no file of a member has the bytes of what was erased before it (docs/operating.md).
+// After a purge, no file of a member has the bytes of what was erased before it (docs/operating/cluster.md).
 #include "decision_fixture.hpp"
 #include "menu.hpp"
 

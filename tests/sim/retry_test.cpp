@@ -69,6 +69,6 @@ TEST(retry, that_two_sides_of_a_cut_accept_counts_twice) {
     EXPECT_TRUE(pay(c, 1, "r1"));
     c.heal();
     ASSERT_SETTLES(c);
-    EXPECT_EQ(look(c, 2).first, 2) << "no uniqueness without coordination; docs/types.md says so";
+    EXPECT_EQ(look(c, 2).first, 2) << "no uniqueness without coordination; docs/reference/types.md says so";
     EXPECT_FALSE(pay(c, 2, "r1"));
 }

@@ -1,5 +1,5 @@
-// Create, get and erase, unique fields and cascades (docs/rules.md), and fields that had another type
-// (docs/changes.md).
+// Create, get and erase, unique fields and cascades (docs/guides/rules.md), and fields that had another type
+// (docs/guides/changes.md).
 #include "decision_fixture.hpp"
 #include "enemy.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>

@@ -1,4 +1,4 @@
-// A sharded cluster under the hands of an operator (docs/operating_shards.md).
+// A sharded cluster under the hands of an operator (docs/operating/shards.md).
 #include "damage.hpp"
 #include "shard_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>

@@ -1,4 +1,4 @@
-// Sharded spaces: calls, placement and moves (docs/sharding.md).
+// Sharded spaces: calls, placement and moves (docs/guides/sharding.md).
 #include "menu.hpp"
 #include "shard_fixture.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>

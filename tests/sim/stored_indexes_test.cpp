@@ -1,4 +1,4 @@
-// Indexes in the data file, and the questions of an application (docs/queries.md).
+// Indexes in the data file, and the questions of an application (docs/guides/queries.md).
 #include "damage.hpp"
 #include "shard_fixture.hpp"
 #include <dunlin/lib/any_objects.hpp>

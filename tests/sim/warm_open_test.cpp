@@ -1,4 +1,4 @@
-// A coroutine goes on at once after open() of an object in memory, but starves nothing (docs/using.md). And
+// A coroutine goes on at once after open() of an object in memory, but starves nothing (docs/guides/objects.md). And
 // open_many().
 #include "cluster_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>

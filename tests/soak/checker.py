@@ -1,4 +1,4 @@
-"""Compares a history with docs/guarantees.md. It has no I/O, and knows nothing of how dunlin works."""
+"""Compares a history with docs/reference/guarantees.md. It has no I/O, and knows nothing of how dunlin works."""
 
 import math
 import re

@@ -1,4 +1,4 @@
-"""Compares the calls for claims and owners with docs/guarantees.md. It knows nothing of how dunlin works."""
+"""Compares the calls for claims and owners with docs/reference/guarantees.md. It knows nothing of how dunlin works."""
 
 import itertools
 from collections import Counter, defaultdict

@@ -15,7 +15,7 @@ from relays import Rule
 from workload import Workload, operation
 
 RECOVERY = 60  # seconds that a healed cluster may take; a node waits for up to 30 s before it dials again
-ENDED_RUNS = 64  # so many make the nodes close runs (docs/troubleshooting.md)
+ENDED_RUNS = 64  # so many make the nodes close runs (docs/operating/troubleshooting.md)
 VOTERS = 3
 DAY = 25 * 3600
 

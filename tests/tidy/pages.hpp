@@ -79,7 +79,7 @@ inline complaints dead_links(std::map<std::string, std::string> pages, std::file
 
 // ---- every type has its test, its benchmark and its row -------------------------------------------------------------
 
-/// A type is a header with "// type: kind X" near its top. `types_page` is the text of docs/types.md.
+/// A type is a header with "// type: kind X" near its top. `types_page` is the text of docs/reference/types.md.
 inline complaints types_complete(std::vector<source> const& all, std::string const& types_page) {
     complaints out;
     auto exists = [&](std::string const& path) {
@@ -95,7 +95,8 @@ inline complaints types_complete(std::vector<source> const& all, std::string con
         for (auto const& path : {"tests/crdt/" + name + "_test.cpp", "benchmarks/crdt/" + name + "_bench.cpp"})
             if (!exists(path)) out.push_back(s.path + ": a type has " + path);
         std::regex const row("(^|\n)\\|[^|\n]*\\b" + name + "\\b");
-        if (!std::regex_search(types_page, row)) out.push_back(s.path + ": a type has a row in docs/types.md");
+        if (!std::regex_search(types_page, row))
+            out.push_back(s.path + ": a type has a row in docs/reference/types.md");
     }
     // net/ treats deltas as plain bytes, so it must not include the header of a type.
     for (auto const& s : all)

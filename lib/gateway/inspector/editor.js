@@ -1,4 +1,4 @@
-// Editor: the form that changes one field. It offers the operations of the field's kind (docs/changes_by_name.md).
+// Editor: the form that changes one field. It offers the operations of the field's kind (docs/reference/changes_by_name.md).
 import {button, el, setText} from "./dom.js"
 import {toJson} from "./gateway.js"
 import {labelled, valueInput, valueTypeOf} from "./inputs.js"

@@ -31,7 +31,7 @@
 // idle pocket. A stop returns all rights. So does eviction, unless the node cannot reach a majority: it could not spend
 // them from the reserve then.
 //
-// Not covered  docs/guarantees.md lists the cases in which a right may be granted twice.
+// Not covered  docs/reference/guarantees.md lists the cases in which a right may be granted twice.
 // Files    rights.cpp has the accounts and waiting spends, rights_moves.cpp the moves, rights_given.cpp the wishes
 //          and gifts, rights_refused.cpp the atomics that wait, and rights_ended.cpp the pockets of ended runs.
 // Bounds   There are at most 65,536 accounts. Beyond that, a failed try_spend() brings no rights here, and spend()

@@ -1,4 +1,4 @@
-"""Each row of docs/python_hosts.md, with the real program: after an orderly end, the file has all that was answered."""
+"""Each row of docs/guides/python_hosts.md, with the real program: after an orderly end, the file has all that was answered."""
 
 import contextlib
 import os

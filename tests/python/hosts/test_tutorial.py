@@ -1,4 +1,4 @@
-"""The commands of docs/python_tutorial.md: workers, three nodes, a backup, a leave and a restore."""
+"""The commands of docs/tutorials/python.md: workers, three nodes, a backup, a leave and a restore."""
 
 import contextlib
 import os

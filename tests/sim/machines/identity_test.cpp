@@ -1,4 +1,4 @@
-// An address is not an identity, and no number comes twice (docs/decisions.md).
+// An address is not an identity, and no number comes twice (docs/guides/decisions.md).
 #include "platform.hpp"
 #include <dunlin/lib/decide/epoch.hpp>
 

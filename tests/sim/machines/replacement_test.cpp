@@ -1,4 +1,4 @@
-// Machines are replaced like those of a stateless service, and nothing is lost (docs/disposable.md).
+// Machines are replaced like those of a stateless service, and nothing is lost (docs/operating/disposable.md).
 #include "platform.hpp"
 #include <iostream>
 

@@ -1,4 +1,4 @@
-// A program reads and stores only what it has meant (docs/rules.md).
+// A program reads and stores only what it has meant (docs/guides/rules.md).
 #include "../decision_fixture.hpp"
 #include <random>
 

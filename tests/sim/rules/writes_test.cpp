@@ -1,4 +1,4 @@
-// The write request and the rules of fields, for a program in C++ (docs/schema.md, docs/sharding.md).
+// The write request and the rules of fields, for a program in C++ (docs/guides/schema.md, docs/guides/sharding.md).
 #include "../decision_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/crdt/json/duration_text.hpp>

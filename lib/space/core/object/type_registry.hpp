@@ -4,7 +4,7 @@
 // The registry also knows whether objects of a type may hold deadlines, ephemeral fields or bounded counters. It looks
 // at any depth, because maps may hold structs. For fields that the program's struct lacks, it uses the schema.
 //
-// This class is about types of objects, not types of fields. To add a new CRDT, see docs/adding_a_type.md.
+// This class is about types of objects, not types of fields. To add a new CRDT, see docs/internals/adding_a_type.md.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../../crdt/type/kind_registry.hpp"

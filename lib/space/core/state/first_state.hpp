@@ -11,7 +11,7 @@
 // meanwhile. Its changes are in memory, and in the log above the checkpoint row.
 //
 // Before the first hidden row is written, the file records which entries these rows may include. This record has the
-// form of heads without hashes (docs/disk.md). If a node finds such heads at start, it deletes the rows.
+// form of heads without hashes (docs/internals/disk.md). If a node finds such heads at start, it deletes the rows.
 // Size     It keeps one version vector.
 // Threads  Used only on the executor of the space.
 #pragma once

@@ -14,7 +14,7 @@
 //   lose()        joining ─▶ ahead;              replacing ─▶ behind
 //   rows_lost()   fitting or ahead ─▶ behind;    joining ─▶ replacing
 //
-// The file stores the progress (docs/disk.md, table `space`). So an interrupted join can begin again.
+// The file stores the progress (docs/internals/disk.md, table `space`). So an interrupted join can begin again.
 #pragma once
 #include "../../../../net/gossip/heads.hpp"
 
