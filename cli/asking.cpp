@@ -46,7 +46,7 @@ boost::system::error_code about_link(boost::system::error_code ec, std::string c
     if (ec == net_error::key_missing)
         return says(" needs its cluster key. Name the key file with --key-file or DUNLIN_KEY_FILE");
     if (ec == net_error::insecure_not_loopback)
-        return says(" is no loopback address, so it needs the cluster key. Name the key file with --key-file or "
+        return says(" is not a loopback address, so it needs the cluster key. Name the key file with --key-file or "
                     "DUNLIN_KEY_FILE");
     return dunlin::explained(ec, node);
 }
@@ -191,7 +191,7 @@ std::string connection::text(std::vector<std::string> const& words) {
     auto answer = ask(words);
     if (!answer.failed) return std::move(answer.text);
     if (answer.text == dunlin::unknown_question)
-        answer.text = "this node is of an older release, which does not know this command; ask another, or upgrade it";
+        answer.text = "this node runs an older release, which does not know this command; ask another, or upgrade it";
     throw std::runtime_error(address_ + ": " + answer.text);
 }
 

@@ -236,7 +236,7 @@ int purge(call const& c) {
     auto const& remains = report.at("remains").as_array();
     for (auto const& one : remains) std::cerr << "remains: " << shown_text(plain_text(one)) << "\n";
     std::cerr << (remains.empty() ? "All members have purged their files. Backups and exports still have the data.\n"
-                                  : "All members have purged their files, but the things above remain.\n");
+                                  : "All members have purged their files, but the items listed above remain.\n");
     if (c.wants_json && print_json(report)) return 1;
     return remains.empty() ? 0 : 3;
 }

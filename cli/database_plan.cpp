@@ -124,7 +124,7 @@ private:
         if (!field && (!c.is_key || !given.empty()))
             problems_.emplace_back("the column " + whole + " has no field in " + in.type);
         if (field && std::ranges::count(in.columns, field))
-            problems_.emplace_back("the column " + whole + " has the field of an earlier one");
+            problems_.emplace_back("the column " + whole + " maps to the same field as an earlier column");
         return field;
     }
 

@@ -49,7 +49,8 @@ void database_rows::copy_links(table_plan const& plan, table_plan::link const& o
     file_.run("CREATE INDEX " + links_table(one, " index") + " ON " + links_table(one) + " (owner)");
     file_.run("SELECT named FROM " + links_table(one) + " WHERE owner ISNULL", {}, [&](database_row const& r) {
         throw std::runtime_error("the table " + one.table.name + " has a row for '" + r[0].text +
-                                 "', which is no primary key of " + plan.table.name + "; mend or delete this row");
+                                 "', which is not a primary key of " + plan.table.name +
+                                 "; correct or delete this row");
     });
 }
 
@@ -71,7 +72,7 @@ std::string database_rows::text_in(database_cell const& c) const {
 std::string database_rows::key_in(table_plan const& of, database_cell const& c) const {
     if (c.is != cell_storage::text || !dunlin::is_utf8(c.text) || (file_.has_json_cells() && c.text == "null"))
         throw std::runtime_error("the table " + of.table.name +
-                                 " has a primary key that is no text and no whole number");
+                                 " has a primary key that is neither text nor an integer");
     return normalized_key(*of.fields, text_in(c));
 }
 
@@ -108,9 +109,9 @@ void database_rows::follow_references(boost::json::value& value, dunlin::field_s
     if ((!value.is_string() && !value.is_number()) || value == "") return;
     auto const key = normalized_key(*target->fields, plain_text(value));
     if (!keys_.contains(dunlin::hash128(target->type + '\0' + key)))
-        throw bad_cell(
-            key, "is no primary key of the table " + target->table.name +
-                     (key.starts_with('[') ? "; run dumpdata without --natural-foreign" : "; mend or delete this row"));
+        throw bad_cell(key, "is not a primary key of the table " + target->table.name +
+                                (key.starts_with('[') ? "; run dumpdata without --natural-foreign"
+                                                      : "; correct or delete this row"));
     value = key;
 }
 

@@ -12,7 +12,7 @@ int ask_new_node(call const& c, std::vector<std::string> const& question,
                  void (*for_people)(boost::json::value const&) = nullptr) {
     auto answer = c.connect().ask(question);
     if (answer.failed && answer.text == dunlin::unknown_question)
-        answer.text = "this node is of an older version, which does not know this command; ask another node";
+        answer.text = "this node runs an older version, which does not know this command; ask another node";
     if (answer.failed || c.wants_json || !for_people) return print(answer, c.words[0]);
     for_people(boost::json::parse(answer.text));
     return 0;

@@ -39,7 +39,7 @@ command const& take_command(std::vector<std::string>& words) {
         words.erase(place, place + (name == first || asks_for_help ? 1 : 2));
         return *found;
     }
-    if (first == "key") throw wrong_arguments{"'key' takes new, and perhaps a FILE for it, and got '" + second + "'"};
+    if (first == "key") throw wrong_arguments{"'key' takes new and an optional FILE, and got '" + second + "'"};
     throw wrong_arguments{(first.starts_with("-") ? "option '" : "command '") + first + "' is not understood"};
 }
 

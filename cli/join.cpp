@@ -15,7 +15,8 @@ void require_mergeable(boost::json::value const& own, boost::json::value const& 
     };
     for (auto const& space : own.at("spaces").as_object())
         if (has_closed_runs(own, space.key()) && has_closed_runs(other, space.key()))
-            throw std::runtime_error("both clusters have closed runs of the space '" + std::string(space.key()) +
+            throw std::runtime_error("both clusters have compacted the history of the space '" +
+                                     std::string(space.key()) +
                                      "', so they cannot merge; use `dunlin export` and `dunlin import`");
 }
 } // namespace

@@ -24,7 +24,8 @@ int leave(call const& c) {
             std::cerr << "waiting for " << shown_text(obstacle) << "\n";
         std::this_thread::sleep_for(std::chrono::milliseconds(100));
     }
-    if (cancels && report.at("stage") != "failed") throw std::runtime_error("it is too late: the node is removed");
+    if (cancels && report.at("stage") != "failed")
+        throw std::runtime_error("it is too late to cancel: the node has already been removed");
     if (!cancels && report.at("stage") != "left") throw std::runtime_error(plain_text(report.at("problem")));
     if (!cancels) std::cerr << "The node has left. Stop it now. If it starts again, it joins as a new member.\n";
     return print_json(boost::json::object{{"left", !cancels}, {"heir", report.at("heir")}});

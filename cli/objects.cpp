@@ -58,7 +58,7 @@ std::string operations(std::vector<std::string> const& words, boost::json::array
 /// Prints the answer. If the node does not know the command, explains that the node has an older release.
 int print_new(dunlin::tool_reply answer, object_name const& o, char const* command) {
     if (answer.failed && answer.text == dunlin::unknown_question)
-        answer.text = "this node is of an older release, which does not know `dunlin " + std::string(command) + "`";
+        answer.text = "this node runs an older release, which does not know `dunlin " + std::string(command) + "`";
     return print(answer, text_of(o));
 }
 

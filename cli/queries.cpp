@@ -21,7 +21,8 @@ void add_condition(std::string const& word, boost::json::array& to) {
     auto const& [ending, prefix] =
         *std::ranges::find_if(endings, [&](auto const& e) { return name.ends_with(e.first); });
     if ((sign == word.size()) != (ending == "__isnull") || name.find_first_of("<>!") != name.npos)
-        throw wrong_arguments{"'" + word + "' is no condition; write it like city=Oslo, score__gte=5 or team__isnull"};
+        throw wrong_arguments{"'" + word +
+                              "' is not a condition; write it like city=Oslo, score__gte=5 or team__isnull"};
     auto const parameter = prefix + name.substr(0, name.size() - ending.size());
     for (auto rest = word.substr(std::min(sign + 1, word.size()));;) {
         auto const comma = ending == "__in" ? rest.find(',') : rest.npos;

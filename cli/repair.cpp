@@ -25,7 +25,8 @@ std::string repair_stage(dunlin::tool_reply const& status) { return field_of_ans
 std::string repair_progress(dunlin::tool_reply const& status) {
     auto number = [&](char const* name) { return std::to_string(field_of_answer<std::uint64_t>(status, name)); };
     auto stage = repair_stage(status);
-    if (stage == "checking") return "handing over to the source; changes left: " + number("entries_left");
+    if (stage == "checking")
+        return "sending this node's changes to the source; changes left: " + number("entries_left");
     if (stage == "handing_over") return "the node refuses new changes, and hands over the last ones";
     if (stage != "refilling") return {};
     return "refilling from the source; spaces left: " + number("spaces_left") +

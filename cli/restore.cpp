@@ -229,11 +229,12 @@ int restore(call const& c) {
     std::filesystem::path const file = target;
     bool const suits_python = file.filename() == "data.db";
     auto const python_data = file.has_parent_path() ? file.parent_path().string() : ".";
-    std::cerr << "Restored the backup of " << time_text(head.made)
-              << ". Start a node with DUNLIN_DATA=" << shown_text(target)
-              << (suits_python ? " (in Python: " + shown_text(python_data) + "/)" : "")
-              << (is_new_cluster ? ", and without DUNLIN_JOIN.\n"
-                                 : ". It is a new member. If it replaces one, `dunlin remove` that.\n");
+    std::cerr
+        << "Restored the backup of " << time_text(head.made) << ". Start a node with DUNLIN_DATA=" << shown_text(target)
+        << (suits_python ? " (in Python: " + shown_text(python_data) + "/)" : "")
+        << (is_new_cluster
+                ? ", and without DUNLIN_JOIN.\n"
+                : ". It is a new member. If it replaces an old member, remove that member with `dunlin remove`.\n");
     if (!suits_python)
         std::cerr << "A Python program takes the folder instead, in which the file must have the name data.db.\n";
     if (files.size() > 1)

@@ -49,7 +49,8 @@ std::string state_of_sharded(json::value const& one) {
     if (one.at("dropped") == true) return "being dropped";
     if (one.at("restoring") == true) return "being restored";
     if (one.at("without_holder") != 0) return plain_text(one.at("without_holder")) + " shards have no holder";
-    if (one.at("holders_away") != 0) return "the holders of " + plain_text(one.at("holders_away")) + " shards are away";
+    if (one.at("holders_away") != 0)
+        return "the holders of " + plain_text(one.at("holders_away")) + " shards are unreachable";
     if (one.at("misplaced") == true || !one.at("strays").as_array().empty()) return "needs `dunlin shards adopt`";
     return one.at("written") == true ? "in use" : "never written";
 }
@@ -119,7 +120,7 @@ int set_copies(call const& c) {
     auto const& one = all.at(c.words[1]);
     if (auto const nodes = one.at("nodes").as_array().size(); nodes < one.at("copies").to_number<std::size_t>())
         std::cerr << "dunlin: warning: only " << nodes
-                  << " nodes name this space, so each shard gets that many copies\n";
+                  << " nodes declare this space, so each shard gets that many copies\n";
     std::cerr << "The shards move in the background. `dunlin shards` shows how far they are.\n";
     return print_sharded_list(c, all);
 }
@@ -168,9 +169,10 @@ int refound_shards(call const& c) {
     auto const* const one = all.if_contains(c.words[1]);
     if (one && one->at("restoring") == true) node.json({"sharded", c.words[1], "not-restoring"});
     if (!one || one->at("holders_away") == 0) return print_json(begun);
-    std::cerr << "dunlin: " << plain_text(begun.at("shards")) << " shards have begun again. The holders of "
+    std::cerr << "dunlin: " << plain_text(begun.at("shards")) << " shards have been recreated. The holders of "
               << plain_text(one->at("holders_away"))
-              << " more are away, but still members (see `dunlin members`); start them, or use `dunlin remove --force` "
+              << " more are unreachable, but still members (see `dunlin members`); start them, or use `dunlin remove "
+                 "--force` "
                  "and repeat this command\n";
     print_json(begun);
     return 1;

@@ -56,7 +56,7 @@ std::chrono::milliseconds require_backup_of(std::string const& backup, std::stri
 
 int fill_emptied(call const& c, connection& node, std::chrono::milliseconds made) {
     auto const& name = c.words[1];
-    auto state = await_sharded(node, c, "the lost shards to begin again", [&](json::object& now) {
+    auto state = await_sharded(node, c, "the lost shards to be recreated", [&](json::object& now) {
         if (now["without_holder"] != 0) node.json({"refound", name});
         return now["without_holder"] == 0;
     });
@@ -108,7 +108,7 @@ transfer_result adopt_from(call const& c, cluster_node const& from, std::uint32_
 int copy_type(call const& c) {
     auto const from = c.option("--from", "main"), to = c.option("--to");
     auto const& type = c.words[1];
-    if (to.empty() || to == from) throw wrong_arguments{"'copy' needs --to, with another space than --from"};
+    if (to.empty() || to == from) throw wrong_arguments{"'copy' needs --to, with a space that differs from --from"};
     catch_interrupts();
     auto node = c.connect();
     auto shapes = ask_fields(node, from, type);
@@ -143,12 +143,12 @@ int restore_shards(call const& c) {
     auto state = ask_about_sharded(node, c);
     if (state["holders_away"] != 0)
         throw std::runtime_error("the holders of " + plain_text(state["holders_away"]) +
-                                 " shards are away, but still members; start them, or "
-                                 "use `dunlin remove --force` if they are gone for good. Nothing was changed");
+                                 " shards are unreachable, but still members; start them, or use `dunlin remove "
+                                 "--force` if they are gone for good. Nothing was changed");
     auto const made = require_backup_of(backup, name, state);
     if (node.ask({"pause", "ask"}).text == "true")
         std::cerr << "dunlin: warning: the restored shards will be older than the others, so transactions across them "
-                     "may be half undone; check the rules of your data\n";
+                     "may be half undone; check that your data is still consistent\n";
     bool const was_restored = state["restored"] == true && state["restoring"] == false;
     if (state["without_holder"] == 0 && (state["emptied"].as_array().empty() || (was_restored && !c.has("--again")))) {
         auto const* const more =

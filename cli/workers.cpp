@@ -106,7 +106,7 @@ key_source greet_worker(worker_slot const& slot, std::vector<key_source> const& 
         try {
             auto const node = plain_text(connection(slot.address, key).json({"status", "quick"}).at("node"));
             if (auto const own = node_of_file(slot.file); !own || dunlin::hex_of(*own) == node) return key;
-            throw std::runtime_error("another node than the worker of '" + slot.file + "' answers at " + slot.address +
+            throw std::runtime_error("a node other than the worker of '" + slot.file + "' answers at " + slot.address +
                                      ". Run this command on the machine or in the container of the workers");
         } catch (boost::system::system_error const& e) {
             if (e.code() != net_error::wrong_key && e.code() != net_error::peer_without_key &&
@@ -122,7 +122,7 @@ key_source greet_worker(worker_slot const& slot, std::vector<key_source> const& 
     std::string choices;
     for (auto const& s : slots)
         if (s.runs) choices += (choices.empty() ? "" : ", ") + s.path + " (" + s.address + ")";
-    throw wrong_arguments{"'" + of.name + "' is about one node, and '" + folder + "' has " +
+    throw wrong_arguments{"'" + of.name + "' applies to a single node, and '" + folder + "' has " +
                           std::to_string(slots.size()) + ". Name one by its slot file: " + choices};
 }
 } // namespace

@@ -51,7 +51,7 @@ void bounded_counter::deposit(std::int64_t n) {
     auto before = plus(mine ? mine->deposited : 0, body_ ? body_->turn.deposited : 0);
     auto inside = plus(mine ? mine->pocketed : 0, body_ ? body_->turn.pocketed : 0);
     if (n > sum_max - std::max(before, inside))
-        throw_out_of_bound(("deposit(" + std::to_string(n) + "): this node's deposits would leave 63 bits").c_str());
+        throw_out_of_bound(("deposit(" + std::to_string(n) + "): this node's deposits would overflow 63 bits").c_str());
     if (n == 0) return;
     touch();
     auto& turn = own_body().turn;

@@ -107,7 +107,7 @@ void counter::add_wide(wide_int n) {
     auto mine = erased_ ? slot() : find(self_);
     wide_int own = mine.at && !mine.cancelled() ? mine.sum : 0;
     if (auto sum = own + before + n; saturated(sum) != sum)
-        throw_out_of_bound("counter: this node's own sum would leave 64 bits");
+        throw_out_of_bound("counter: this node's own sum would overflow 64 bits");
     wide_int base = erased_ ? 0 : settled();
     own_body();
     wide_ = 1;

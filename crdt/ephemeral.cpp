@@ -14,7 +14,7 @@ std::chrono::milliseconds ephemeral_body::age() const {
 
 void ephemeral_body::check_path(std::size_t bytes) {
     if (bytes > ephemeral_path_max)
-        throw_out_of_bound("a key above an ephemeral, with those above it, is at most 16 KiB");
+        throw_out_of_bound("a key above an ephemeral, together with the keys of the enclosing maps, is at most 16 KiB");
 }
 
 /// Throws if the map keys on the path to this field are too long for an ephemeral. The limit applies only when an

@@ -162,7 +162,7 @@ public:
         for (auto n = l.in.count(2); n && l.in.ok(); --n) decode_hidden(x, l);
     }
     void to_json(void const* /*v*/, boost::json::value& out) const override { out = nullptr; }
-    void apply(applying& a) const override { a.fail("only create and erase change the life of an object"); }
+    void apply(applying& a) const override { a.fail("only create and erase can change whether an object exists"); }
     std::size_t heap_bytes(void const* v) const override {
         std::size_t n = at(v).rare_ ? sizeof(erase_wins::rare_parts) + 8 * at(v).rare_->barred.capacity() : 0;
         each_hidden(v, [&](type_ops const& type, void* x) { n += type.size() + type.heap_bytes(x) + 128; });

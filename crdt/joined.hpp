@@ -48,9 +48,9 @@ concept lattice = value<L> && std::default_initializable<L> && std::copyable<L> 
 
 template <class L> class joined : public register_body {
     static_assert(std::default_initializable<L>,
-                  "a lattice begins at its bottom: L() is what is there when nothing was said");
-    static_assert(std::copyable<L>, "a lattice is a value: it is copied and assigned");
-    static_assert(std::equality_comparable<L>, "a lattice has operator==: a join that adds nothing is no change");
+                  "a lattice needs a default constructor: L() must be its bottom, the value before any change");
+    static_assert(std::copyable<L>, "a lattice must be copyable and assignable");
+    static_assert(std::equality_comparable<L>, "a lattice needs operator==, to detect a join that changes nothing");
     static_assert(
         requires(L & x, L const& y) { x.join(y); }, "a lattice has `void join(L const& other)`");
     static_assert(value<L>, "a lattice has bytes: it is described (BOOST_DESCRIBE_STRUCT) and holds values, or it has "

@@ -370,7 +370,7 @@ private:
         for (auto name : names)
             if (auto one = o ? o->if_contains(name) : nullptr) all.push_back(one);
         if (!o || o->size() != names.size() || all.size() != names.size())
-            a.fail(std::string("the value is like ") + form + ", not " + short_json(a.argument()));
+            a.fail(std::string("the value must look like ") + form + ", not " + short_json(a.argument()));
         return all;
     }
     void apply_below(applying& a) const;
@@ -389,7 +389,7 @@ void list_ops::apply_below(applying& a) const {
     std::size_t position = 0;
     auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), position);
     if (error != std::errc() || end != name.data() + name.size())
-        a.fail(short_json(boost::json::string(name)) + " is no position in a list: the first one is 0");
+        a.fail(short_json(boost::json::string(name)) + " is not a position in a list: the first one is 0");
     std::string value;
     if (kind_) {
         a.choose("an element of a list", {"set"});

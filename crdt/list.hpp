@@ -369,7 +369,8 @@ public:
     static type_ops const& of() {
         static auto const& one = *new auto([] {
             if (ops_of<T>().size() != sizeof(T))
-                throw_bad_struct("a class over a field, in a list, has members of its own, which nobody would keep");
+                throw_bad_struct("a list element that derives from a field type must not add data members: they would "
+                                 "not be stored");
             return make_list_ops(0, &ops_of<T>());
         }());
         return *one;

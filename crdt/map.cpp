@@ -166,7 +166,7 @@ void* map_ops::reach(body& x, type_ops const& child, bytes_view path) {
     decoder in(path);
     auto key = in.bytes();
     if (key.size() > value_bytes_max || path.size() > value_bytes_max + 16)
-        throw_out_of_bound("map: a key, with those above it, is at most 1 MiB");
+        throw_out_of_bound("map: a key, together with the keys of the enclosing maps, is at most 1 MiB");
     if (child.ephemerals() == ephemerals_in::all) ephemeral_body::check_path(path.size());
     // touch() comes first, so that no child is created if it throws.
     x.touch();

@@ -338,7 +338,8 @@ public:
     static type_ops const& of() {
         static auto const& one = *new auto([] {
             if (ops_of<V>().size() != sizeof(V))
-                throw_bad_struct("a class over a field, below a map, has members of its own, which nobody would keep");
+                throw_bad_struct(
+                    "a map value that derives from a field type must not add data members: they would not be stored");
             if (ops_of<V>().is_ephemeral_alone())
                 throw_bad_struct("a struct of ephemerals alone, below a map, would never be there: "
                                  "use dunlin::ephemeral of a described struct");

@@ -136,9 +136,9 @@ template <class Field, class T> constexpr bool holds() {
 }
 
 template <class T> struct_ops const& struct_of() {
-    static_assert(
-        !holds<bounded_counter, T>() || !holds<expiry, T>(),
-        "an object with a bounded_counter cannot end by an expiry: rights to spend may be at nodes that are away");
+    static_assert(!holds<bounded_counter, T>() || !holds<expiry, T>(),
+                  "an object with a bounded_counter cannot end by an expiry: rights to spend may be at nodes that are "
+                  "unreachable");
     static auto const& one = *new struct_ops([] {
         std::vector<struct_ops::member> members;
         add_members<T>(members, "", 0);

@@ -33,7 +33,7 @@ namespace dunlin {
 template <class T = std::string, class Unit = std::chrono::hours, std::int64_t Count = 24> class once
     : public map<std::int64_t, set<T>> {
     using slices = map<std::int64_t, set<T>>;
-    static_assert(Count > 0, "a time of nothing keeps nothing");
+    static_assert(Count > 0, "the Count of a once must be above 0: it says how long values are remembered");
 
 public:
     using argument = typename set<T>::argument;

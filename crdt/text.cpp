@@ -313,7 +313,7 @@ struct change {
         auto o = a.argument().if_object();
         if (!o || o->size() != 1u + counts + writes || !o->contains("at") || (counts && !o->contains("count")) ||
             (writes && !o->contains("text")))
-            a.fail("the value is like " + form + ", not " + short_json(a.argument()));
+            a.fail("the value must look like " + form + ", not " + short_json(a.argument()));
         auto number = [&](char const* name) { return std::size_t(decoder(a.value('u', o->at(name), {})).u()); };
         at = number("at");
         if (counts) count = number("count");

@@ -135,7 +135,7 @@ private:
             else if (next == "was" || next == "was_raw")
                 rules.earlier.push_back(earlier(form, next == "was", identity));
             else
-                fail("its type has more text behind its end");
+                fail("its type has unexpected text after its end");
         }
         bool const has_rules =
             rules.is_guarded() || !rules.earlier.empty() || rules.ignores_case || rules.is_searchable;
@@ -169,7 +169,7 @@ private:
         auto const text = *std::exchange(default_, std::nullopt);
         boost::system::error_code failed;
         auto const json = parse_json(text, failed);
-        std::string problem = "'" + printable(text) + "' is no JSON; a string needs quotes";
+        std::string problem = "'" + printable(text) + "' is not valid JSON; a string needs quotes";
         auto bytes = failed ? std::nullopt : value_from_json(of.kind, of.normalized(json), {of.sample()}, problem);
         if (!bytes) fail("its default: " + problem);
         return std::move(*bytes);
@@ -211,7 +211,7 @@ private:
         auto const of = value();
         auto const policy = take(',') ? word() : "add_wins";
         auto const letter = letter_of(policy, {{"add_wins", 'S'}, {"grow_only", 'G'}, {"remove_wins", 'W'}});
-        if (!letter) fail("'" + printable(policy) + "' is no policy; use add_wins, remove_wins or grow_only");
+        if (!letter) fail("'" + printable(policy) + "' is not a set policy; use add_wins, remove_wins or grow_only");
         said_.value = of;
         return simple("set<" + of.basic_name() + (letter == 'S' ? "" : ", " + policy) + ">", {letter, of.kind});
     }
@@ -262,9 +262,9 @@ private:
         auto const view = letter_of(name, {{"latest", 'R'}, {"maximum", 'X'}, {"minimum", 'N'}});
         if (!view && name != "set" && name != "list" && name != "map")
             fail("'" + printable(name) +
-                 "' is no type here; use counter, bounded_counter, flag, text, expiry, a value "
-                 "such as int or string, maximum<int>, set<string>, list<string>, map<string, counter>, or a struct "
-                 "that was declared before");
+                 "' is not a valid type here; use counter, bounded_counter, flag, text, expiry, a value such as int or "
+                 "string, maximum<int>, set<string>, list<string>, map<string, counter>, or a struct that was declared "
+                 "before");
         expect('<');
         auto const& form = view             ? a_register(name, view, value(), depth)
                            : name == "set"  ? a_set()
@@ -319,7 +319,7 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
         }
         if (has_member(all, "B") && has_member(all, "Ei"))
             throw_bad_struct(where + ": an object with a bounded_counter cannot have an expiry, because its rights may "
-                                     "be at nodes that are away");
+                                     "be at nodes that are unreachable");
     }
     return all;
 }
@@ -393,7 +393,7 @@ std::vector<dynamic_type> read_types(std::string_view json) {
         for (auto const& [field, type] : fields.get_object()) {
             if (!type.is_string())
                 throw_bad_struct("the field '" + printable(field) + "' of '" + printable(name) +
-                                 "' has no name of a type" + example);
+                                 "' needs a string that names its type" + example);
             declared.push_back({field, std::string(type.get_string())});
         }
         types.push_back(dynamic_type(name, declared, types));

@@ -30,13 +30,14 @@ constexpr std::pair<node_errc, char const*> messages[] = {
                          "The change is kept in memory and sent to the peers, and the node reopens its file by itself"},
     {node_errc::rights_elsewhere, "dunlin.node.rights_elsewhere: nothing was erased, because other nodes may still "
                                   "spend from a bounded counter of the object; first spend what is left, with spend()"},
-    {node_errc::removed, "dunlin.node.removed: this node was removed from its cluster for good, so nobody takes its "
-                         "changes. Restart it: it keeps its old file beside the new one, and joins as a new node"},
+    {node_errc::removed,
+     "dunlin.node.removed: this node was removed from its cluster for good, so no other node accepts its changes. "
+     "Restart it: it keeps its old file beside the new one, and joins as a new node"},
     {node_errc::bad_member,
      "dunlin.node.bad_member: this member cannot be removed; `dunlin status` lists the members with their ids"},
     {node_errc::outdated,
-     "dunlin.node.outdated: this node's copy is older than what the other nodes remember, so nobody takes its changes. "
-     "Restart it: it keeps its old file beside the new one, and the others refill it"},
+     "dunlin.node.outdated: this node's copy is older than what the other nodes remember, so no other node accepts its "
+     "changes. Restart it: it keeps its old file beside the new one, and the others refill it"},
     {node_errc::forked,
      "dunlin.node.forked: a node does not work after fork() or daemon(); create the node after the fork"},
     {node_errc::unknown_type,
@@ -53,8 +54,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
      "update this one, or `dunlin remove` it if it will never return"},
     {node_errc::bad_option, "dunlin.node.bad_option: this value is not valid; correct it, or leave it out"},
     {node_errc::bad_call, "dunlin.node.bad_call: this call is not allowed here, and has changed nothing"},
-    {node_errc::bad_token,
-     "dunlin.node.bad_token: this is no token of a change in this space; pass the token of a receipt unchanged"},
+    {node_errc::bad_token, "dunlin.node.bad_token: this token does not identify a change in this space; pass the token "
+                           "of a receipt unchanged"},
     {node_errc::forbidden, "dunlin.node.forbidden: you may not do this; sign in as a user who may"},
     {node_errc::closed,
      "dunlin.node.closed: the space was closed or dropped on this node, or that is under way; when it is done, open "
@@ -66,26 +67,25 @@ constexpr std::pair<node_errc, char const*> messages[] = {
                              "decisions` names them. The call may still take effect, and is safe to repeat"},
     {node_errc::not_owner,
      "dunlin.node.not_owner: this ownership has ended, and nothing was stored; stop the work, and call own() again"},
-    {node_errc::backup_failed,
-     "dunlin.node.backup_failed: there is no whole backup; check the path and the free space, "
-     "and try again, perhaps at another member"},
+    {node_errc::backup_failed, "dunlin.node.backup_failed: the backup failed or is incomplete; check the path and the "
+                               "free space, and try again, perhaps at another member"},
     {node_errc::purge_failed, "dunlin.node.purge_failed: erased data may still be in the files; `dunlin purge` names "
                               "the members that it waits for"},
     {node_errc::no_holder,
      "dunlin.node.no_holder: no node that holds this shard has answered in time, so nothing has run; "
      "`dunlin shards` shows the holders"},
     {node_errc::shard_busy,
-     "dunlin.node.shard_busy: too many calls to shards are open, so this one has not run; try again later"},
+     "dunlin.node.shard_busy: too many calls to shards are in progress, so this one has not run; try again later"},
     {node_errc::unknown_outcome, "dunlin.node.unknown_outcome: the call may have run, or may still run; repeat it only "
                                  "if running twice does no harm"},
-    {node_errc::call_failed,
-     "dunlin.node.call_failed: the function has thrown an exception; what it has changed before stays"},
+    {node_errc::call_failed, "dunlin.node.call_failed: the function has thrown an exception; the changes that it made "
+                             "before the exception are kept"},
     {node_errc::not_found, "dunlin.node.not_found: there is no such object; it was erased, or must be created first"},
     {node_errc::taken, "dunlin.node.taken: another object has this value; choose a different one"},
     {node_errc::conflict, "dunlin.node.conflict: another transaction has changed what this one has read, so it has "
                           "changed nothing; try again"},
-    {node_errc::is_protected,
-     "dunlin.node.is_protected: another object refers to this one, and protects it; change or erase that first"},
+    {node_errc::is_protected, "dunlin.node.is_protected: another object refers to this one, and protects it; change or "
+                              "erase the referring object first"},
 };
 
 class category final : public boost::system::error_category {

@@ -238,8 +238,8 @@ void job_queue::work(handler run, job_options const& o) const {
         throw_bad_call("the concurrency " + std::to_string(o.concurrency()) + " is not between 1 and 10,000");
     if (o.first_pause() < 1ms || o.longest_pause() < o.first_pause() || o.longest_pause() > 24h * 365 ||
         o.time_limit() <= 0s)
-        throw_bad_call("the pauses of a job must grow from at least a millisecond to at most a year, and its time "
-                       "limit must be above 0");
+        throw_bad_call("the retry pauses of a job must grow from at least a millisecond to at most a year, and its "
+                       "time limit must be above 0");
     auto const node = node_.lock();
     if (!node) throw boost::system::system_error(node_errc::stopped);
     if (!node->context.has_file() && node->context.settings.save_at_members())

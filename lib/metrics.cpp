@@ -142,9 +142,9 @@ void add_sharded(exposition& out, std::vector<sharded_stats> const& all) {
 }
 
 void add_decisions(exposition& out, decision_stats const& d, node_id const& self) {
-    out.gauge("dunlin_decision_term", "Grows with each election of a decider.", d.term);
+    out.gauge("dunlin_decision_term", "Grows with each election of a leader.", d.term);
     out.gauge("dunlin_decision_voters", "Members that vote on decisions.", d.voters.size());
-    out.gauge("dunlin_decider", "Whether this node was the last to be elected.", d.decider == self);
+    out.gauge("dunlin_decider", "Whether this node is the most recently elected leader.", d.decider == self);
     out.gauge("dunlin_decision_trouble", "Whether a voter does not answer this node.", !d.trouble.empty());
     out.gauge("dunlin_decisions_waiting", "Calls of this node that wait for a decision.", d.waiting);
     out.gauge("dunlin_owned_names", "Names, queues and periodic work that this node owns.", d.owned);
@@ -153,7 +153,8 @@ void add_decisions(exposition& out, decision_stats const& d, node_id const& self
     out.add({{"result", "failed"}}, d.failed);
     out.family("dunlin_commits_total", "counter", "Transactions of this node that have changed something.");
     out.add({}, d.commits);
-    out.family("dunlin_conflicts_total", "counter", "Runs of transactions that were lost, by the type of the object.");
+    out.family("dunlin_conflicts_total", "counter",
+               "Runs of transactions that ended in a conflict, by the type of the object.");
     for (auto const& [type, count] : d.conflicts) out.add({{"type", type}}, count);
     out.family("dunlin_commit_window_bytes", "gauge", "Recent commits of all nodes. At 32 MiB, transactions wait.");
     out.add({}, d.commit_bytes);
@@ -215,11 +216,12 @@ probe_answer ready_answer(readiness r) {
     case readiness::catching_up:
         return {false, "the node is catching up with its peers\n"};
     case readiness::no_decisions:
-        return {false, "the node gets no decisions, and a peer does; check its links to the voters\n"};
+        return {false,
+                "the node cannot get decisions from the voters, but a peer can; check its links to the voters\n"};
     case readiness::stopping:
-        return {false, "the node stops when its running jobs have ended, and others have its shards\n"};
+        return {false, "the node stops when its running jobs have ended, and other nodes have taken over its shards\n"};
     case readiness::wrong_shards:
-        return {false, "the program names a sharded space otherwise than the cluster has it; its alarms say how\n"};
+        return {false, "the program declares a sharded space differently from the cluster; its alarms say how\n"};
     case readiness::stopped:
         break;
     }

@@ -253,7 +253,7 @@ public:
 
     /// These objects in the order of a field. It replaces an earlier order.
     template <queried_field M, base_of<T> B> query<T, field_in<M>> order_by(M B::*member, order by = ascending) const {
-        static_assert(!is_set_field<field_in<M>>, "a set gives no order: use it in where() or count_by()");
+        static_assert(!is_set_field<field_in<M>>, "a set cannot be used for ordering: use it in where() or count_by()");
         return changed<query<T, field_in<M>>>([&](query_builder& q) {
             q.order_by({indexed_field_of<T, M>(member), by == descending});
         });

@@ -27,7 +27,8 @@ void query_builder::also_where(query_expression condition) {
 }
 
 void query_builder::order_by(field_order const& by) {
-    if (has_elements(*by.field.type)) throw_bad_call("a set gives no order: use it in where() or count_by()");
+    if (has_elements(*by.field.type))
+        throw_bad_call("a set cannot be used for ordering: use it in where() or count_by()");
     if (wish.orders.size() > 1) wish.page.after.reset();
     change_values([&] { wish.orders.assign(1, by); });
 }
@@ -37,7 +38,7 @@ void query_builder::then_by(field_order const& by) {
     if (wish.orders.empty() || has_elements(*by.field.type)) return order_by(by);
     if (wish.orders.size() == examination::orders_max) throw_bad_call("an order has at most 8 fields");
     if (wish.page.after)
-        throw_bad_call("after() needs a value for each field of the order, so call it behind then_by()");
+        throw_bad_call("after() needs a value for each field of the order, so call it after then_by()");
     wish.orders.push_back(by);
 }
 
@@ -69,7 +70,7 @@ void query_builder::aggregate(std::optional<indexed_field> const& measured, std:
     with_json = false;
     for (auto const& field : groups) {
         if (groups.size() > (has_elements(*field.type) ? 1 : examination::orders_max))
-            throw_bad_call("groups are made by one set, or by up to 8 other fields");
+            throw_bad_call("a query can group by one set field, or by up to 8 other fields");
         wish.orders.push_back({field});
     }
 }

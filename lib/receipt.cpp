@@ -18,7 +18,8 @@ boost::system::error_code nothing_to_wait_for() {
 } // namespace
 
 receipt receipt::of_outer() const {
-    if (!outer_->has_ended) throw_bad_call("this atomic is part of another one; use its receipt when that has ended");
+    if (!outer_->has_ended)
+        throw_bad_call("this atomic is nested in another one; use its receipt after the outer atomic has ended");
     return outer_->made ? receipt(space_, *outer_->made) : undone(space_);
 }
 

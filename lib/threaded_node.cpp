@@ -88,8 +88,8 @@ threaded_node::~threaded_node() {
 
 threaded_node::access::access(threaded_node const& db, bool may_change) : of_(*db.state_) {
     if (is_inside_node)
-        throw_bad_call("this call would wait for itself, because it is made by a function or a handler that a node "
-                       "runs; use the node that run() passes, or make the call afterwards");
+        throw_bad_call("this call would wait for itself (a deadlock), because it is made by a function or a handler "
+                       "that a node runs; use the node that run() passes, or make the call afterwards");
     if (forks() != of_.forks_before) throw boost::system::system_error(node_errc::forked);
     of_.loop.give_way();
     of_.loop.lock();

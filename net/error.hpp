@@ -47,7 +47,7 @@
     X(identity_unwritable,                                                                                             \
       "the file with the node's identity cannot be written; check the owner and the free space of its folder")         \
     X(identity_malformed, "the file with the node's identity is damaged; restore it from a copy, or remove it and "    \
-                          "start as a new node, after which the old one is removed from the roster")                   \
+                          "start as a new node, after which the old one is removed from the member list")              \
     X(identity_exposed, "every user of this machine can read the file with the node's identity; run `chmod o-rwx` on " \
                         "it, or remove it and start as a new node if somebody may have read it")                       \
     X(key_unwritable,                                                                                                  \
@@ -55,8 +55,9 @@
     X(copied,                                                                                                          \
       "two nodes run with one identity and take each other's links: a data folder was copied with the file "           \
       "FILE.identity; stop the copy, delete that file there, and start it again: it is a node of its own then")        \
-    X(cluster_full, "the cluster has its greatest number of nodes, and takes no further one; `dunlin remove` members " \
-                    "that never return, or use a second cluster")                                                      \
+    X(cluster_full,                                                                                                    \
+      "the cluster has reached its maximum number of nodes, and accepts no more; `dunlin remove` members "             \
+      "that never return, or use a second cluster")                                                                    \
     X(too_many_spaces, "the other node names more than 65,536 spaces, and the further ones are not replicated with "   \
                        "it; close or drop spaces there")                                                               \
     X(other_cluster, "the other node belongs to another cluster, because one of the two comes from `dunlin restore "   \

@@ -95,7 +95,7 @@ json::value whole_number(std::string const& text, spelling const& of_column) {
     if (plain.find_first_of("eE") != plain.npos)
         throw bad_cell(text, "was rounded by a spreadsheet; format that column as text, and save it again");
     auto const point = std::min(plain.find('.'), plain.size());
-    if (plain.find_first_not_of(".0", point) != plain.npos) throw bad_cell(text, "is no whole number");
+    if (plain.find_first_not_of(".0", point) != plain.npos) throw bad_cell(text, "is not a whole number");
     plain.resize(point);
     return json::string(plain == "-0" ? "0" : plain); // as digits, so that the node checks the range
 }
@@ -167,7 +167,7 @@ json::value time_value(std::string const& text, field_shape const& f, spelling o
 void settle_whole_number(json::value& v, std::string const& digits) {
     if (v.is_number()) return; // the node checks it
     v = exact_integer(digits);
-    if (v.is_null()) throw bad_cell(digits, "is no whole number of 64 bits");
+    if (v.is_null()) throw bad_cell(digits, "is not a whole number of 64 bits");
 }
 
 /// Reads all times and numbers in a value, which may be a collection of them.
@@ -248,7 +248,7 @@ json::value array_in(std::string const& text, char kind, spelling of_column) {
         goes_on = rest.starts_with(',');
         if ((!goes_on && rest != "}") ||
             (!is_quoted && (element.empty() || element == "NULL" || element.find_first_of("{\"") != element.npos)))
-            throw bad_cell(text, "is no array of one dimension without NULL");
+            throw bad_cell(text, "is not a one-dimensional array without NULL");
         all.push_back(single_value(element, kind, of_column));
     }
     return all;

@@ -55,7 +55,7 @@ char proven_order(date_parts const& p) {
 }
 
 year_month_day day_of(std::string_view text, date_parts const& p, char order) {
-    auto const no_date = [&] { return bad_cell(text, "is no date such as 2026-12-24 18:00:00+01:00"); };
+    auto const no_date = [&] { return bad_cell(text, "is not a date such as 2026-12-24 18:00:00+01:00"); };
     if (p.words.size() != 3) throw no_date();
     auto const& w = p.words;
     bool const year_leads = w[0].size() == 4 && is_digit(w[0][0]);
@@ -68,14 +68,14 @@ year_month_day day_of(std::string_view text, date_parts const& p, char order) {
     else if (!order)
         order = proven_order(p);
     else if (proven_order(p) && proven_order(p) != order)
-        throw bad_cell(text, std::string("is no date with the ") + (order == 'd' ? "day" : "month") +
-                                 " first; correct it, or --dates");
+        throw bad_cell(text, std::string("is not a date with the ") + (order == 'd' ? "day" : "month") +
+                                 " first; correct it, or change --dates");
     auto const &of_month = order == 'm' ? first : second, &of_day = order == 'm' ? second : first;
     auto const y = small_number(w[year_leads ? 0 : 2], 4), d = small_number(of_day, 2);
     auto const m = month_number(of_month) ? month_number(of_month) : small_number(of_month, 2);
     if (y < 0 || m < 0 || d < 0) throw no_date();
     year_month_day const date{year(y), month(unsigned(m)), day(unsigned(d))};
-    if (!date.ok()) throw bad_cell(text, "is no day of the calendar");
+    if (!date.ok()) throw bad_cell(text, "is not a valid calendar date");
     if (y < 1678 || y > 2261) throw bad_cell(text, "is not between the years 1678 and 2261");
     if (!order) throw bad_cell(text, "may have the day or the month first; say --dates dmy or --dates mdy");
     return date;
@@ -179,7 +179,7 @@ std::int64_t read_epoch(std::string const& text, std::int64_t unit, std::int64_t
         whole_digits(plain_number(text, '.'), unit == to_unit ? 0 : int(std::to_string(unit).size()) - 1);
     std::int64_t n = 0;
     if (std::from_chars(digits.data(), digits.data() + digits.size(), n).ec != std::errc())
-        throw bad_cell(text, "is no time from 1678 to 2261 in whole nanoseconds; correct it, or --epoch");
+        throw bad_cell(text, "is not a time from 1678 to 2261 in whole nanoseconds; correct it, or change --epoch");
     return unit == to_unit ? n : n / to_unit;
 }
 

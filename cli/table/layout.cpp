@@ -170,7 +170,7 @@ class layout_finder {
                 signs.backslash && !signs.has_raw_sign &&
                 (table.dialect.separator == '|' || (signs.null && !hints_.null && !signs.has_doubled_quote));
             if (!has_tabs && !may_be_copy) return;
-            ask(signs.backslash, "a backslash may be a letter or an escape");
+            ask(signs.backslash, "a backslash may be a literal character or an escape");
             if (signs.has_csv_shape || begins_with("\xEF\xBB\xBF")) return;
             ask(signs.quote, "quotes may enclose the cell or be a part of it");
             if (!signs.null && !hints_.null)

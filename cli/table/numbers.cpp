@@ -82,10 +82,11 @@ std::string plain_number(std::string_view text, char decimal) {
     if (text.size() > 400) throw bad_cell(text, "is too long for a number");
     auto const parts = parts_of(text);
     auto const with_point = read_with(parts, '.'), with_comma = read_with(parts, ',');
-    if (with_point.empty() && with_comma.empty()) throw bad_cell(text, "is no number; leave out units and currencies");
+    if (with_point.empty() && with_comma.empty())
+        throw bad_cell(text, "is not a number; leave out units and currencies");
     if (decimal && (decimal == '.' ? with_point : with_comma).empty())
-        throw bad_cell(text, std::string("is no number with a decimal ") + (decimal == '.' ? "point" : "comma") +
-                                 "; correct it, or --decimal");
+        throw bad_cell(text, std::string("is not a number with a decimal ") + (decimal == '.' ? "point" : "comma") +
+                                 "; correct it, or change --decimal");
     if (with_point.empty() || with_comma.empty() || with_point == with_comma)
         return with_point.empty() ? with_comma : with_point;
     if (decimal) return decimal == '.' ? with_point : with_comma;

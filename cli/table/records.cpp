@@ -85,7 +85,7 @@ bool record_reader::next(std::vector<cell>& cells) {
         } else if (present.is_quoted) {
             if (c == ' ') continue;
             throw bad_row(line_, std::to_string(cells.size()),
-                          "text follows a closing quote; write a quote in a text twice");
+                          "text follows a closing quote; double each quote inside a quoted cell");
         } else if (dialect_.is_copy && c == '\\') {
             present.is_null = present.text.empty() && peek() == 'N';
             if (present.text.empty() && cells.size() == 1 && peek() == '.') present.is_null = true;

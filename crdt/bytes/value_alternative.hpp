@@ -48,7 +48,7 @@ template <class... T> struct value_codec<std::variant<T...>> {
     using view = all;
     static constexpr std::uint64_t first = std::same_as<std::variant_alternative_t<0, all>, std::monostate> ? 0 : 1;
     static_assert((std::same_as<T, std::monostate> + ... + 0) == (first == 0),
-                  "std::monostate is nothing: it stands first");
+                  "std::monostate must be the first alternative of the variant");
 
     static void put(encoder& out, all const& x) {
         std::visit(

@@ -386,7 +386,7 @@ std::optional<std::string> value_from_json(char kind, boost::json::value const& 
                                            std::string& problem) {
     auto value = reader(problem).read(kind, from, of.like, of.holds, 0);
     if (value && (!check_value(kind, *value) || !value_fits(kind, *value))) {
-        problem = short_json(from) + " is no valid value, or larger than 1 MiB";
+        problem = short_json(from) + " is not a valid value, or larger than 1 MiB";
         return std::nullopt;
     }
     return value;
@@ -412,7 +412,7 @@ std::optional<std::string> value_from_key(char kind, std::string_view name, std:
             "the key " + short_json(boost::json::string_view(name)) + " is outside of what the program's type can hold";
         return std::nullopt;
     }
-    problem = short_json(boost::json::string_view(name)) + " is no key of this map: " + keys_of(kind);
+    problem = short_json(boost::json::string_view(name)) + " is not a valid key of this map: " + keys_of(kind);
     return std::nullopt;
 }
 

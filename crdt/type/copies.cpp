@@ -40,7 +40,7 @@ void field::refuse_move() {
 
 void field_anchor::throw_erased() {
     throw_out_of_bound(
-        "this element was erased, or its object has left the memory; keep a ref, and find the element again");
+        "this element was erased, or its object was evicted from memory; keep a ref, and find the element again");
 }
 
 owner& owner_of_erased() {

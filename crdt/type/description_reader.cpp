@@ -113,8 +113,8 @@ logical_type description_reader::value(unsigned depth) {
     logical_type made{word()};
     made.kind = kind_of_logical_type(made.name);
     if (!made.kind)
-        fail(word_for_message(made.name) + " is no value; use int, unsigned, bool, double, decimal, string, bytes, "
-                                           "time, date, duration, uuid or json");
+        fail(word_for_message(made.name) + " is not a supported value type; use int, unsigned, bool, double, decimal, "
+                                           "string, bytes, time, date, duration, uuid or json");
     if (!made.is_complete() && take('<')) {
         do {
             auto member = made.kind == 'v' ? word() : "";
@@ -144,7 +144,7 @@ field_description description_reader::description() {
         else if (take_word("cascade"))
             made.has_cascade = true;
         else if (!take_rule(made))
-            fail(word_for_message(std::string(rest_)) + " is no rule; docs/guides/schema.md lists them");
+            fail(word_for_message(std::string(rest_)) + " is not a known rule; docs/guides/schema.md lists them");
     }
     made.default_json = default_.value_or("");
     return made;

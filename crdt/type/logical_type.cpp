@@ -130,7 +130,7 @@ std::string form_problem(logical_type const& type, bytes_view value) {
     if (type.places) {
         auto const text = decimal::from_bytes(value).value_or(decimal()).text();
         if (auto const point = text.find('.'); point != text.npos && text.size() - point - 1 > *type.places)
-            return "must have at most " + std::to_string(*type.places) + " digits behind the point";
+            return "must have at most " + std::to_string(*type.places) + " digits after the decimal point";
     }
     if (type.choices.empty() || std::ranges::count(type.choices, value, &logical_type::named_bytes::bytes)) return {};
     boost::json::array all;

@@ -10,8 +10,8 @@ namespace dunlin {
 void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, char const* name, std::size_t offset,
                 type_ops const& type, std::size_t size, field_rules const* rules) {
     if (type.size() != size)
-        throw_bad_struct("a class over a field has members of its own, which nobody would keep: give it fields in a "
-                         "struct with DUNLIN_OBJECT instead");
+        throw_bad_struct("a class derived from a field type has members of its own, which would not be stored: give it "
+                         "fields in a struct with DUNLIN_OBJECT instead");
     if (offset > 511 << 10 || to.size() >= 1024) // field::attach has no room for more
         throw_bad_struct("a struct of fields is at most 511 KiB and has at most 1,024 members; split it");
     bool const is_life = &type == &erase_wins::of();

@@ -37,16 +37,15 @@ backup_contents whole_shards(shard_lister const& list, node_parts node, backup_c
 
 std::string snapshot_problem(boost::system::error_code ec) {
     if (ec == store_errc::busy)
-        return "the node gave the backup up, because its disk became full or it wrote 1 GiB meanwhile; try again, "
-               "perhaps "
-               "at another member";
+        return "the node aborted the backup, because its disk became full or it wrote 1 GiB meanwhile; try again, "
+               "perhaps at another member";
     return "the data file cannot be copied; ask another member. The cause is " + ec.message();
 }
 
 /// Throws if waiting would not help.
 void require_fit_for_backup(node_parts node) {
     auto const& state = node.context.state;
-    if (state.has_ended()) refuse_backup("this node stops; ask another member");
+    if (state.has_ended()) refuse_backup("this node is stopping; ask another member");
     if (!node.file.store()) refuse_backup("this node has no data file; ask a member");
     if (!state.is(node_health::sound) || !state.is(repair_stage::none))
         refuse_backup("this node was removed, is being repaired or must be restarted; ask another member");
@@ -142,8 +141,8 @@ private:
         for (auto const& n : r.peers.silent)
             if (auto const heard = last_heard_.find(n);
                 heard != last_heard_.end() && looks_ < heard->second + looks_of_patience)
-                return "node " + hex_of(n).substr(0, 8) + " runs, but does not say what it has of " + named +
-                       "; read its alarms, and wait or stop it";
+                return "node " + hex_of(n).substr(0, 8) + " runs, but does not report which changes it has of " +
+                       named + "; read its alarms, and wait or stop it";
         return {};
     }
 
@@ -215,7 +214,8 @@ awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std
     require_fit_for_backup(node);
     auto const held =
         co_await node.context.tasks.call<error_and<store::snapshot_handle>>(&store::snapshot, node.file.store().get());
-    if (held.first == store_errc::busy) refuse_backup("another backup or export of this node runs; wait for it");
+    if (held.first == store_errc::busy)
+        refuse_backup("another backup or export of this node is running; wait for it to finish");
     if (held.first) refuse_backup(snapshot_problem(held.first));
     made.snapshot = held.second;
     made.head = {made.snapshot->bytes, node.context.seams.clock.wall_now(), whole_shards(shards, node, &whole_before)};

@@ -93,7 +93,7 @@ std::vector<std::string> backup_warnings(backup_source const& from, space_set co
 } // namespace
 
 awaitable<void> node_backup::write(std::string path) {
-    if (!running_.expired()) refuse_backup("another backup of this node runs; wait for it");
+    if (!running_.expired()) refuse_backup("another backup of this node is running; wait for it to finish");
     auto const thread = std::make_shared<backup_thread>(node_.context);
     running_ = thread;
     auto from = co_await take_snapshot(node_, shards_);

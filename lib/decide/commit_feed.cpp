@@ -141,7 +141,7 @@ awaitable<result> commit_feed::ask(request what, instant deadline) {
     auto answer = co_await awaited<result>(send);
     if (answer.outcome == outcome::invalid)
         throw boost::system::system_error(
-            reworded(node_errc::older_member, "the decider has an older release; update it"));
+            reworded(node_errc::older_member, "the leader of the voters runs an older release; update it"));
     co_await reach(answer.number, now() + 2s);
     co_return answer;
 }
@@ -268,8 +268,8 @@ awaitable<void> commit_feed::check_order() {
         decisions_->context().setup.alarm(
             {alarm_kind::membership,
              "transactions in the space '" + printable(s->name()) +
-                 "' have run in two orders, because voters were forced or founded twice, or commits were lost. Their "
-                 "changes were merged, so check the rules of your data",
+                 "' have been committed in two independent orders, because voters were forced, the cluster was created "
+                 "twice, or commits were lost. Their changes were merged, so check that your data is still consistent",
              severity::error});
     }
 }
@@ -330,7 +330,7 @@ awaitable<void> commit_feed::forget(std::vector<std::string> spaces) {
         co_await sleep(500ms);
     }
     throw boost::system::system_error(
-        reworded(node_errc::timed_out, "the decisions still keep its last commits; see `dunlin health`"));
+        reworded(node_errc::timed_out, "the voters still store its last commits; see `dunlin health`"));
 }
 
 } // namespace dunlin::deciding

@@ -237,7 +237,7 @@ void decisions_body::trust_files(bool trusts, done_handler handler) {
     probe(10s, [this, trusts, answer](error_code failed, result const&) {
         if (failed) return answer(failed);
         if (!group_->trust_files(trusts))
-            return answer(reworded(node_errc::bad_call, "the decider is of an older release, or this node cannot save; "
+            return answer(reworded(node_errc::bad_call, "the leader runs an older release, or this node cannot save; "
                                                         "upgrade all nodes, and ask one whose disk works"));
         probe(10s, [answer](error_code ec, result const&) { answer(ec); });
     });
@@ -287,7 +287,7 @@ void decisions_body::look() {
         next_alarm_ = now + 1min;
         auto const text = trouble();
         context().setup.alarm({alarm_kind::membership,
-                               "nothing can be decided: " + (text.empty() ? "no decider answers" : text),
+                               "nothing can be decided: " + (text.empty() ? "no leader responds" : text),
                                severity::error});
     }
     plan(std::min({calls_.usual.first_deadline(), calls_.urgent.first_deadline(), now + 1s}));
@@ -334,7 +334,7 @@ std::string decisions_body::trouble() const {
             if (!facts_.names.contains(n) && found.missing.erase(n)) removed.insert(n);
     std::string text;
     auto const add = [&](std::string const& sentence) { text += (text.empty() ? "" : ". ") + sentence; };
-    if (!older.empty()) add("these members are too old to vote, so update them: " + names_of(older));
+    if (!older.empty()) add("these members run a release that is too old to vote, so update them: " + names_of(older));
     if (!found.missing.empty())
         add(voters.empty()
                 ? "all members must agree on the first voters, and these do not answer: " + names_of(found.missing) +

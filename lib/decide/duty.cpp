@@ -27,7 +27,7 @@ void duty::begin() {
     if (!alive || is_halted_ || is_idle_) return;
     auto ended = while_alive(weak_from_this(), [this](boost::system::error_code) {
         if (is_busy() && !is_resigning_ && !is_halted_)
-            context().setup.alarm({alarm_kind::job, "this node has lost '" + printable(key_) +
+            context().setup.alarm({alarm_kind::job, "this node has lost ownership of '" + printable(key_) +
                                                         "', because it was paused or cut off for some seconds; the "
                                                         "work that was running will run again"});
         tenure_.reset();
@@ -102,8 +102,9 @@ void duty::poll_voters() {
         return look_again_->expires_after(poll_->pause(), while_owning([this] { poll_voters(); }));
     if (found == voter_poll::state::unanswered) {
         context().setup.alarm(
-            {alarm_kind::job, "this node gives up '" + printable(key_) +
-                                  "', because most voters do not answer it; check its links with `dunlin status`"});
+            {alarm_kind::job,
+             "this node gives up '" + printable(key_) +
+                 "', because it cannot reach a majority of the voters; check its links with `dunlin status`"});
         return give_up();
     }
     bool const is_first = !level_at_ms_;

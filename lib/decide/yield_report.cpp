@@ -49,9 +49,9 @@ void report_from(std::shared_ptr<space_body> const& space, std::int64_t after, l
         if (!failed && !is_end) return report_from(alive, last, std::move(found));
         alive->context().setup.alarm(
             {alarm_kind::membership,
-             "this node had decided apart from its cluster, and has yielded to it; check your data, and give every "
-             "node a join address. Decided by both, and overruled: " +
-                 found.twice.text() + ". Decided alone, of which only claims and sequences hold: " +
+             "this node made decisions separately from its cluster, and has now adopted the cluster's decisions; check "
+             "your data, and give every node a join address. Decided by both, and overruled: " +
+                 found.twice.text() + ". Decided alone, of which only claims and sequences stay valid: " +
                  found.others.text() + (failed ? ". The list is not complete: " + failed.message() : ""),
              severity::error});
     };

@@ -102,7 +102,7 @@ std::string log_line(severity s, std::string const& text, log_fields const& fiel
     auto line = field("time") + " dunlin " + printable(field("node")) + " " + name_of(s) + ": " + printable(text);
     if (auto times = field("times"); !times.empty()) line += " (" + times + " times in " + field("within") + ")";
     if (auto others = field("left_out"); !others.empty())
-        line += " (" + others + " other alarms were left out; on_alarm hears all)";
+        line += " (" + others + " other alarms were left out; on_alarm receives all of them)";
     return line;
 }
 

@@ -8,7 +8,7 @@ namespace dunlin {
 namespace {
 constexpr std::chrono::milliseconds job_retry{1000}; // after the file or the space has refused something
 constexpr std::chrono::milliseconds marked_ahead_for{100};
-constexpr char const* job_crash_text = "its process has ended while it ran";
+constexpr char const* job_crash_text = "the process ended while the job was running";
 } // namespace
 
 job_worker::job_worker(std::weak_ptr<deciding::decisions_body> body, std::shared_ptr<space_body> main,

@@ -53,8 +53,8 @@ awaitable<void> node_leave::attempt() {
         while (!removals.is_removing_self()) {
             if (is_cancelled_) throw boost::system::system_error(node_errc::stopped);
             if (node_.context.now() >= deadline_)
-                refuse_leave(node_errc::timed_out, "it goes on as a member" +
-                                                       (waits_for_.empty() ? "" : "; it has waited for " + waits_for_));
+                refuse_leave(node_errc::timed_out,
+                             "it remains a member" + (waits_for_.empty() ? "" : "; it has waited for " + waits_for_));
             auto const obstacle = co_await hand_over();
             if (obstacle.empty()) break;
             co_await wait_for(obstacle);
@@ -77,7 +77,7 @@ awaitable<void> node_leave::wait_for(std::string what) {
     if (!node_.file.can_save()) waits_for_ += "; it cannot save, so check its disk";
     if (auto const& absent = node_.members.view().absent; !absent.empty() && !links().departures.is_removing_self())
         waits_for_ += "; member " + node_.members.name_of(*absent.begin()) +
-                      " is away: start it, or `dunlin remove` it if it is gone for good";
+                      " is unreachable: start it, or `dunlin remove` it if it is gone for good";
     if (auto const now = node_.context.now(); now >= next_report_) {
         next_report_ = now + 5s;
         node_.context.alarm({alarm_kind::event, "the node is leaving, and waits for " + waits_for_, severity::note});
@@ -95,7 +95,7 @@ void node_leave::require_keepers() const {
         if (keeper && keeper->is_misnamed()) throw boost::system::system_error(keeper->refusal());
         if (!keeper && records.has_data() && !records.of(node_.file.id()).shards.empty())
             refuse_leave(node_errc::last_copy,
-                         "it has shards of '" + printable(name) + "'; let its program name that sharded space");
+                         "it has shards of '" + printable(name) + "'; let its program declare that sharded space");
         if (!cleaner_.strays(name).empty())
             refuse_leave(node_errc::last_copy,
                          "it has objects of '" + printable(name) + "' outside of their shards; see `dunlin health`");
@@ -208,9 +208,10 @@ awaitable<std::string> node_leave::hand_over_spaces(bool is_last) {
     for (auto const& [name, s] : node_.spaces.all()) {
         auto const is = all.contains(name) ? all.at(name) : progress::sending;
         if (is == progress::withholds)
-            refuse_leave(node_errc::bad_call,
-                         "it withholds rights in space '" + printable(name) +
-                             "', which its heir could spend; check them, and run `dunlin release`");
+            refuse_leave(
+                node_errc::bad_call,
+                "it withholds rights in space '" + printable(name) +
+                    "', which the member that inherits them could spend; check them, and run `dunlin release`");
         if (is == progress::sending) left.push_back(name);
     }
     if (left.empty()) co_return std::string();

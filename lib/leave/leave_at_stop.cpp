@@ -137,8 +137,8 @@ awaitable<void> node_leave::pass_vote(bool is_for_good, std::chrono::nanoseconds
     };
     while (is_due() && node_.context.now() < deadline) co_await node_.context.tasks.sleep(10ms);
     if (is_due())
-        node_.context.alarm({alarm_kind::membership, "the node stops before another member has its vote; check `dunlin "
-                                                     "decisions` before you stop the next one"});
+        node_.context.alarm({alarm_kind::membership, "the node stops before another member has replaced it as a voter; "
+                                                     "check `dunlin decisions` before you stop the next one"});
 }
 
 awaitable<void> node_leave::after_last_calls() {

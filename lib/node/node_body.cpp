@@ -256,7 +256,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
     auto const deadline = context.make_timer();
     auto const give_up = context.guarded([this] {
         halt(reworded(node_errc::timed_out, "the disk or the thread of a space hangs, so the node has stopped without "
-                                            "it; what was changed last may not be saved"));
+                                            "it; the latest changes may not be saved"));
         context.alarm({failure_.message(), severity::error});
     });
     if (sharded_) co_await sharded_->stop();

@@ -142,7 +142,8 @@ std::string node_purge::why_impossible(cluster_view const& members) const {
     std::string all;
     for (auto const& n : members.older_nodes)
         if (members.members.contains(n)) all += (all.empty() ? "" : ", ") + name_of(n);
-    return all.empty() ? all : "these members are too old to purge their files; upgrade them first: " + all;
+    return all.empty() ? all
+                       : "these members run a release that is too old to purge their files; upgrade them first: " + all;
 }
 
 purge_report node_purge::report(purge_round const& round, records const& all, cluster_view const& members) const {
@@ -164,7 +165,7 @@ purge_report node_purge::report(purge_round const& round, records const& all, cl
             made.waits_for.push_back(name_of(n) + " is not linked; start it, or remove it if it never returns");
         else if (round.is_turn_of(n))
             made.waits_for.push_back(name_of(n) + (members.older_nodes.contains(n) ? " is too old; upgrade it"
-                                                   : problem.empty()               ? " is at work"
+                                                   : problem.empty()               ? " is still purging"
                                                                      : " tries again, because " + problem));
     }
     require(is_open != made.waits_for.empty(), "a purge waits, but for nobody");
@@ -234,7 +235,7 @@ awaitable<std::vector<std::string>> node_purge::unfinished_erases() {
     auto const found = co_await node_.spaces.ask<std::optional<std::string>>(find);
     std::vector<std::string> remains;
     for (auto const& [name, type] : found) {
-        if (!type) throw purge_obstacle{"it could not read the notes of erases", std::chrono::seconds(1)};
+        if (!type) throw purge_obstacle{"it could not read its records of erased objects", std::chrono::seconds(1)};
         if (!type->empty())
             remains.push_back("the keys of erased objects of the type '" + printable(*type) +
                               "' remain until their children are erased and their unique values are freed; run a "
@@ -267,10 +268,11 @@ awaitable<void> node_purge::take_step(std::uint64_t step, records all) {
         };
         auto const errors = co_await node_.spaces.ask<std::exception_ptr>(blank);
         for (auto const& [name, e] : errors)
-            if (e) throw purge_obstacle{"it could not empty the kept replies", std::chrono::seconds(1)};
+            if (e)
+                throw purge_obstacle{"it could not clear the stored responses of the gateway", std::chrono::seconds(1)};
         if (auto const commits = node_.context.commits()) {
             auto const drained = co_await node_.context.tasks.await(commits, &deciding::commit_feed::drain);
-            if (!drained) throw purge_obstacle{"the decisions still keep recent transactions", std::chrono::seconds(1)};
+            if (!drained) throw purge_obstacle{"the voters still store recent transactions", std::chrono::seconds(1)};
         }
     }
     std::function<void(purge_entry&)> fill_in;

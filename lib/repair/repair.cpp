@@ -27,7 +27,7 @@ std::string obstacle_text(handover const& left, std::string const& space) {
     case handover::stage::not_linked:
         return "the source is not linked" + where + "; it must run, and have this space open";
     case handover::stage::not_ready:
-        return "this node is overloaded or joins a state" + where + "; try again later";
+        return "this node is overloaded or is merging a full copy from a peer" + where + "; try again later";
     }
     return "the source does not save the changes of this node" + where + "; look at its alarms";
 }

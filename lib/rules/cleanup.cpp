@@ -272,7 +272,8 @@ awaitable<void> clean_up(space in) {
             auto const* const coded = dynamic_cast<boost::system::system_error const*>(&e);
             if (body.context().ended() || (coded && coded->code() == node_errc::stopped)) co_return;
             body.features().cleanups.repeat_later();
-            node_alarm late("children of erased objects, or their names, are left: " + service::text_of(e),
+            node_alarm late("children of erased objects, or their unique values, could not be cleaned up: " +
+                                service::text_of(e),
                             severity::warning, "cleanup", 60s);
             late.kind = alarm_kind::job;
             body.context().setup.alarm(late);

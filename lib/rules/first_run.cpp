@@ -36,8 +36,8 @@ bool is_emptied(json_value const& before, json_value const& first, json_value co
 }
 
 void throw_emptied(std::string const& type, std::string const& field) {
-    throw_bad_call("the function had to run again, and has then emptied " + printable(type + "." + field) +
-                   ", so nothing was changed; let it copy its values, and not move them");
+    throw_bad_call("the function was retried, and the retry emptied " + printable(type + "." + field) +
+                   ", so nothing was changed; the function must copy the values that it captures, not move them");
 }
 
 first_run::first_run(space const& in, object const& own) : body_(*in.body()) {

@@ -81,8 +81,9 @@ awaitable<standing> find_standing(space here, holding_question q, bool ends_expi
     if (q.catches_up) {
         bool const is_level = co_await catch_up(here);
         if (!is_level || !here.synced())
-            throw boost::system::system_error(reworded(
-                node_errc::timed_out, "a node has not caught up, so it cannot tell whether a name is free; try again"));
+            throw boost::system::system_error(
+                reworded(node_errc::timed_out,
+                         "a node has not caught up, so it cannot tell whether a unique value is free; try again"));
     }
     auto& body = *here.body();
     bool is_token_lost = false;
@@ -237,7 +238,7 @@ awaitable<bool> name_claim::ask(group all, std::function<deciding::request(name_
     }
     if (std::ranges::count(answers, deciding::outcome::invalid, &deciding::result::outcome))
         throw boost::system::system_error(
-            reworded(node_errc::older_member, "the decider has an older release; update it"));
+            reworded(node_errc::older_member, "the leader of the voters runs an older release; update it"));
     co_return std::ranges::all_of(answers, &deciding::result::is_yes);
 }
 

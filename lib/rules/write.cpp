@@ -469,9 +469,8 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
                   write_options how) {
     auto& body = *in.body();
     if (std::ranges::any_of(type.members(), [](auto const& m) { return m.rules && m.rules->is_unique; }))
-        throw_bad_call(
-            printable(type.name()) +
-            " has a unique field, so creating it must wait; do that outside of an atomic, or in a transaction");
+        throw_bad_call(printable(type.name()) + " has a unique field, so creating it must wait for other nodes; do "
+                                                "that outside of an atomic, or in a transaction");
     bool const has_targets = std::ranges::any_of(type.members(), &struct_ops::member::is_guarded);
     auto& known = body.type_of(type);
     auto object = key.empty() && makes_uuids(type)

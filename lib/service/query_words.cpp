@@ -84,7 +84,7 @@ indexed_field public_field(struct_ops const& type, std::string_view name) {
     auto const found = indexed_field_named(type, name);
     if (found.term != term_kind::value && found.term != term_kind::key &&
         found.term != term_kind::key_number) // these could tell of a secret field
-        throw_bad_call("'" + printable(name) + "' is no field of " + printable(type.name()));
+        throw_bad_call("'" + printable(name) + "' is not a field of " + printable(type.name()));
     return found;
 }
 
@@ -175,7 +175,7 @@ query_expression query_reader::join(struct_ops const& type, std::string const& n
             target_of(m) == type.name() && (name == other->name() || name == other->name() + "." + m.name))
             links.push_back(m.name);
     if (!other || (target.empty() && links.size() != 1))
-        throw_bad_call("'" + printable(name) + "' is no field of " + printable(type.name()) +
+        throw_bad_call("'" + printable(name) + "' is not a field of " + printable(type.name()) +
                        " or reference to it, as far as this program has declared its types; for a reference to it, "
                        "write TYPE.FIELD");
     auto const link = [&](query_expression part) {

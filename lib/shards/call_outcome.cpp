@@ -42,7 +42,7 @@ bool invites_repeat(boost::system::error_code ec) {
 void wrap_error(call_message& failure) {
     auto const text = failure.error.message();
     auto const subject = failure.payload.empty() ? "" : " (" + failure.payload + ")";
-    failure.payload = "one of its steps has failed with " + text.substr(0, text.find(':')) + subject;
+    failure.payload = "a call inside the function has failed with " + text.substr(0, text.find(':')) + subject;
     failure.error = node_errc::call_failed;
 }
 

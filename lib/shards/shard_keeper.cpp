@@ -269,7 +269,7 @@ void shard_keeper::take_some() {
         else
             s->waits_for = has_source(*s)   ? "other transfers to this node"
                            : is_founded(*s) ? "a holder that answers"
-                                            : "its founding";
+                                            : "the creation of the shard";
     }
 }
 
@@ -335,7 +335,7 @@ void shard_keeper::step(shard& s) {
         s.waits_for = "running calls";
         if (!s.calls) drop(s, copies_to_leave(s));
     } else {
-        s.waits_for = "its next try to leave";
+        s.waits_for = "the next attempt to hand it over";
         probe(s);
     }
 }
@@ -468,7 +468,7 @@ sharded_stats shard_keeper::stats() const {
         auto& one = out.shards.emplace_back(
             shard_stats{holders(s.number), 0, s.at != stage::absent || (!refusal_ && node_.spaces.holds(s.space)),
                         s.waits_for, serving(s.number)});
-        if (one.is_here && one.waits_for.empty() && !is_wanted(s)) one.waits_for = "ten minutes without a ref";
+        if (one.is_here && one.waits_for.empty() && !is_wanted(s)) one.waits_for = "ten minutes without an open object";
         if (!node_.members.links() && !refusal_ && (!is_founded(s) || node_.spaces.holds(s.space)))
             one = {{self()}, 1, true, {}, {self()}};
         one.answering = one.serving.size();

@@ -24,17 +24,18 @@ shard_keeper::error_code shard_keeper::disagreement() const {
     auto const named = "'" + printable(name_) + "' ";
     if (records.common.is_dropped) {
         auto const* const advice =
-            has_looked_ ? "take it out of the program, or restart the node to begin it anew"
-                        : "it begins anew when all nodes have deleted it, so start or remove those that are away";
+            has_looked_
+                ? "remove it from the program, or restart the node to recreate it"
+                : "it is recreated when all nodes have deleted it, so start or remove the nodes that are unreachable";
         return reworded(node_errc::closed, "the sharded space " + named + "was dropped; " + advice);
     }
     if (!count && (node_.spaces.holds(name_) || (links && links->lines.has_other_holders(name_))))
         return reworded(node_errc::bad_name,
-                        named + "is an ordinary space, and this program names it as a sharded one; use space(), or "
+                        named + "is an ordinary space, and this program declares it as a sharded one; use space(), or "
                                 "choose another name and see `dunlin copy --help`");
     if (count && count != options_.shards())
         return reworded(node_errc::bad_option, "the sharded space " + named + "has " + std::to_string(count) +
-                                                   " shards, and this program names it with " +
+                                                   " shards, and this program declares it with " +
                                                    std::to_string(options_.shards()) +
                                                    "; the number cannot change, so give it " + std::to_string(count));
     return {};

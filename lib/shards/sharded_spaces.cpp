@@ -42,7 +42,7 @@ shard_keeper& sharded_spaces::named(std::string const& name, shard_options const
     auto& keeper = keepers_[name];
     if (keeper && (keeper->options().shards() != o.shards() || keeper->options().copies() != o.copies()))
         throw_bad_call("the sharded space '" + printable(name) +
-                       "' was named with other options: pass the same each time");
+                       "' was already declared with different options: pass the same each time");
     if (keeper) return *keeper;
     keeper = std::make_shared<shard_keeper>(node_, name, o, [this] { wake(); });
     node_.spaces.note_sharded(name);

@@ -158,8 +158,8 @@ void space_ending::time_is_up() {
     if (w.at == stage::securing || (w.at == stage::waiting && lacks_holders)) return refuse(node_errc::last_copy);
     auto const slow = [](char const* text) { return reworded(node_errc::timed_out, text); };
     if (w.at == stage::waiting && w.what.drops)
-        return refuse(slow("the space was not dropped, because this node has not heard from the cluster or its disk is "
-                           "behind; try again"));
+        return refuse(slow("the space was not dropped, because this node has not heard from the cluster or its disk "
+                           "has a backlog of writes; try again"));
     if (w.at == stage::waiting)
         return refuse(slow("the space was not closed, because its objects cannot be saved now; try again"));
     if (w.at != stage::sending) {

@@ -33,7 +33,7 @@ void space_recovery::start(std::function<void()> done) {
     log_.start();
     if (has_lost_entries_) { // the stored objects may lack these entries too
         context_.setup.alarm("the file has lost entries of space " + context_.setup.name +
-                             ": its objects wait for a peer's state");
+                             ": its objects are unavailable until a peer sends a full copy");
         context_.state.progress.rows_lost(log_.known());
         log_.save_heads();
     }
@@ -64,7 +64,7 @@ void space_recovery::nobody_else() {
     if (state.is(start_stage::loading)) return void(is_alone_ = true);
     if (context_.is_stopped() || state.is_rebuilding() || !state.progress.is(join_progress::stage::behind)) return;
     context_.setup.alarm("no other member has what the file has lost of space " + context_.setup.name +
-                         ": it goes on with what there is");
+                         ": it continues with the remaining data");
     state.progress.end();
     for (auto o : objects_.reserved()) objects_.cold().set_known({o->type, o->key});
     log_.save_heads();

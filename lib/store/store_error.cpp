@@ -20,7 +20,7 @@ constexpr row rows[] = {
     {store_errc::unwritable, "dunlin.store.unwritable",
      "the data file cannot be created or written; name a file in a folder where this user may write"},
     {store_errc::not_a_database, "dunlin.store.not_a_database",
-     "the data file is no database and was not touched; name another file, or move this one away"},
+     "the data file is not a database and was not touched; name another file, or move this one away"},
     {store_errc::damaged_file, "dunlin.store.damaged_file",
      "the data file is damaged; move it aside and start again: peers refill the node"},
     {store_errc::disk_full, "dunlin.store.disk_full",

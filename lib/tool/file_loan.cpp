@@ -16,7 +16,7 @@ void file_loan::require_fit() const {
     if (!node_.file.store() || node_.parts.readiness() != readiness::ready || !node_.file.can_save() ||
         node_.file.order() || node_.file.heir() || node_.spaces.first_syncs().is_awaited("main") ||
         !std::ranges::all_of(node_.spaces.all(), is_whole))
-        throw std::runtime_error("this node is new, ends, or is being repaired, so its file cannot be copied");
+        throw std::runtime_error("this node is new, is stopping, or is being repaired, so its file cannot be copied");
 }
 
 awaitable<std::string> file_loan::begin(std::function<bool()> is_linked) {

@@ -67,9 +67,9 @@ void add_replaced_members(problem_list& out, node_body& node) {
         return displaced.contains(n) || (node.file.began_empty() && !links.departures.was_heard_since(n, began));
     };
     if (std::ranges::any_of(away, is_replaced) || node.members.view().disks_of(stopped) > 1)
-        out.add("cluster", "members seem to be replaced by new machines, but stay in the roster",
-                "if disks end with their machines, set DUNLIN_DISPOSABLE=1 on all nodes, and `dunlin remove` the "
-                "members that are gone");
+        out.add("cluster", "members seem to be replaced by new machines, but stay in the member list",
+                "if disks are deleted with their machines, set DUNLIN_DISPOSABLE=1 on all nodes, and `dunlin remove` "
+                "the members that are gone");
 }
 
 void add_link_problems(problem_list& out, membership const& members) {
@@ -78,7 +78,7 @@ void add_link_problems(problem_list& out, membership const& members) {
             out.add("cluster",
                     "the clock of node " + members.name_of(l.node) + " is " + std::to_string(std::abs(ahead)) +
                         (ahead > 0 ? " s ahead of" : " s behind") + " that of this node",
-                    "set the clocks of both, best by NTP");
+                    "synchronize both clocks, preferably with NTP");
     for (auto const& address : members.links()->identity.strangers())
         out.add("cluster", "the node at " + printable(address) + " belongs to another cluster with the same key",
                 "give each cluster its own key, or merge the two for good with `dunlin join`");
@@ -102,7 +102,7 @@ awaitable<bool> are_jobs_paused(node_body& node) {
 void add_decision_problems(problem_list& out, decision_stats const& d, bool are_answered) {
     if (!are_answered)
         out.add("cluster", "this node gets no decisions, and runs no jobs",
-                d.trouble.empty() ? "no decider answers; wait for the election, and check the disks of the voters"
+                d.trouble.empty() ? "no leader responds; wait for the election, and check the disks of the voters"
                                   : d.trouble);
     else if (!d.trouble.empty())
         out.add("cluster", "decisions go on, but may not survive another failure", d.trouble);

@@ -154,7 +154,7 @@ awaitable<std::string> failed_jobs(request const& r) {
 awaitable<std::string> retry_job(request const& r) {
     auto const queue = queue_of(r);
     receipt const made = co_await queue.retry(r.words[2], boost::asio::use_awaitable);
-    if (!made) throw refusal("this queue has no job with this id that has failed");
+    if (!made) throw refusal("this queue has no failed job with this id");
     co_await made.saved(boost::asio::use_awaitable);
     co_return R"({"retried":1})";
 }

@@ -16,7 +16,7 @@ namespace {
 using sharding::shard_records, sharding::shards_entry;
 
 void require_shards(node_body& node) {
-    if (node.shard_figures().empty()) throw refusal("the program of this node names no sharded space");
+    if (node.shard_figures().empty()) throw refusal("the program of this node declares no sharded space");
 }
 
 bool does_answer(node_body& node, node_id const& n) {
@@ -102,8 +102,9 @@ awaitable<std::string> drain(request const& r) {
     for (auto const& [name, records] : r.node().members.catalog().all())
         if (r.words[1] == "begin" && !r.node().names_sharded(name) && records.has_data() &&
             !records.of(r.node().file.id()).shards.empty())
-            throw refusal("this node has shards of '" + printable(name) +
-                          "', which cannot move; let its program name that sharded space, or use `dunlin shards drop`");
+            throw refusal(
+                "this node has shards of '" + printable(name) +
+                "', which cannot move; let its program declare that sharded space, or use `dunlin shards drop`");
     require_shards(r.node());
     auto const& keepers = r.node().sharded_spaces().keepers();
     for (auto const& [name, keeper] : keepers) {

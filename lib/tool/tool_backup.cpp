@@ -8,7 +8,7 @@ namespace dunlin {
 
 awaitable<std::string> tool_backup::begin(shard_lister list_shards, std::function<bool()> is_linked) {
     end_if_left();
-    if (snapshot_) refuse_backup("another backup or export of this node runs; wait for it");
+    if (snapshot_) refuse_backup("another backup or export of this node is running; wait for it to finish");
     auto from = co_await take_snapshot(node_, list_shards, is_linked);
     snapshot_ = std::move(from.snapshot);
     is_linked_ = std::move(is_linked);
@@ -39,7 +39,7 @@ void tool_backup::end_if_left() {
 
 awaitable<std::string> tool_backup::read(std::string id, std::string offset) {
     if (!snapshot_ || id != id_)
-        throw std::runtime_error("the node gave the backup up, because it was not fetched in time");
+        throw std::runtime_error("the node aborted the backup, because it was not fetched in time");
     auto const held = std::exchange(snapshot_, nullptr); // an error ends it
     auto const from = std::strtoull(offset.c_str(), nullptr, 10);
     auto bytes = co_await read_snapshot(node_, held, from);

@@ -126,7 +126,7 @@ awaitable<void> tool_server::answer(tooling::request r, std::uint64_t id, format
     try {
         reply.text = co_await tooling::run_command(r);
     } catch (procedures::interrupted const&) {
-        reply = {true, "dunlin.node.stopped: this node stops; ask another member"};
+        reply = {true, "dunlin.node.stopped: this node is stopping; ask another member"};
     } catch (std::exception const& e) { reply = {true, service::text_of(e)}; }
     auto const self = r.of.lock();
     if (!self) co_return;

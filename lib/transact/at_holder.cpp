@@ -55,8 +55,8 @@ awaitable<void> renew_if_lost(space here, deciding::common_stream last) {
         co_return;
     body.context().setup.alarm({alarm_kind::membership,
                                 "no holder of the space '" + printable(here.name()) +
-                                    "' has all its commits, so transactions go on with what is left. Parts of "
-                                    "earlier ones may be missing; check the rules of your data",
+                                    "' has all its commits, so transactions go on with what is left. Parts of earlier "
+                                    "ones may be missing; check that your data is still consistent",
                                 severity::error});
     encoder old;
     write_writer(old, last.writer);
@@ -122,9 +122,10 @@ awaitable<std::string> run_at_position(std::shared_ptr<sharding::offers const> a
 awaitable<void> require_all_holders(space here) {
     bool const is_level = co_await rules::level_with_all(here);
     if (is_level) co_return;
-    throw boost::system::system_error(reworded(
-        node_errc::timed_out, "not all nodes that hold the space '" + printable(here.name()) +
-                                  "' have answered; start or remove those that are away, and run the command again"));
+    throw boost::system::system_error(
+        reworded(node_errc::timed_out,
+                 "not all nodes that hold the space '" + printable(here.name()) +
+                     "' have answered; start or remove the nodes that are unreachable, and run the command again"));
 }
 
 /// Commits will depend on the direct changes. So these must be on the disks of all holders first.

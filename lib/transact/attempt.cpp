@@ -113,7 +113,7 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
     auto const kept = shared_from_this();
     auto const name = name_of(in, type, 'o', key);
     if ((in.shards() ? in.shards()->node : rules::insider::node_of(in.in())).lock() != rules::living_node(main_))
-        throw_bad_call("this space is of another node than the transaction");
+        throw_bad_call("this space belongs to a different node than the transaction");
     if (declared && in.shards()) sharding::declare(*in.shards(), *declared);
     if (declared && !in.shards() && in.executor() == main_.executor())
         in.in().body()->type_of(*declared, declared == &struct_of<kept_result>());

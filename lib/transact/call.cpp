@@ -185,7 +185,8 @@ awaitable<std::uint64_t> call::decide(deciding::request what, flight& sent) {
         if (rare_path<"commit: it is too old">(found == standing_of_reads::too_old)) {
             auto const& window = feed().window();
             if (window.last() >= answer.number && window.has_seen_all_after(attempt_->position())) attempt_->lose(lost);
-            throw system_error(reworded(node_errc::timed_out, "this node has missed the decision"));
+            throw system_error(
+                reworded(node_errc::timed_out, "this node did not learn whether the commit was accepted"));
         }
         co_await feed().until(are_decided, until);
         if (followed_at(flight::stage::refused)) attempt_->lose(lost);

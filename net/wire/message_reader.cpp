@@ -367,9 +367,9 @@ std::string refusal::text() const {
     case fault::unknown_kind:
         return "an unknown message kind " + std::to_string(kind) + "; the peer may run a newer version";
     case fault::unknown_number:
-        return "a message of kind " + std::to_string(kind) + " that uses a number never given";
+        return "a message of kind " + std::to_string(kind) + " that uses a number that the peer never defined";
     case fault::oversized:
-        return "a message above its bound";
+        return "a message that exceeds its size limit";
     }
     return "unknown";
 }

@@ -91,11 +91,11 @@ def seconds(duration: Duration, name: str = "timeout") -> float:
     if isinstance(duration, timedelta):
         return duration.total_seconds()
     if not isinstance(duration, int | float):
-        raise TypeError(f"{name}={shown(duration)} is no time span; pass seconds or a timedelta")
+        raise TypeError(f"{name}={shown(duration)} is not a duration; pass seconds or a timedelta")
     if abs(duration) > 1e300:  # an int may be too large for a float
         return math.inf if duration > 0 else -math.inf
     if math.isnan(duration):
-        raise BadArgument(f"{name}=nan is no time span; pass seconds or a timedelta")
+        raise BadArgument(f"{name}=nan is not a duration; pass seconds or a timedelta")
     return duration
 
 

@@ -146,7 +146,7 @@ def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Expressi
             raise TypeError(f"{path} needs a field with strings; for an element of a Set, write {name}=...")
         return _native.Expression.test(kind, field, how, "s", [text(value, path)])
     if value is None and how in BOUNDS:
-        raise TypeError(f"{path} is None, which is no bound; use where({name}=None), or leave it out")
+        raise TypeError(f"{path} is None, which cannot be compared; use where({name}=None), or leave it out")
     takes_list = how in ("in", "range")
     if takes_list and (isinstance(value, str | bytes) or not isinstance(value, Iterable)):
         raise TypeError(f"{path} takes a list of values, and got {shown(value)}")

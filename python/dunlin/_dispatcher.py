@@ -304,9 +304,15 @@ class Dispatcher:
             return
         hanging, function = call.pool.given_up, call.handler.function
         if len(hanging) >= _GIVEN_UP_MAX:
-            log.error("%d calls of %r hang, so its queue loses a place; restart the process", len(hanging), function)
+            log.error(
+                "%d calls of %r hang, so its queue runs one job fewer at a time; restart the process",
+                len(hanging), function,
+            )
             return
-        log.warning("a call of %r hangs, so its work goes on without it; give its waits a timeout", function)
+        log.warning(
+            "a call of %r hangs, so dunlin abandons that call and continues; give the function's blocking calls a timeout",
+            function,
+        )
         hanging.add(call.outcome)
         call.outcome.add_done_callback(hanging.discard)
         awaits_end.answer(bool(failure), failure)

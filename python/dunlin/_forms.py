@@ -40,10 +40,12 @@ class Form:
 
     def assign(self, field: _native.Field, value: Any) -> None:
         if not is_of(field, value):
-            raise TypeError(f"assigning to a {self.name} would lose the changes of others; {self.advice}")
+            raise TypeError(
+                f"assigning to a {self.name} would lose the concurrent changes of other nodes; {self.advice}"
+            )
         if was_removed(value) and not field.exists():
             raise TypeError(
-                f"this {self.name} follows its field, and has been empty since that was removed; "
+                f"this {self.name} is a live view of a field that was removed, so it is empty; "
                 "remove only what you do not keep, or take an element out with pop() and assign that"
             )
 

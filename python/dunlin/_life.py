@@ -278,7 +278,7 @@ class Life:
         except Error as failure:
             advice = "check that the server runs" if self._is_script else "check the disk and its free space"
             why = {  # the usual texts promise further attempts
-                "timed_out": f"no disk had them after {_CONFIRM_WITHIN} s",
+                "timed_out": f"no node had saved them after {_CONFIRM_WITHIN} s",
                 "disk_full": "the disk is full",
                 "unsaved": "the data file has failed",
             }.get(failure.code, failure)

@@ -95,7 +95,9 @@ def popped(value: object, form: object, field: _native.Field) -> Any:
 
 
 def _refuse_change(*_: object, **__: object) -> NoReturn:
-    raise TypeError("a change inside a Json would be lost; change dunlin.plain() of it, and assign that to the field")
+    raise TypeError(
+        "a change inside a Json would be lost; change a copy made with dunlin.plain(), and assign the copy to the field"
+    )
 
 
 class _FrozenDict(Marked, dict[str, Any]):

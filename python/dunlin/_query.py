@@ -450,7 +450,9 @@ class _Selection(Generic[T]):
             if any(vars(base).get(name, cls) is field for base in cls.__mro__):
                 return name
         example = f"{cls.__name__}.{next(iter(cls._forms))}"
-        raise error("not_indexed", f"this is no field of '{cls.__name__}'; name one as in {example}, or pass a dunlin.Q")
+        raise error(
+            "not_indexed", f"this is not a field of '{cls.__name__}'; name one as in {example}, or pass a dunlin.Q"
+        )
 
     if not TYPE_CHECKING:  # which would take any name for an attribute
 

@@ -177,7 +177,7 @@ def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object])
     if partners := cls._dunlin_declared[by].unique_with:
         raise error("bad_call", f"'{cls.__name__}.{by}' is unique only with {', '.join(partners)}; pass all their values")
     if not (form.codec and is_unique_alone(cls, by)):
-        raise error("bad_call", f"'{cls.__name__}.{by}' is no Unique field; use all({cls.__name__}).where({by}=...)")
+        raise error("bad_call", f"'{cls.__name__}.{by}' is not a Unique field; use all({cls.__name__}).where({by}=...)")
     return object_of(cls, scope, (yield _native.get_by_value(scope, kind, by, form.codec.sought(value))))
 
 

@@ -52,7 +52,7 @@ def _unless_late(function: Callable[..., Any]) -> Callable[..., Any]:
 
     def plain(may_begin: Callable[[], bool], *arguments: object) -> Any:
         if not may_begin():
-            raise error("timed_out", "the call was dropped, because its caller may have given it up")
+            raise error("timed_out", "the call was dropped, because its caller may have timed out")
         return function(*arguments)
 
     async def coroutine(may_begin: Callable[[], bool], *arguments: object) -> Any:
@@ -80,7 +80,10 @@ class ShardFunction(Generic[P, R]):
             raise error("bad_struct", f"declare it like `def {self._name}(here: Space, key: str, ...) -> None`")
         for one in parameters:
             if one.name not in hints or one.kind not in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD):
-                raise error("bad_struct", f"the parameter '{one.name}' of '{self._name}' needs a place and a type")
+                raise error(
+                    "bad_struct",
+                    f"the parameter '{one.name}' of '{self._name}' must be positional and have a type annotation",
+                )
         self._arguments = [codec_of(hints[one.name]) for one in parameters]
         self._result = [] if hints["return"] is type(None) else [codec_of(hints["return"])]
         handler = Handler(
@@ -128,7 +131,9 @@ class _RemoteMethod:
         hints = hints_of(code, cls)
         try:
             if "return" not in hints or any(one.name not in hints or one.kind in _VARIADIC for one in parameters):
-                raise TypeError("each parameter and the result need a type, because they travel to a holder")
+                raise TypeError(
+                    "each parameter and the result need a type annotation, because they are sent to the node that holds the shard",
+                )
             self._arguments = {one.name: codec_of(hints[one.name]) for one in parameters}
             self._result = [] if hints["return"] is type(None) else [codec_of(hints["return"])]
         except TypeError as problem:

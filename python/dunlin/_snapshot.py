@@ -46,7 +46,10 @@ class Snapshot:
 
     def follow(self) -> _native.Field:
         if not (self._moment.is_over or self._moment.is_stored()):
-            raise error("bad_call", "this copy is not part of a stored object; change dunlin.plain() of it")
+            raise error(
+                "bad_call",
+                "this copy is not part of a stored object; call dunlin.plain() on it to get a copy that you can change",
+            )
         self._moment.is_over = True
         field: Any = self._field
         return field.follow() if isinstance(field, Snapshot) else self._field

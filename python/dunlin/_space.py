@@ -221,7 +221,7 @@ class Space:
     def atomic(self) -> Atomic:
         """For a with statement. Inside, you may open objects, but not wait for anything else. An inner one joins the outer."""
         if running():
-            refuse_in_transaction("atomic()", "it is one step already, so remove the with block")
+            refuse_in_transaction("atomic()", "a transaction is already atomic, so remove the with block")
         of, method = self._of, _method.get()
         space = of.native if isinstance(of, Part) and of.life.node else self._now()
         if method and space.name() == "main":  # so a method is the same with shards and without
@@ -381,7 +381,7 @@ class Space:
         if (space := origin_in(scope)) and came_from not in (space, None):
             is_same = isinstance(came_from, _native.Space) and came_from.name() == space.name()
             if not is_same:
-                raise error("bad_call", f"this {type(of).__name__} is no object of the space '{space.name()}'")
+                raise error("bad_call", f"this {type(of).__name__} is not an object of the space '{space.name()}'")
         return scope
 
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:

@@ -202,7 +202,10 @@ class StandIns:
                     one.failure = failure
                     self._all.remove(one)
                     self._open_at[one.slot.number] = steady_time() + _RETRY_AFTER
-                    log.warning("'%s' has no worker, and its stand-in has failed: %s", one.slot.file(), failure)
+                    log.warning(
+                        "'%s' has no worker, and the node that serves this file in its place has failed: %s",
+                        one.slot.file(), failure,
+                    )
 
     def leave(self, until: float) -> Steps[None]:
         """Lets all idle members leave now, because no worker may be left to run them. Raises if one stays."""

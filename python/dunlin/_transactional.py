@@ -25,7 +25,10 @@ def keep_frozen(of: Any) -> None:
 def _place_of(of: "Object") -> Steps[Place]:
     place: Place | None = (yield from of._dunlin_sharded._scope()) if of._dunlin_sharded else origin(of)[0]
     if place is None:
-        raise error("bad_call", f"this {type(of).__name__} comes from no space; give its class sharded=..., or get it again")
+        raise error(
+            "bad_call",
+            f"this {type(of).__name__} is not attached to a space; give its class sharded=..., or get it again",
+        )
     return place
 
 

@@ -305,7 +305,9 @@ class Reference(Codec):
         try:
             return str(key_type(target)(value)) if value else ""
         except ValueError:
-            raise error("invalid_value", f"{shown(value)} is no key of {target.__name__}, whose keys have another type") from None
+            raise error(
+                "invalid_value", f"{shown(value)} is not a key of {target.__name__}, whose keys have another type"
+            ) from None
 
     sought = to_native
 
@@ -392,14 +394,16 @@ class _Json(Codec):
     def to_native(self, value: object) -> str:
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
         if (read := json.loads(text)) != value:
-            raise ValueError(f"{value!r:.80} would read back as {read!r:.80}; JSON has no tuples, and strings as keys")
+            raise ValueError(
+                f"{value!r:.80} would read back as {read!r:.80}; JSON has no tuples, and its keys must be strings"
+            )
         return text
 
     def from_native(self, native: str) -> object:
         try:
             return frozen(json.loads(native or "null"))
         except (ValueError, RecursionError):
-            _warn_of_stored("another program has stored a text which is no JSON; it reads as a string")
+            _warn_of_stored("another program has stored a text which is not valid JSON; it reads as a string")
             return native
 
 
@@ -604,7 +608,9 @@ class Watched(Codec):
     def assigned(self, value: object) -> Any:
         """`to_native` for a value that replaces another."""
         if (type(value) is self._read._sum or (isinstance(value, _SUMS) and is_adding())) and not running():
-            raise TypeError("+= and -= on a plain number would lose the additions of others; use a dunlin.Counter")
+            raise TypeError(
+                "+= and -= on a plain number would lose the concurrent additions of other nodes; use a dunlin.Counter"
+            )
         return self._of.to_native(value)
 
 
@@ -698,7 +704,8 @@ def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
         if dataclasses.is_dataclass(annotation):
             return _Struct(annotation, outer)
     raise TypeError(
-        f"{annotation!r} is no value; use int, float, bool, str, bytes, Decimal, UUID, datetime, date, timedelta, an "
+        f"{annotation!r} is not a supported value type; "
+        "use int, float, bool, str, bytes, Decimal, UUID, datetime, date, timedelta, an "
         "Enum, a Literal, dunlin.Json, a frozen dataclass or pydantic model, tuple[T, ...] or T | None. "
         "Collections that change are dunlin.Set, dunlin.Map and dunlin.List"
     )

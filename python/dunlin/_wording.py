@@ -24,7 +24,7 @@ PHRASES = {
     # Advice that Python cannot follow.
     ", or raise shard_options::visits": "",
     ", or pass drop_options().copies_left(0) to drop() if the last copy may go": "",
-    "; on_alarm hears all": "",
+    "; on_alarm receives all of them": "",
 }
 """Each is replaced in this order. tests/python/test_messages.py compares them with the texts of the library."""
 

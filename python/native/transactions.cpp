@@ -61,7 +61,7 @@ void bind_calls(nb::module_& m) {
         nb::arg().none());
     calls.def("close", [](any_call const& c) { c.read([](shared_call const& one) { one->present()->close(); }); });
     calls.def("queue", [](any_call const& c, held<job_queue> const& q) {
-        if (c.node() != q.node()) throw_bad_call("this queue is of another node than the transaction");
+        if (c.node() != q.node()) throw_bad_call("this queue belongs to a different node than the transaction");
         return c.read([&](shared_call const& one) { return q.with(q.get().within(one->present())); });
     });
 }

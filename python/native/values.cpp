@@ -186,8 +186,8 @@ nb::object make_count(std::int64_t value, std::uint64_t field) { return checked_
 std::int64_t take_difference(nb::handle count, std::uint64_t field) {
     auto const note = count_notes.find(count.ptr());
     if (note == count_notes.end() || note->second.field != field || !note->second.difference)
-        throw nb::type_error(
-            "a Counter changes only by += and -= with an int, or by del; assigning would lose the additions of others");
+        throw nb::type_error("a Counter changes only by += and -= with an int, or by del; assigning would lose the "
+                             "concurrent additions of other nodes");
     return *std::exchange(note->second.difference, std::nullopt);
 }
 

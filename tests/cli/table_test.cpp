@@ -105,12 +105,12 @@ TEST(table, reads_local_times_unless_the_clocks_were_changed) {
 TEST(table, names_the_line_the_column_and_the_cause) {
     std::pair<char const*, char const*> const cases[] = {
         {"key,born\n1,3/4/2026", "line 2, column 2 (born): '3/4/2026' may have the day or the month first"},
-        {"key,born\n1,2026-02-30", "no day of the calendar"},
+        {"key,born\n1,2026-02-30", "not a valid calendar date"},
         {"key,born\n1,1.2.26", "two digits"},
         {"key,born\n1,2026-01-01 10:00", "--zone"},
         {"key,born\n1,46000", "format that column as a date"},
-        {"key,name,visits\n1,\"a\nb\",1\n2,c,x", "line 4, column 3 (visits): 'x' is no number"},
-        {"key,visits\n1,1.5", "no whole number"},
+        {"key,name,visits\n1,\"a\nb\",1\n2,c,x", "line 4, column 3 (visits): 'x' is not a number"},
+        {"key,visits\n1,1.5", "not a whole number"},
         {"key,visits\n1,1.23E+18", "rounded by a spreadsheet"},
         {"key,vip\n1,perhaps", "neither true nor false"},
         {"key,name,age\n1,a,2", "column 3 (age): guest has no field 'age'"},

@@ -80,7 +80,7 @@ TEST_F(list_operation, says_what_is_wrong) {
              {R"({"op":"insert","path":"/stops","value":"x"})", R"({"at":2,"value":"x"})"},
              {R"({"op":"insert","path":"/stops","value":{"at":1,"value":"x"}})", "no position 1"},
              {R"({"op":"erase","path":"/stops","value":0})", "no position 0"},
-             {R"({"op":"set","path":"/stops/x","value":"x"})", "no position"},
+             {R"({"op":"set","path":"/stops/x","value":"x"})", "not a position"},
              {R"({"op":"set","path":"/stops/0","value":"x"})", "no position 0"},
              {R"({"op":"set","path":"/steps/0/title","value":"x"})", "no position 0"},
              {R"({"op":"sort","path":"/stops"})", "push_back, insert, erase, move, clear"}})

@@ -119,7 +119,7 @@ TEST_F(program_of_dunlin, names_the_key_file_and_who_named_it) {
     EXPECT_EQ(o.status, 1);
     EXPECT_NE(o.text.find("DUNLIN_KEY_FILE '" + missing + "'"), std::string::npos) << o.text;
     std::ofstream(folder.file("letter")) << "hello";
-    expect("schema " + folder.file("letter"), 1, {folder.file("letter"), "no database"});
+    expect("schema " + folder.file("letter"), 1, {folder.file("letter"), "not a database"});
 }
 
 namespace {

@@ -233,7 +233,7 @@ def test_a_query_can_name_the_fields_of_its_class(node):
     assert odd.rows() == [("3", 3), ("1", 1)]
     assert articles.count_by(Article.title) == [("untitled", 4)]
     for field in Line.count, 5:
-        with pytest.raises(dunlin.BadCall, match="no field"):
+        with pytest.raises(dunlin.BadCall, match="not a field"):
             articles.where(field)
     with pytest.raises(dunlin.BadCall, match="'price' as indexed"):
         articles.order_by(Article.price).rows()

@@ -108,8 +108,8 @@ def test_each_value_reads_as_in_django(site, file, is_sharded):
 def test_everything_is_checked_before_anything_is_written(site):
     faults = {
         "UPDATE club_athlete SET side = 'up' WHERE id = 24": 'table club_athlete, row 24, column side: .*"up"',
-        "UPDATE club_licence SET athlete_id = 99": "'99' is no primary key of the table club_athlete",
-        "UPDATE club_athlete_skills SET skill_id = 'fly' WHERE id = 1": "'fly' is no primary key",
+        "UPDATE club_licence SET athlete_id = 99": "'99' is not a primary key of the table club_athlete",
+        "UPDATE club_athlete_skills SET skill_id = 'fly' WHERE id = 1": "'fly' is not a primary key",
         "ALTER TABLE club_skill ADD rank": "club_skill.rank has no field",
         "CREATE TABLE club_prize AS SELECT 1": "club_prize has 1 rows, but no class",
         "ALTER TABLE club_licence DROP url; ALTER TABLE club_licence ADD url": "make the field optional",
@@ -167,7 +167,7 @@ def test_no_digit_and_no_row_of_a_join_table_is_lost():
     )
     with dunlin.Node(data="d") as node:
         node.declare(Sticker), node.declare(Poster)
-        assert "'gone', which is no primary key" in imports("other.db", status=1)
+        assert "'gone', which is not a primary key" in imports("other.db", status=1)
         change("other.db", "DELETE FROM poster_stickers WHERE poster_id = 'gone'")
         imports("other.db")
         assert stored(node, Poster) == {"Ab": {"price": Decimal("12345678901234.56"), "stickers": {"1"}}}

@@ -194,7 +194,7 @@ def test_keys_have_their_type(node, key, is_sharded):
     assert pydantic.TypeAdapter(Dinghy).dump_python(boat, mode="json") == {"owner": shown}
     with pytest.raises(dunlin.BadValue, match="the key of Skipper"):
         node.create(Skipper, "ada")
-    with pytest.raises(dunlin.BadValue, match="'ada' is no key of Skipper"):
+    with pytest.raises(dunlin.BadValue, match="'ada' is not a key of Skipper"):
         boat.owner = "ada"
     assert node.create(Dinghy, owner="07" if key == 7 else key.hex).owner == key
 

@@ -214,7 +214,7 @@ def test_refound_says_what_it_has_done_while_other_holders_are_away(servers):
     begun = json.loads(done.stdout)["shards"]
     assert done.returncode == 1
     assert begun > 0
-    assert f"{begun} shards have begun again" in done.stderr
+    assert f"{begun} shards have been recreated" in done.stderr
 
 
 def test_a_later_file_of_a_restore_is_named_if_it_lacks_its_identity(servers, caplog):

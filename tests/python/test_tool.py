@@ -125,7 +125,7 @@ def test_a_folder_stands_for_address_and_key(worker):
     assert answer("status", "state/1.slot")["node"] == second.id
     for command in ("leave", "drain", "release", "repair"):
         assert f"state/1.slot ({second.address})" in refusal(command, "state", status=2)
-    assert "is about one node" in refusal("repair", "state/0.slot", "state", status=2)
+    assert "applies to a single node" in refusal("repair", "state/0.slot", "state", status=2)
     assert answer("release", "state/1.slot")["released"] == 0
 
     run("key", "new", "other.key")
@@ -173,7 +173,7 @@ def test_another_node_at_the_address_of_a_worker_is_not_asked(worker):
     own, other = worker(listen="127.0.0.1:0"), worker(data="other", listen="127.0.0.1:0")
     slot = Path("state/0.slot")
     slot.write_text(slot.read_text().replace(own.address, other.address))
-    assert "another node than the worker" in refusal("status", "state")
+    assert "a node other than the worker" in refusal("status", "state")
 
 
 def test_wrong_arguments_say_what_to_do():

@@ -50,7 +50,7 @@ std::multiset<std::string> const changed{"by_element", "by_key", "codes", "main.
 std::multiset<std::string> fields_in_alarms(cluster& c, std::size_t i) {
     std::multiset<std::string> all;
     for (auto& a : c.alarms(i))
-        if (auto at = a.find("the field "); at != a.npos && a.find("another kind") != a.npos)
+        if (auto at = a.find("the field "); at != a.npos && a.find("another type than") != a.npos)
             all.insert(a.substr(at + 10, a.find(' ', at + 10) - at - 10));
     return all;
 }

@@ -33,7 +33,9 @@ struct cloned {
             if (a.find(text) != a.npos) return true;
         return false;
     }
-    bool told_of_clone(std::size_t i) { return told(i, "was cloned") || told(i, "two contents of one entry"); }
+    bool told_of_clone(std::size_t i) {
+        return told(i, "was cloned") || told(i, "two different versions of one log entry");
+    }
 };
 
 } // namespace

@@ -113,7 +113,7 @@ TEST(enemy, cannot_change_an_entry_that_is_known) {
     }
     b.c.advance(2s);
     EXPECT_EQ(score(b.c, 1, "p"), 30);
-    EXPECT_TRUE(told(b.c, 1, "two contents of one entry"));
+    EXPECT_TRUE(told(b.c, 1, "two different versions of one log entry"));
     b.go_on();
 }
 
@@ -136,7 +136,7 @@ TEST(enemy, freezes_nobody_by_a_forged_head) {
                 }
         }
         b.c.advance(5s);
-        if (!more) { EXPECT_TRUE(told(b.c, 1, "two contents of one entry")); }
+        if (!more) { EXPECT_TRUE(told(b.c, 1, "two different versions of one log entry")); }
         for (std::size_t i : {0, 1, 2}) EXPECT_FALSE(told(b.c, i, "cloned"));
         b.go_on();
     }
@@ -157,7 +157,7 @@ TEST(enemy, harms_only_its_own_entries_by_saying_one_thing_here_and_another_ther
     for (std::size_t i : {0, 1, 2}) {
         EXPECT_EQ(score(b.c, i, "after"), 3) << i;
         // Nodes 1 and 2 get the version of node 0 first. So the enemy's own version makes them raise an alarm.
-        if (i) { EXPECT_TRUE(told(b.c, i, "two contents of one entry") || told(b.c, i, "cloned")) << i; }
+        if (i) { EXPECT_TRUE(told(b.c, i, "two different versions of one log entry") || told(b.c, i, "cloned")) << i; }
         for (std::size_t k : {0, 1, 2})
             EXPECT_EQ(head_of(b.c, i, writer_at(b.c, k)).number, head_of(b.c, k, writer_at(b.c, k)).number);
     }

@@ -118,7 +118,7 @@ TEST(a_second_founding, yields_to_the_established_cluster) {
     std::set<std::uint64_t> numbers{1};
     for (std::size_t k = 0; k < 30; ++k) EXPECT_TRUE(numbers.insert(order_number(c, k % 3)).second);
     EXPECT_TRUE(has_alarm(c, 0, "claim/email for 'second holder'"));
-    EXPECT_FALSE(has_alarm(c, 1, "yielded"));
+    EXPECT_FALSE(has_alarm(c, 1, "has now adopted"));
 }
 
 TEST(a_second_founding, does_not_win_by_a_clock_that_shows_1970) {

@@ -187,7 +187,7 @@ TEST(first_state, comes_though_the_disk_fails_meanwhile) {
         c.disk(2).clear_faults();
         c.heal();
         EXPECT_TRUE(settles(c)) << when;
-        auto is_open = [](std::string const& a) { return a.find("open again: what it lacked") != a.npos; };
+        auto is_open = [](std::string const& a) { return a.find("open again: the missing") != a.npos; };
         failed += std::any_of(c.alarms(2).begin(), c.alarms(2).end(), is_open);
         c.partition({0}, {1}, {2});
         c.crash(2);

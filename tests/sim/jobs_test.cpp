@@ -330,7 +330,7 @@ TEST(jobs, that_kill_their_process_are_set_aside_and_no_others) {
             EXPECT_EQ(supervise(c), expected);
             auto const failed = c.failed(0);
             ASSERT_EQ(failed.size(), 1U);
-            EXPECT_EQ(failed[0].payload + ": " + failed[0].error, "fatal: its process has ended while it ran");
+            EXPECT_EQ(failed[0].payload + ": " + failed[0].error, "fatal: the process ended while the job was running");
             EXPECT_TRUE(has_alarm(c, c.worker(), "set aside"));
             EXPECT_EQ(figures(c, c.worker()).queues.at(0).waiting, 0U);
         }

@@ -165,7 +165,7 @@ TEST(join, has_what_was_in_memory_in_the_file_before_the_vector_that_says_so) {
         for (int t = 0; t < 300 && c.vector(2) != c.vector(0); ++t) c.advance(100ms);
         c.advance(3s);
         ASSERT_EQ(c.vector(2), c.vector(0)) << "fault " << n;
-        auto is_open = [](std::string const& a) { return a.find("open again: what it lacked") != a.npos; };
+        auto is_open = [](std::string const& a) { return a.find("open again: the missing") != a.npos; };
         if (std::none_of(c.alarms(2).begin(), c.alarms(2).end(), is_open)) continue;
         ++tried;
         c.heal();
@@ -280,7 +280,7 @@ TEST(heavy_join, that_becomes_possible_while_the_file_is_read_again_does_not_end
             m.seal();
         });
         c.advance(40s);
-        auto is_open = [](std::string const& a) { return a.find("open again: what it lacked") != a.npos; };
+        auto is_open = [](std::string const& a) { return a.find("open again: the missing") != a.npos; };
         // Skips this timing if the fault did not make node 1 reopen its file.
         if (std::none_of(c.alarms(1).begin(), c.alarms(1).end(), is_open)) continue;
         ++tried;

@@ -48,7 +48,7 @@ std::string all(cluster& c, std::size_t i, std::string key) {
 
 bool reopened(cluster& c) {
     for (auto& a : c.alarms(0))
-        if (a.find("open again: what it lacked") != a.npos) return true;
+        if (a.find("open again: the missing") != a.npos) return true;
     return false;
 }
 

@@ -193,7 +193,7 @@ TEST(restarts, mend_heads_that_an_earlier_release_did_not_save) {
     lose_heads(c, 0);
     c.partition({0}, {1});
     c.restart(0);
-    EXPECT_TRUE(says(c, 0, "lacks the newest heads of space main"));
+    EXPECT_TRUE(says(c, 0, "lacks the newest replication positions of space main"));
     EXPECT_EQ(score(c, 0, "alice"), 8);
     change(c, 0, "alice", add_one, true);
     change(c, 0, "bob", [](player& p) { p.friends.erase("x"); }, true);
@@ -207,7 +207,7 @@ TEST(restarts, mend_heads_that_an_earlier_release_did_not_save) {
     c.stop(0);
     c.restart(0);
     for (auto k = before; k < c.alarms(0).size(); ++k)
-        EXPECT_EQ(c.alarms(0)[k].find("newest heads"), std::string::npos) << "mended once and for all";
+        EXPECT_EQ(c.alarms(0)[k].find("newest replication positions"), std::string::npos) << "mended once and for all";
 }
 
 // As in the test above, the stored heads are too old. But here the log has also dropped most of its rows. The node can

@@ -396,7 +396,7 @@ TEST(changed_from, two_nodes_that_convert_at_once_double_nothing) {
         c.node(2).declare<item>();
     }
     EXPECT_EQ(old()->name, "cup");
-    EXPECT_FALSE(has_alarm(c, 2, "another kind"));
+    EXPECT_FALSE(has_alarm(c, 2, "another type than"));
 }
 
 TEST(changed_from, the_check_names_what_would_be_hidden) {

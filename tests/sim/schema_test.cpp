@@ -90,7 +90,7 @@ void edit_new(cluster& c, std::size_t i, int n) {
 std::vector<std::string> told(cluster& c, std::size_t i) {
     std::vector<std::string> all;
     for (auto& a : c.alarms(i))
-        if (a.find("another kind") != a.npos) all.push_back(a);
+        if (a.find("another type than") != a.npos) all.push_back(a);
     return all;
 }
 /// The schema of node i, as tools receive it.

@@ -110,7 +110,7 @@ TEST(shard_definition, stays_when_the_first_node_returns_empty_with_another_coun
     EXPECT_EQ(c.points(0, "nobody"), 0);
     c.heal();
     ASSERT_TRUE(c.becomes(0, readiness::wrong_shards));
-    EXPECT_SAYS(c.failure(0, c.at.at(0).add("p0", 0, 0)).first, "has 8 shards, and this program names it with 20");
+    EXPECT_SAYS(c.failure(0, c.at.at(0).add("p0", 0, 0)).first, "has 8 shards, and this program declares it with 20");
     c.advance(5s);
     for (std::size_t i = 1; i < 4; ++i) {
         EXPECT_EQ(c.node(i).readiness(), readiness::ready);

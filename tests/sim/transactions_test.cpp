@@ -142,7 +142,7 @@ TEST(transactions, go_on_after_force_and_two_orders_converge_with_an_alarm) {
         for (std::size_t i = 0; i < 3; ++i) {
             EXPECT_EQ(purse_at(c, i)->coins.value(), 16);
             EXPECT_EQ(purse_at(c, i, "b")->coins.value(), others_commit ? 8 : 1);
-            EXPECT_EQ(has_alarm(c, i, "two orders"), others_commit);
+            EXPECT_EQ(has_alarm(c, i, "two independent orders"), others_commit);
         }
     }
 }

@@ -233,7 +233,7 @@ class Operations:
 
     @operation
     def wrong_count(self) -> None:
-        if "has 8 shards, and this program names it with 5" not in self._slip("count"):
+        if "has 8 shards, and this program declares it with 5" not in self._slip("count"):
             raise Failure("a script has used another number of shards")
 
     @operation

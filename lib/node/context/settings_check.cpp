@@ -36,7 +36,7 @@ void check_settings(options const& o) {
     if (o.expect() && !o.founders().empty())
         refuse_start(node_errc::bad_option, expect + " cannot be combined with founders; set only one of the two");
     if (o.expect() && o.join().empty())
-        refuse_start(node_errc::bad_option, expect + " needs the name of the peers; set DUNLIN_JOIN");
+        refuse_start(node_errc::bad_option, expect + " needs the DNS name of the peers; set DUNLIN_JOIN");
     if (o.voters() > 9)
         refuse_start(node_errc::bad_option, setting_text("voters", std::to_string(o.voters())) + " is more than 9");
 }

@@ -69,7 +69,7 @@ std::string data_file::name() const { return setting_text("data", node_.settings
 boost::system::error_code data_file::about(boost::system::error_code ec) const {
     bool in_files = !is_simulated();
     if (in_files && ec == store_errc::not_a_database && is_backup(path_))
-        return reworded(ec, name() + " is a backup; make a data file of it with `dunlin restore`");
+        return reworded(ec, name() + " is a backup; make a data file from it with `dunlin restore`");
     bool may_be_seen = in_files && (ec == store_errc::unwritable || ec == store_errc::reopen_needed);
     auto problem = may_be_seen ? path_problem(node_.settings.data(), file_use::write) : std::string();
     return explained(problem.empty() ? ec : make_error_code(store_errc::unwritable), name() + problem);
@@ -195,7 +195,7 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     for (auto& d : found->damage)
         node_.alarm({"a row of the file " + node_.settings.data() + " is damaged: place " +
                          std::to_string(int(d.where)) + ", number " + std::to_string(d.number) +
-                         "; what it held comes back from peers",
+                         "; its content will be restored from peers",
                      severity::warning, "a row is damaged"});
     if (order_) take_order(found->run);
     enter(stage::open);
@@ -366,8 +366,9 @@ void data_file::reopened(file_content& found, boost::system::error_code ec, stor
     }
     if (summary.is_short) trust_.spoil();
     if (summary.is_short)
-        return lose("the file " + node_.settings.data() +
-                    " has lost what was saved: nothing more is saved; restart this node, and peers refill it");
+        return lose(
+            "the file " + node_.settings.data() +
+            " has lost data that was already saved: nothing more is saved; restart this node, and peers refill it");
     // A later run number in the file shows that another process has used it. This node does not know the entries of
     // that process, so it must not write to the file any more.
     if (found.run > highest_run())
@@ -380,7 +381,7 @@ void data_file::reopened(file_content& found, boost::system::error_code ec, stor
     reopen_delay_ = std::chrono::seconds(1);
     enter(stage::open);
     on_reopened(found, summary);
-    node_.alarm({"the file is open again: what it lacked is being written", severity::note});
+    node_.alarm({"the file is open again: the missing changes are being written", severity::note});
 }
 
 // ---- stopping

@@ -238,8 +238,8 @@ void departures::warn_if_cut_off() {
     constexpr char const* cause = "cut off";
     if (!node_.settings.disposable() || !node_.has_file() || !node_.state.is(node_health::sound)) return;
     if (reaches_majority()) return node_.alarm(end_of_alarm(alarm_kind::membership, cause));
-    node_alarm a("this disposable node reaches no majority of the members. If they run, they will remove it, and never "
-                 "get what is changed here meanwhile; mend the network, or take this node out of service",
+    node_alarm a("this disposable node reaches no majority of the members. If they are running, they will remove this "
+                 "node and never receive its new changes; repair the network, or take this node out of service",
                  severity::error, cause, 20s);
     a.kind = alarm_kind::membership;
     node_.alarm(std::move(a));
@@ -314,7 +314,8 @@ std::string departures::problem_with(std::string const& member, node_id& found) 
                    "is connected right now: stop it first; a machine that is gone counts as connected for 90 seconds";
     if (!roster_space_->synced())
         return text + "cannot be removed yet: this node has not heard from the others; try again";
-    if (roster_space_->overloaded()) return text + "cannot be removed now: the disk of this node is behind; try again";
+    if (roster_space_->overloaded())
+        return text + "cannot be removed now: the disk of this node has a backlog of writes; try again";
     return {};
 }
 
@@ -387,7 +388,9 @@ awaitable<std::string> departures::write_removal(node_id n) {
     };
     bool const is_written = co_await node_.tasks.call<bool>(write);
     if (!is_written || is_removed(n)) leaving_.erase(n);
-    if (!is_written) co_return "member '" + key + "' cannot be removed now: the disk of this node is behind; try again";
+    if (!is_written)
+        co_return "member '" + key +
+            "' cannot be removed now: the disk of this node has a backlog of writes; try again";
     roster_space_->seal();
     dot const last(roster_space_->self(), roster_space_->known()[roster_space_->self()].number);
     auto const unsaved =

@@ -103,22 +103,25 @@ void founding::look(bool is_lone) {
     if (now < *complete_since_ + dns_lag) return;
     is_founded_ = is_founder_ = true;
     node_.alarm({alarm_kind::membership,
-                 "no peer has known a cluster for a minute, so this node has founded an empty one", severity::note});
+                 "for a minute, no peer belonged to a cluster, so this node has created a new, empty cluster",
+                 severity::note});
     for (auto const* const name : {"dunlin", "main"})
         boost::asio::post(node_.executor, [s = spaces_.at(name)] { s->gossip().await_only({}); });
 }
 
 std::string founding::expected_obstacle() const {
     auto const now = verdict();
-    if (now.founds) return "no peer knows a cluster. One is founded when that has been so for a minute";
+    if (now.founds)
+        return "no peer belongs to a cluster yet. A new cluster is created if that is still so after a minute";
     if (!now.missing.empty())
         return "this node has not found its cluster, and these addresses have not answered: " +
                address_list(now.missing) + ". Check the name, the network and the key";
     if (now.disks < node_.settings.expect())
-        return "no peer knows a cluster, and a new one needs " + std::to_string(node_.settings.expect()) +
+        return "no peer belongs to a cluster yet, and a new one needs " + std::to_string(node_.settings.expect()) +
                " machines, but only " + std::to_string(now.disks) +
                " have answered. Start more, or lower DUNLIN_EXPECT";
-    return "the name of the peers does not lead to this node. It must also list machines that are not ready";
+    return "the DNS name in DUNLIN_JOIN does not resolve to this node. The name must also list machines that are not "
+           "ready";
 }
 
 std::string founding::obstacle() const {
@@ -137,8 +140,8 @@ std::string founding::obstacle() const {
         return "this node has join addresses, and has not reached another member. If it is the only one, start it "
                "without them, or with DUNLIN_EXPECT=1";
     return "this node has not found its cluster, and these addresses have not answered: " + address_list(missing) +
-           ". Start those nodes, or correct the addresses or the key. For a new cluster, most of them are enough after "
-           "a minute";
+           ". Start those nodes, or correct the addresses or the key. For a new cluster, a majority of them is enough "
+           "after a minute";
 }
 
 void founding::write(after_change const& next) {

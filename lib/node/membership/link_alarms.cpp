@@ -39,7 +39,7 @@ static node_alarm link_alarm(std::string const& address, std::string const& sett
         return a;
     }
     if (ec == net_error::refused && !thrown && !text.empty()) {
-        a.text += "the other node has ended it, and says: " + text;
+        a.text += "the other node has closed the link, and says: " + text;
         a.cause = text;
         a.patience = std::chrono::seconds(0);
         return a;

@@ -230,7 +230,7 @@ std::uint64_t node_roster::kinds_of(node_id const& n) const {
 void node_roster::roster_unreadable(boost::system::error_code ec) {
     bool is_file_error = ec.category() == store_category(); // file errors raise their own alarm
     if (!is_file_error && !std::exchange(reported_unreadable_, true))
-        node_.alarm({alarm_kind::membership, "the roster cannot be read: " + ec.message()});
+        node_.alarm({alarm_kind::membership, "the member list cannot be read: " + ec.message()});
     if (file_.is_alone() && linked_.empty() && node_.now() - node_.started_at >= roster_wait)
         boost::asio::post(roster_space_->executor(), [s = roster_space_] { s->recovery().nobody_else(); });
     refresh_soon(std::chrono::seconds(1));

@@ -76,9 +76,9 @@ std::uint32_t shard_catalog::count_of(std::string const& name) const {
 }
 
 boost::system::error_code shard_catalog::wrong_kind(std::string const& name) const {
-    return reworded(node_errc::bad_name, "'" + printable(name) + "' is a sharded space with " +
-                                             std::to_string(count_of(name)) +
-                                             " shards, and this program names it as an ordinary space; use sharded()");
+    return reworded(node_errc::bad_name,
+                    "'" + printable(name) + "' is a sharded space with " + std::to_string(count_of(name)) +
+                        " shards, and this program declares it as an ordinary space; use sharded()");
 }
 
 void shard_catalog::change(std::string const& name, std::optional<node_id> const& node, record_change how,

@@ -357,8 +357,8 @@ void space_set::start_space(std::shared_ptr<space_body> const& s, stored_space s
     if (!is_shard(s->name())) first_syncs_.watch(s, needs_filling); // a shard has a mark of its own
     auto held = std::make_shared<stored_space>(std::move(stored));
     if (held->objects_hold)
-        node_.alarm({"the file " + node_.settings.data() + " lacks the newest heads of space " + s->name() +
-                     ", which an earlier release could not save: they are made from its log"});
+        node_.alarm({"the file " + node_.settings.data() + " lacks the newest replication positions of space " +
+                     s->name() + ", which an earlier release could not save: they are rebuilt from its log"});
     auto const& order = file_.order();
     auto const source = order && order->spaces.contains(s->name()) ? std::optional(order->source) : std::nullopt;
     bool const trusts = !needs_filling && node_.settings.trust_clean_stop() && file_.trust().has_stopped_cleanly();
@@ -463,8 +463,8 @@ awaitable<void> space_set::leave_silent() {
     std::erase_if(open_, [&](auto const& one) {
         if (answered.contains(one.first) || one.second->executor() == node_.executor) return false;
         node_.alarm({"the node stops without space " + one.first +
-                         ", whose executor does not run: what was changed last in it may be "
-                         "lost; let the executor run until stop() has ended",
+                         ", whose executor does not run: its latest changes may be lost; let the executor run until "
+                         "stop() has ended",
                      severity::error});
         silent_.push_back(one.second);
         return true;

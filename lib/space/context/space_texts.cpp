@@ -21,7 +21,7 @@ std::string alarm_text(action const& a) {
         return writer_text(x->writer) +
                " was cloned while it ran, so its changes are ignored; stop one of the two processes";
     if (auto x = std::get_if<event::fork_alarm>(&a))
-        return "two contents of one entry of " + writer_text(x->writer) +
+        return "two different versions of one log entry of " + writer_text(x->writer) +
                " exist, says another node; this node keeps its own. Check whether that process runs twice";
     if (std::get_if<event::own_forged>(&a))
         return "a peer has sent changes under this node's own name that it has not made; look for a clone of this "

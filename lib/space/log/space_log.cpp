@@ -117,7 +117,7 @@ bool space_log::save_heads(bool ends_join) {
 
 void space_log::heads_saved(write_result const& r, version_vector const& reached, bool ends_join) {
     if (file_.is_refused(r))
-        context_.setup.alarm("the heads of space " + context_.setup.name +
+        context_.setup.alarm("the replication positions of space " + context_.setup.name +
                              " are too large to be saved: its log grows, and starts take longer");
     // A failed write is not repeated here. If the whole file has failed, reopened() is called once it is open again.
     if (r.error) return;
@@ -165,7 +165,7 @@ void space_log::found(stored_space const& held) {
     objects_hold_ = held.objects_hold;
     decoder in(held.heads);
     if (!held.heads.empty() && !known_.read_whole(in))
-        context_.setup.alarm("the heads of space " + context_.setup.name + " cannot be read");
+        context_.setup.alarm("the replication positions of space " + context_.setup.name + " cannot be read");
     for (std::uint32_t s = 0; s < known_.size(); ++s)
         if (known_[s].number) see_head(s);
     auto& first = context_.state.first;

@@ -15,8 +15,9 @@ void stamp_clock::raise_alarm() {
     // If the stamp came with an ephemeral value, no head has it, and the alarm cannot name the node.
     bool found = latest != writers::none && known_[latest].stamp > limit;
     auto who = found ? "node " + hex_of(known_.table().id(latest).node) : std::string("another node");
-    alarm_({alarm_kind::clock, "the clock of " + who +
-                                   " is more than a minute ahead of this node's; set the clocks of both, best by NTP"});
+    alarm_({alarm_kind::clock,
+            "the clock of " + who +
+                " is more than a minute ahead of this node's; synchronize both clocks, preferably with NTP"});
 }
 
 } // namespace dunlin

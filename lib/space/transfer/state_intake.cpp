@@ -130,8 +130,8 @@ void state_intake::switch_over() {
 /// hold more than our version vector says. But the vector cannot be raised, because the other rows were not joined.
 void state_intake::fail(std::string const& why) {
     report_unknown_changes();
-    context_.setup.alarm("a state of space " + context_.setup.name + " was joined in part: " + why +
-                         "; what is not in memory waits for a peer's");
+    context_.setup.alarm("a peer's full copy of space " + context_.setup.name + " was only partly merged: " + why +
+                         "; objects that are not in memory are unavailable until a peer sends a new copy");
     if (!receiver_->in_place) {
         progress_.lose();
         log_.save_heads();

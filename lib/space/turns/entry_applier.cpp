@@ -11,7 +11,7 @@ static void warn_of_direct_change(space_context& in, object_type const& type, wr
         return;
     in.setup.alarm({alarm_kind::entry,
                     "the node " + hex_of(by.node) + " has changed the transactional type '" + printable(type.name) +
-                        "' without a transaction. The change was merged, so check the rules of your data",
+                        "' without a transaction. The change was merged, so check that your data is still consistent",
                     severity::error});
 }
 

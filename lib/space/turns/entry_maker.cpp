@@ -66,8 +66,9 @@ inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t byt
 /// would refuse the entry otherwise. Such a dependency can be missing because the first entry of a run lists only the
 /// latest heads, not all writers.
 void entry_maker::depend_on_named() {
-    require(named_.slots().size() + dependencies_max_ <= entry_bounds::writers_max,
-            "one change takes away what over 61,439 writers wrote, and no entry can say that; erase in smaller steps");
+    require(
+        named_.slots().size() + dependencies_max_ <= entry_bounds::writers_max,
+        "one change erases data of over 61,439 writers, which does not fit into one log entry; erase in smaller steps");
     for (auto slot : named_.slots().subspan(1)) builder_.index(slot, table_);
     auto& depends = known_[self_].dependencies;
     for (auto slot : named_.slots().subspan(1)) {

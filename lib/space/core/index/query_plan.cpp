@@ -239,7 +239,7 @@ query_plan plan_query(struct_ops const& type, query_wish const& wish) {
 void throw_not_narrowed(struct_ops const& type, query_expression const& where) {
     auto const field = field_without_index(type, where);
     throw boost::system::system_error(
-        reworded(node_errc::not_indexed, "no index narrows this query of '" + printable(type.name()) + "'; " +
+        reworded(node_errc::not_indexed, "no index can serve this query of '" + printable(type.name()) + "'; " +
                                              (field.empty() ? "add an equality, a bound or a search on an indexed field"
                                                             : "declare '" + printable(field) + "' as indexed") +
                                              ", or read all objects with scan()"));

@@ -174,7 +174,7 @@ void space_schema::warn_of_two_kinds(std::string_view type, std::string_view nam
         if (kind != kinds.declared) hidden = kind;
     }
     auto const text = "the field " + json_name(name) + " of " + json_name(type) +
-                      " has another kind than before: " + all + ". Each kind is a field of its own. " +
+                      " has another type than before: " + all + ". Each type is stored as a separate field. " +
                       advice_for_kinds(hidden, kinds.declared);
     alarm_({text, json_name(type), json_name(name), kinds.declared.empty() ? "" : json_name(hidden)});
 }
