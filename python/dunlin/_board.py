@@ -63,6 +63,10 @@ class Board:
     def done(self, slot: int, line: bytes, *, is_late: bool = False) -> None:
         (self._late if is_late else self._done)[slot] = line
 
+    def is_late(self) -> bool:
+        """True if a wait has timed out for a change that is still on the board."""
+        return bool(self._late) and any(line == self._late.get(slot) for slot, line, _ in self.news(with_late=True))
+
     def _read(self) -> bytes:
         """A read may see half of a write, so it is repeated until two agree."""
         text = self._without_news
