@@ -78,6 +78,10 @@ void gateway::order_by(struct_ops const& type, std::vector<std::string> const& f
     add_index(type, std::move(found));
 }
 
+void gateway::show(struct_ops const& type, inspector_view how) const {
+    server_->router().add(web::served_view(type, std::move(how)));
+}
+
 awaitable<gateway::response> gateway::handle(request q, asio::ip::tcp::endpoint client) const {
     auto server = server_;
     std::ostringstream header;

@@ -19,6 +19,7 @@
 #include "../node.hpp"
 #include "../query.hpp"
 #include "access.hpp"
+#include "inspector_view.hpp"
 #include "options.hpp"
 #include "own_page.hpp"
 #include <boost/asio/ip/tcp.hpp>
@@ -104,6 +105,14 @@ public:
 
     /// The same by the names of the fields. Throws not_indexed.
     void order_by(struct_ops const& type, std::vector<std::string> const& fields) const;
+
+    /// Chooses the label and the columns of a type in the inspector. Throws bad_call for an unknown or a secret field.
+    template <class T> void show(inspector_view how) const {
+        show(struct_of<T>(), std::move(how));
+        add_references<T>();
+    }
+    /// The same for a type that is declared at run time.
+    void show(struct_ops const& type, inspector_view how) const;
 
     /// Answers a request that a server of your own has received from `client`. For ?watch and WebSockets use serve().
     awaitable<response> handle(request q, boost::asio::ip::tcp::endpoint client) const;

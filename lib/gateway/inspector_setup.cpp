@@ -1,7 +1,10 @@
 #include "inspector_setup.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "../../crdt/type/description.hpp"
+#include "../../net/explain.hpp"
 #include "../node/node_body.hpp"
 #include "../shards/sharded_spaces.hpp"
+#include "../space/core/schema/shapes.hpp"
 #include "router.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
@@ -13,16 +16,74 @@ namespace json = boost::json;
 namespace {
 constexpr std::size_t wishes_max = 256; // the program is asked for each
 
-void add_reference(served_reference const& one, bool cascades, json::object& to) {
-    auto& of_type = to[json_name(one.type)];
-    if (!of_type.is_object()) of_type.emplace_object();
-    of_type.get_object()[json_name(one.field)] = {{"type", json_name(one.target)}, {"cascade", cascades}};
+char const* word_of_erase_rule(on_erase rule) {
+    return rule == on_erase::cascade    ? "cascade"
+           : rule == on_erase::set_none ? "set_none"
+           : rule == on_erase::protect  ? "protect"
+                                        : "nothing";
 }
 
-void add_cascades(struct_ops const& type, json::object& to) {
-    for (auto const& m : type.members())
-        if (m.rules && !m.rules->cascade_from.empty())
-            add_reference({type.name(), m.name, m.rules->cascade_from}, m.rules->with_target == on_erase::cascade, to);
+json::object& object_in(json::object& all, std::string const& type) {
+    auto& one = all[json_name(type)];
+    return one.is_object() ? one.get_object() : one.emplace_object();
+}
+
+/// `?fields` has no description for a field without rules, but the page needs the types inside its values and keys.
+bool has_parts_without_rules(field_description const& said) {
+    bool const has_parts = !said.keys.empty() || !said.value.without_optional().inside.empty();
+    return has_parts && !said.is_plain() && !said.has_rules() && said.default_json.empty();
+}
+
+/// What the page must know of all types at once, or cannot learn from `?fields`.
+struct field_facts {
+    json::object references, searchable, descriptions;
+
+    void add_reference(served_reference const& one, on_erase rule) {
+        object_in(references, one.type)[json_name(one.field)] = {{"type", json_name(one.target)},
+                                                                 {"on_erase", word_of_erase_rule(rule)}};
+    }
+
+    void add_described(std::string const& type, std::string const& field, field_description const& said) {
+        if (auto const& target = said.value.without_optional().target; !target.empty())
+            add_reference({type, field, target}, said.has_cascade ? on_erase::cascade : on_erase::nothing);
+    }
+
+    void add_declared(struct_ops const& type) {
+        json::array with_words;
+        for (auto const& m : type.members()) {
+            if (m.rules && !m.rules->cascade_from.empty())
+                add_reference({type.name(), m.name, m.rules->cascade_from}, m.rules->with_target);
+            else if (m.description)
+                add_described(type.name(), m.name, *m.description);
+            if (m.description && has_parts_without_rules(*m.description))
+                object_in(descriptions, type.name())[json_name(m.name)] = m.description->text();
+            if (m.rules && m.rules->is_searchable) with_words.emplace_back(json_name(m.name));
+        }
+        if (!with_words.empty()) searchable[json_name(type.name())] = std::move(with_words);
+    }
+
+    /// The schema also has the fields that only the programs of other nodes declare.
+    void add_stored(type_registry const& types) {
+        for (auto const& [name, type] : types) {
+            auto const shapes = shapes_of(types, *type->ops);
+            for (auto const& field : shapes.at(type->ops->name()))
+                if (field.described) add_described(type->ops->name(), field.name, *field.described);
+            add_declared(*type->ops);
+        }
+    }
+};
+
+json::object view_json(inspector_view const& how) {
+    json::array columns;
+    for (auto const& name : how.columns) columns.emplace_back(json_name(name));
+    return {{"label", json_name(how.label)}, {"columns", std::move(columns)}};
+}
+
+void require_showable(struct_ops const& type, std::string const& field) {
+    auto const refusal = "the inspector cannot show '" + printable(field) + "' of '" + printable(type.name()) + "': ";
+    if (is_own_field(field) || std::ranges::count(type.members(), field, &struct_ops::member::name) == 0)
+        throw_bad_call(refusal + "there is no such field; give the name under which a field is stored");
+    if (is_secret_field(type, field, nullptr)) throw_bad_call(refusal + "the field is secret; leave it out");
 }
 
 /// A request that the page may make later.
@@ -74,29 +135,43 @@ std::vector<later_request> wishes_in(target& t) {
 }
 } // namespace
 
+served_view::served_view(struct_ops const& of, inspector_view chosen) : type(&of), how(std::move(chosen)) {
+    if (!how.label.empty()) require_showable(of, how.label);
+    for (auto const& name : how.columns) require_showable(of, name);
+}
+
 std::string setup_json(node_body& node, std::deque<served_index> const& indexes,
-                       std::vector<served_reference> const& references, bool serves_jobs) {
-    json::object of_indexes, of_references, sharded;
-    for (auto const& one : references) add_reference(one, false, of_references);
+                       std::vector<served_reference> const& references, std::vector<served_view> const& views,
+                       bool serves_jobs) {
+    json::object of_indexes, of_views, sharded;
+    field_facts facts;
+    for (auto const& one : references) facts.add_reference(one, on_erase::nothing);
+    if (auto const main = node.spaces.all().find("main"); main != node.spaces.all().end())
+        facts.add_stored(main->second->types().registry);
+    for (auto const& one : views) {
+        of_views[json_name(one.type->name())] = view_json(one.how);
+        facts.add_declared(*one.type);
+    }
     for (auto const& one : indexes) {
         json::array names;
         for (auto const& field : one.fields) names.emplace_back(json_name(one.type->at_offset(field.offset).name));
         auto& of_type = of_indexes[json_name(one.type->name())];
         (of_type.is_array() ? of_type.get_array() : of_type.emplace_array()).emplace_back(std::move(names));
-        add_cascades(*one.type, of_references);
+        facts.add_declared(*one.type);
     }
-    if (auto const main = node.spaces.all().find("main"); main != node.spaces.all().end())
-        for (auto const& [name, type] : main->second->types().registry) add_cascades(*type->ops, of_references);
     if (node.spaces.shard_executor)
         for (auto const& [name, keeper] : node.sharded_spaces().keepers()) {
             auto& types = sharded[json_name(name)].emplace_array();
             for (auto const* const type : keeper->declared()) {
                 types.emplace_back(json_name(type->name()));
-                add_cascades(*type, of_references);
+                facts.add_declared(*type);
             }
         }
     return json_text(json::object{{"indexes", std::move(of_indexes)},
-                                  {"references", std::move(of_references)},
+                                  {"references", std::move(facts.references)},
+                                  {"searchable", std::move(facts.searchable)},
+                                  {"descriptions", std::move(facts.descriptions)},
+                                  {"views", std::move(of_views)},
                                   {"sharded", std::move(sharded)},
                                   {"jobs", serves_jobs}});
 }

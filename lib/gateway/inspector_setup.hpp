@@ -2,12 +2,15 @@
 // the requests below /v1, which check the rights themselves.
 //
 //   GET /inspector/setup     {"indexes":{"post":[["author"],["author","likes"]]},"sharded":{"devices":["device"]},
-//                             "references":{"post":{"author":{"type":"user","cascade":true}}},"jobs":true}
+//                             "references":{"post":{"author":{"type":"user","on_erase":"cascade"}}},"jobs":true,
+//                             "searchable":{"post":["body"]},"views":{"post":{"label":"title","columns":["likes"]}},
+//                             "descriptions":{"post":{"place":"struct<x int, y int>"}}}
 //   GET /inspector/rights    takes wishes, and answers with those that this client may have: {"allowed":["erase"]}
 //                            ?space=main&type=post&key=17&erase&change.likes=add    or    ?queue=mail&retry&cancel
 //
 // Threads  It runs on the node's executor.
 #pragma once
+#include "inspector_view.hpp"
 #include "ordered.hpp"
 
 namespace dunlin::web {
@@ -19,9 +22,18 @@ struct served_reference {
     std::string type, field, target;
 };
 
-/// The references with a cascade need not be among `references`, because their types know them.
+struct served_view {
+    /// Throws bad_call for an unknown or a secret field.
+    served_view(struct_ops const& of, inspector_view chosen);
+
+    struct_ops const* type;
+    inspector_view how;
+};
+
+/// A reference whose description names its target need not be among `references`.
 std::string setup_json(node_body& node, std::deque<served_index> const& indexes,
-                       std::vector<served_reference> const& references, bool serves_jobs);
+                       std::vector<served_reference> const& references, std::vector<served_view> const& views,
+                       bool serves_jobs);
 
 awaitable<void> answer_rights(router const& of, request const& q, response& a);
 

@@ -42,7 +42,7 @@ router::router(std::shared_ptr<node_body> node, gateway_options const& o)
     : node_(node), options_(o), guard_(o), objects_(node, o) {
     for (auto& p : pages_of(node)) pages_.push_back(std::move(p));
     auto const setup = [this](response& a) {
-        a.body = setup_json(*node_, objects_.indexes(), references_, options_.serves_jobs()) + "\n";
+        a.body = setup_json(*node_, objects_.indexes(), references_, views_, options_.serves_jobs()) + "\n";
     };
     auto const rights = [this](request const& q, response& a) { return answer_rights(*this, q, a); };
     add(page{"/inspector/setup", false, setup, {}, true});

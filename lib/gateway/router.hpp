@@ -49,6 +49,7 @@ public:
     void add(page p) { pages_.push_back(std::move(p)); }
     void add(served_index index) { objects_.add(index); }
     void add(served_reference one) { references_.push_back(std::move(one)); }
+    void add(served_view one) { views_.push_back(std::move(one)); }
     /// From now on this node answers the requests for its shards that other gateways pass on. `owner` owns the router.
     void serve_shards(std::weak_ptr<void> owner) { offers_ = objects_.offer_to_gateways(std::move(owner)); }
 
@@ -58,6 +59,7 @@ private:
     web::guard guard_;
     objects objects_;
     std::vector<served_reference> references_;
+    std::vector<served_view> views_;
     std::shared_ptr<sharding::offers const> offers_;
     std::deque<page> pages_;                     // a deque, so that pages do not move when the program adds one
     std::shared_ptr<authority const> authority_; // null if the program does not authorize requests

@@ -28,21 +28,22 @@ from urllib.parse import parse_qsl, quote, unquote, urlsplit
 from . import _native
 from ._arguments import require_argument
 from ._changes import _known_classes
+from ._declarations import NO_DEFAULT
 from ._errors import Error, error
-from ._forms import Form, ListForm, MapForm, ObjectForm, SetForm
+from ._forms import (
+    BoundedCounterForm,
+    CounterForm,
+    ExpiryForm,
+    Form,
+    ListForm,
+    MapForm,
+    ObjectForm,
+    SetForm,
+)
 from ._node import Node
 from ._object import Object, type_of
-from ._values import (
-    Codec,
-    Reference,
-    Watched,
-    _Enum,
-    _Json,
-    _Literal,
-    _Uuid,
-    inside_optional,
-    strictly,
-)
+from ._plain import plain
+from ._values import Codec, Reference, Watched, inside_optional, strictly
 from ._waiting import Lasting, Steps, await_, wait
 
 Right: TypeAlias = Literal["read", "write"] | None
@@ -118,27 +119,85 @@ def _codec_of(form: Form) -> Codec | None:
     return (inside_optional(codec) or codec) if isinstance(codec, Codec) else None
 
 
+def _stored_name(cls: type[Object], name: str) -> str:
+    return cls._dunlin_declared[name].stored_as or name
+
+
 def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
-    """Adds what only Python knows of the fields. lib/gateway/inspector/setup.js reads it."""
+    """Adds a class, which the node may not know yet, in the form of lib/gateway/inspector_setup.hpp."""
+    label = cls._dunlin_label and _stored_name(cls, cls._dunlin_label)
+    setup["views"][cls._name] = {"label": label, "columns": [_stored_name(cls, name) for name in cls._dunlin_columns]}
+    setup["searchable"][cls._name] = [_stored_name(cls, name) for name, form in cls._forms.items() if form.rules.endswith(" searchable")]
     for name, form in cls._forms.items():
-        declared, codec = cls._dunlin_declared[name], _codec_of(form)
-        field = declared.stored_as or name
-        choices: list[tuple[str, object]] = []
-        if isinstance(codec, Reference):
-            try:
-                target = getattr(codec.refs.target(), "_name", "")
-            except TypeError:  # its class is not defined yet
-                continue
-            setup["references"].setdefault(cls._name, {})[field] = {"type": target, "cascade": declared.cascade}
-        elif isinstance(codec, _Enum) and codec.needs_default:
-            choices = [(one.name, codec.to_native(one)) for one in codec.of]
-        elif isinstance(codec, _Literal):
-            choices = [(str(one), one) for one in codec._choices]
-        elif isinstance(codec, _Json | _Uuid):
-            formats = setup.setdefault("formats", {}).setdefault(cls._name, {})
-            formats[field] = "JSON" if isinstance(codec, _Json) else "UUID"
-        if choices:
-            setup.setdefault("choices", {}).setdefault(cls._name, {})[field] = choices
+        if form.codec and "struct<" in form.codec.name:
+            setup["descriptions"].setdefault(cls._name, {})[_stored_name(cls, name)] = form.codec.name
+        if isinstance(codec := _codec_of(form), Reference):
+            with contextlib.suppress(TypeError):  # its class is not defined yet
+                [rule] = cls._dunlin_declared[name].on_erase() or ["nothing"]
+                reference = {"type": getattr(codec.refs.target(), "_name", ""), "on_erase": rule}
+                setup["references"].setdefault(cls._name, {})[_stored_name(cls, name)] = reference
+
+
+def _main_classes() -> dict[str, type[Object]]:
+    """Those that are neither sharded nor the elements of a collection."""
+    known, elements = _known_classes(), set()
+    for cls in known.values():
+        inner: Form | Watched
+        for inner in cls._forms.values():
+            while isinstance(inner, MapForm | ListForm):
+                inner = inner._child if isinstance(inner, MapForm) else inner._element
+            if isinstance(inner, ObjectForm):
+                elements.add(inner.name)
+    return {name: cls for name, cls in known.items() if not cls._dunlin_sharded and name not in elements}
+
+
+def _json_of(codec: Codec, value: object) -> object:
+    return json.loads(_native.as_json(codec.kind, codec.encode(value)))
+
+
+def _filling(form: Form, path: str, value: Any) -> Iterator[tuple[str, str, object]]:
+    """The operations that give an empty field this value."""
+    if isinstance(form, MapForm):
+        for key, part in value.items():
+            name = _json_of(form._keys.codec, key)
+            step = (name if isinstance(name, str) else json.dumps(name)).replace("~", "~0").replace("/", "~1")
+            yield from _filling(form._child, f"{path}/{step}", part)
+    elif isinstance(form, ObjectForm):
+        for member, part in value.items():
+            yield from _filling(form._members[member], f"{path}/{member}", part)
+    elif isinstance(form, ListForm):
+        for position, part in enumerate(value):
+            if isinstance(form._element, Watched):
+                yield "push_back", path, _json_of(form._element._of, part)
+            else:
+                yield "push_back", path, None
+                yield from _filling(form._element, f"{path}/{position}", part)
+    elif isinstance(form, ExpiryForm):
+        yield "set", path, value and round(value.timestamp() * 1000)
+    elif isinstance(form, CounterForm | BoundedCounterForm):
+        yield "add" if isinstance(form, CounterForm) else "deposit", path, value
+    elif not form.codec:
+        yield "set", path, value
+    elif isinstance(form, SetForm):
+        yield "set", path, [_json_of(form.codec, one) for one in value]
+    else:
+        view = form.name.removeprefix("indexed<").partition("<")[0]
+        yield {"maximum": "raise", "minimum": "lower"}.get(view, "set"), path, _json_of(form.codec, value)
+
+
+def _with_defaults(cls: type[Object], body: bytes) -> bytes:
+    """Adds what create() would add to the operations that make an object. Only Python can call a default_factory."""
+    try:
+        given = {one["path"].removeprefix("/").split("/")[0] for one in json.loads(body)}
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
+        return body  # the page sends a list, and the node refuses a malformed one
+    added: list[tuple[str, str, object]] = []
+    for name, declared in cls._dunlin_declared.items():
+        if _stored_name(cls, name) not in given and (declared.default_factory or declared.default is not NO_DEFAULT):
+            form, value = cls._forms[name], declared.default_factory() if declared.default_factory else declared.default
+            added += _filling(form, f"/{_stored_name(cls, name)}", value if form.is_value else plain(value))
+    first = ",".join(json.dumps({"op": op, "path": path, "value": value}) for op, path, value in added)
+    return body.replace(b"[", f"[{first}{',' if added and given else ''}".encode(), 1)  # the user's numbers stay exact
 
 
 def _form_at(form: Form | Watched | None, path: list[str]) -> Form | Watched | None:
@@ -239,16 +298,20 @@ class _Inspector:
             wishes = dict(parse_qsl(parts.query, keep_blank_values=True))
             is_ours = any(wishes.get(name, "").startswith("dunlin") for name in ("space", "type"))
             return _json({"allowed": list(wishes) if may_write and not is_ours else []})
-        changed = _known_classes().get(unquote(parts.path.split("/")[3])) if request.method == "PATCH" else None
+        space, name = map(unquote, [*parts.path.split("/"), "", ""][2:4])
+        changed = _known_classes().get(name) if request.method == "PATCH" else None
         if refusal := changed and _refusal_of_program(changed, request.body):
             return refusal
-        found = yield from self._ask(request.method, target, request.headers, request.body)
+        body = _with_defaults(changed, request.body) if changed and request.headers.get("if-none-match") == "*" else request.body
+        if may_write and space == "main" and (used := _main_classes().get(name)):  # it may get its first object here
+            (yield from self._life.started()).space("main").declare(type_of(used))
+        found = yield from self._ask(request.method, target, request.headers, body)
         if parts.path != "/inspector/setup" or found.status != HTTPStatus.OK:
             return found
         setup = json.loads(found.body)
         for cls in _known_classes().values():
             _describe(cls, setup)
-        return _json(setup)
+        return _json(setup | {"classes": list(_main_classes()) if may_write else []})
 
     def _ask(self, method: str, target: str, sent: Mapping[str, str] | None = None, body: bytes = b"") -> Steps[_Answer]:
         native = self._native_for((yield from self._life.started()), target)

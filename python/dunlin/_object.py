@@ -6,7 +6,7 @@ import inspect
 import itertools
 import typing
 import weakref
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
 from uuid import UUID
 
@@ -209,6 +209,8 @@ class Object(View, metaclass=_WithoutDict):
     and a cascade imply that. With `sharded`, the objects are in that sharded space. With `validate`, fields keep to the
     ranges and lengths in their annotations, such as `Annotated[int, Field(ge=0)]`. With `transactional`, only transactions
     change the objects; that implies `erase_wins`.
+
+    The inspector names an object by the field `label`, and its table shows the fields in `columns`.
     """
 
     __slots__ = ("_field",)
@@ -224,6 +226,8 @@ class Object(View, metaclass=_WithoutDict):
     _dunlin_validates: ClassVar[bool] = False
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
     _dunlin_key_type: ClassVar[type] = str
+    _dunlin_label: ClassVar[str] = ""
+    _dunlin_columns: ClassVar[tuple[str, ...]] = ()
     _dunlin_sharded: ClassVar[Any] = None
     _dunlin_followers: ClassVar[list[Any]] = []  # their objects are erased with those of this class
 
@@ -234,6 +238,8 @@ class Object(View, metaclass=_WithoutDict):
         sharded: "Sharded | None" = None,
         validate: bool | None = None,
         transactional: bool = False,
+        label: str | None = None,
+        columns: Iterable[str] | None = None,
         **options: Any,
     ) -> None:
         super().__init_subclass__(**options)
@@ -249,6 +255,7 @@ class Object(View, metaclass=_WithoutDict):
         cls._forms = _forms_of(cls, hints, structs)
         has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
         cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
+        _choose_view(cls, label, columns)
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
@@ -342,6 +349,22 @@ def _take_key(cls: type[Object], hints: dict[str, Any]) -> dict[str, Any]:
         cls._dunlin_key, cls._dunlin_key_type = name, kind
         setattr(cls, name, property(_own_key))
     return {name: hint for name, hint in hints.items() if name not in keys}
+
+
+def _choose_view(cls: type[Object], label: str | None, columns: Iterable[str] | None) -> None:
+    """A class inherits what it does not choose."""
+
+    def checked(option: str, name: object) -> str:
+        allowed = [field for field, declared in cls._dunlin_declared.items() if not declared.secret]
+        if name not in allowed:
+            advice = f"name a field that is not secret: {', '.join(allowed)}"
+            raise error("bad_struct", f"'{cls.__name__}' has {shown(name)} in {option}=; {advice}")
+        return str(name)
+
+    if label is not None:
+        cls._dunlin_label = checked("label", label)
+    if columns is not None:
+        cls._dunlin_columns = tuple(checked("columns", one) for one in ([columns] if isinstance(columns, str) else columns))
 
 
 def type_of(cls: type[Object]) -> _native.Type:

@@ -28,7 +28,10 @@ constexpr char const* job_wishes = "/inspector/rights?queue=mail&retry&cancel";
 dunlin::gateway_options with_tokens() { return dunlin::gateway_options().token(writes).read_token(reads).jobs(); }
 std::string bearing(std::string const& token) { return "Authorization: Bearer " + token + "\r\n"; }
 
+void choose_view(running& g) { g.web().show<post>({.label = "title", .columns = {"likes", "by"}}); }
+
 awaitable<void> fill(running& g) {
+    choose_view(g);
     g.web().declare<author>();
     g.web().order_by(&post::likes);
     dunlin::ref<author> const ada = co_await g.node().open<author>("<i>ada");
@@ -50,7 +53,19 @@ TEST(inspector_admin, names_indexes_and_references) {
     running g;
     g.run(fill(g));
     EXPECT_EQ(g.get("/inspector/setup").json(), json::parse(R"({"indexes":{"post":[["likes"]]},"sharded":{},
-        "references":{"post":{"by":{"type":"author","cascade":false}}},"jobs":false})"));
+        "references":{"post":{"by":{"type":"author","on_erase":"nothing"}}},"jobs":false,"searchable":{},
+        "descriptions":{},"views":{"post":{"label":"title","columns":["likes","by"]}}})"));
+}
+
+struct login {
+    dunlin::with_rules<dunlin::latest<std::string>, "secret"> pin;
+};
+DUNLIN_OBJECT(login, pin)
+
+TEST(inspector_admin, a_label_and_columns_are_fields_that_are_not_secret) {
+    running g;
+    EXPECT_THROW(g.web().show<post>({.label = "titel"}), boost::system::system_error);
+    EXPECT_THROW(g.web().show<login>({.columns = {"pin"}}), boost::system::system_error);
 }
 
 TEST(inspector_admin, a_token_for_reading_gets_no_rights) {
@@ -108,11 +123,13 @@ TEST_F(heavy_inspector_admin, a_reader_sorts_and_follows_references_but_sees_no_
     browser b;
     open_with(b, g, reads, "objects/main/post");
     b.click("likes");
-    b.until(has_texts(".objects tbody th a", "c,a,b"));
+    b.until(has_texts(".objects tbody th a", "<i>c,<i>a,<i>b"));
     b.click("likes");
-    b.until(has_texts(".objects tbody th a", "b,a,c"));
-    b.click("<i>ada");
-    b.until(has_texts("h1, pre", "<i>ada,Ada"));
+    b.until(has_texts(".objects tbody th a", "<i>b,<i>a,<i>c"));
+    b.until(has_texts("thead th", "title,likes,by") + " && !document.querySelector('.button, .tick')");
+    b.click("Ada");
+    b.until(has_texts("h1, pre", "Ada,Ada"));
+    b.until(has_texts(".children tbody a", "<i>a,<i>b,<i>c"));
     b.until("!document.querySelector('button, i')");
     b.click("post.by");
     b.until(has_texts(".paging p", "Objects 1 to 3 of 3 that match"));
@@ -126,7 +143,7 @@ TEST_F(heavy_inspector_admin, an_edit_survives_a_change_and_brings_no_erased_obj
     g.patch("/v1/main/post/a", R"({"op":"set","path":"/title","value":"theirs"})", bearing(writes));
     b.until("document.querySelector('.editor').innerText.includes('has changed')");
     b.click("Save");
-    b.until(has_texts("pre", "<i>mine,<i>ada,1") + " && !document.querySelector('.editor, i')");
+    b.until(has_texts("pre", "<i>mine,Ada,1") + " && !document.querySelector('.editor, i')");
     b.click("Edit");
     b.evaluate("document.activeElement.value = 'late'");
     g.ask("DELETE", "/v1/main/post/a", "", bearing(writes));
@@ -134,6 +151,36 @@ TEST_F(heavy_inspector_admin, an_edit_survives_a_change_and_brings_no_erased_obj
     b.click("Save");
     b.until("document.querySelector('.editor').innerText.includes('Somebody has erased this object.')");
     EXPECT_EQ(g.get("/v1/main/post/a", bearing(reads)).status(), 404);
+}
+
+/// Authors and the post c are hidden. Nobody may change likes, or erase the post b.
+awaitable<bool> restrict_posts(dunlin::gateway_request const&, dunlin::access a) {
+    bool const likes = std::ranges::any_of(a.operations, [](auto const& one) { return one.name == "add"; });
+    co_return a.type != "author" && a.key != "c" && !likes && !(a.action == dunlin::access::erase && a.key == "b");
+}
+
+awaitable<void> restrict_access(running& g) {
+    g.web().authorize(restrict_posts);
+    co_return;
+}
+
+TEST_F(heavy_inspector_admin, labels_searches_forms_and_erases_obey_the_program) {
+    g.run(restrict_access(g));
+    browser b;
+    open_with(b, g, writes, "objects/main/post/%3CI");
+    b.until(has_texts(".objects a", "<i>a,<i>ada,<i>b,<i>ada"));
+    b.click("Add post");
+    b.until(has_texts(".row > label", "title,by,Key"));
+    b.evaluate("document.querySelector('textarea').value = 'new'");
+    b.click("Save");
+    b.until(has_texts("h1", "new"));
+    b.click("main / post");
+    b.until("document.querySelectorAll('.objects tbody tr').length === 3");
+    b.evaluate("document.querySelector('thead input').click()");
+    b.click("Erase 3 selected");
+    b.click("Yes, erase them");
+    b.until("document.querySelector('dialog').innerText.includes('Erased 2 of 3.')");
+    b.until(has_texts(".objects tbody th a", "<i>b"));
 }
 
 } // namespace inspector_admin_test

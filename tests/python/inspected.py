@@ -1,9 +1,13 @@
 """A store with an inspector, for the tests. The cookie `right` stands for the application's log-in."""
 
+import dataclasses
 import enum
 import os
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
 from http.cookies import SimpleCookie
+from typing import Annotated, Literal
+from uuid import UUID
 
 import dunlin
 
@@ -46,6 +50,54 @@ class Meter(dunlin.Object, sharded=node.sharded("meters", shards=4, copies=1)):
     owner: dunlin.Ref[Editor]
 
 
+@dataclasses.dataclass(frozen=True)
+class Visit:
+    at: datetime
+    guests: int
+
+
+class Specimen(dunlin.Object, label="caption", columns=["born", "shift", "price", "spare"]):
+    id: dunlin.Key[int]
+    caption: str = dunlin.field(required=True, stored_as="heading")
+    born: date | None
+    shift: timedelta
+    price: Annotated[Decimal, dunlin.Places(2)] = dunlin.field(min=0)
+    spare: int | None = 3
+    plan: Literal["a, <b>", "gold"] = "gold"
+    active: bool = True
+    ratio: float
+    token: UUID | None
+    extra: dunlin.Json
+    raw: bytes
+    visit: Visit | None
+    holidays: tuple[date, ...]
+    hours: dunlin.Map[date, timedelta]
+    readers: dunlin.Set[dunlin.Ref[Editor]]
+    ends: dunlin.Expiry
+    made: date = dunlin.field(default_factory=lambda: date(2020, 2, 29))
+    pin: str = dunlin.field(secret=True)
+
+
+class Pavilion(dunlin.Object, transactional=True):
+    name: str
+
+
+class Bench(dunlin.Object, transactional=True):
+    hall: dunlin.Ref[Pavilion] = dunlin.field(cascade=True)
+
+
+class Rental(dunlin.Object, transactional=True):
+    bench: dunlin.Ref[Bench] = dunlin.field(protect=True)
+
+
+class Placard(dunlin.Object):
+    hall: dunlin.Ref[Pavilion] | None = dunlin.field(set_none=True)
+
+
+class Unwritten(dunlin.Object):
+    text: str = "first"
+
+
 @mail.work(attempts=1)
 def send(job):
     if not dunlin.exists(node.open(Tallied, "mail works")):
@@ -68,6 +120,20 @@ def fill():
     mail.push(MARKUP)
 
 
+def fill_for_browser():
+    fill()
+    full, day = node.open(Specimen, 1), date(1990, 5, 17)
+    full.caption, full.pin, full.raw, full.price = "One\r\ntwo", "sesame", b"\0\xff", Decimal("12.5")
+    full.born, full.shift, full.hours[day] = day, timedelta(hours=2), timedelta(minutes=90)
+    full.visit = Visit(datetime(2030, 1, 2, 3, 4, 5, 678901, UTC), 2)
+    node.create(Specimen, 2, caption="Other", spare=None)
+    for name in ("east", "north", "west"):
+        hall = node.create(Pavilion, name, name=name.title())
+        bench = node.create(Bench, name, hall=hall)
+        node.create(Placard, name, hall=hall)
+    node.create(Rental, bench=bench)
+
+
 def right_in(cookies):
     found = SimpleCookie(cookies).get("right")
     return found and found.value
@@ -81,7 +147,7 @@ def asgi():
 
     app = FastAPI(lifespan=node.lifespan)
     app.mount("/staff/data", dunlin.AsgiInspector(node, access))
-    app.get("/fill")(fill)
+    app.get("/fill")(fill_for_browser)
     return app
 
 
@@ -94,7 +160,7 @@ def django():
     csrf = ["django.middleware.csrf.CsrfViewMiddleware"]
     settings.configure(ROOT_URLCONF=__name__, SECRET_KEY=os.urandom(16).hex(), ALLOWED_HOSTS=["*"], MIDDLEWARE=csrf)
     urlpatterns.append(path("staff/data", dunlin.DjangoInspector(node, lambda request: request.COOKIES.get("right"))))
-    urlpatterns.append(path("fill", lambda _: HttpResponse(fill() or "null")))
+    urlpatterns.append(path("fill", lambda _: HttpResponse(fill_for_browser() or "null")))
     node.start()
     return get_wsgi_application()
 

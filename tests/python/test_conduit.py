@@ -38,8 +38,8 @@ class Servers:
         Path("app/audited.py").write_text(AUDIT)
         if layout == "sharded":
             models = Path("app/models.py").read_text()
-            line = 'class Article(dunlin.Object, sharded=node.sharded("articles", shards=8, copies=2)):'
-            Path("app/models.py").write_text(models.replace("class Article(dunlin.Object):", line))
+            line = 'class Article(dunlin.Object, sharded=node.sharded("articles", shards=8, copies=2),'
+            Path("app/models.py").write_text(models.replace("class Article(dunlin.Object,", line))
             assert line in Path("app/models.py").read_text()
         self.ports = [free_port() for _ in range(1 if layout == "one worker" else 3)]
         self.settings = [{} for _ in self.ports]

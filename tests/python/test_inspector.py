@@ -5,6 +5,7 @@ import io
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, date, datetime
 from urllib.parse import quote, urlencode, urljoin, urlsplit
 
 import dunlin
@@ -112,8 +113,39 @@ def test_it_sorts_and_filters_in_each_kind_of_space(filled):
     assert keys_at("/v1/side/Tallied?order=points&limit=2") == ["119", "118"]
     assert keys_at("/v1/main/Essay?" + urlencode({"where.by": MARKUP})) == ["a", "c"]
     setup = ask("GET", "/inspector/setup")[1]
-    assert setup["references"]["Critique"] == {"on": {"type": "Essay", "cascade": True}}
-    assert setup["choices"]["Essay"] == {"stage": [["DRAFT", 1], ["PUBLIC", 2]]}
+    assert setup["references"]["Critique"] == {"on": {"type": "Essay", "on_erase": "cascade"}}
+    assert setup["views"]["Specimen"] == {"label": "heading", "columns": ["born", "shift", "price", "spare"]}
+
+
+@pytest.mark.parametrize("choice", [{"label": "nmae"}, {"label": "pin"}, {"columns": ["name", "pin"]}, {"columns": [5]}])
+def test_a_label_and_columns_are_fields_that_are_not_secret(choice):
+    with pytest.raises(dunlin.Error, match="name a field that is not secret: name"):
+
+        class Badge(dunlin.Object, **choice):
+            name: str
+            pin: str = dunlin.field(secret=True)
+
+
+def test_a_new_object_gets_the_defaults_that_create_gives(filled):
+    class Portion(dunlin.Object):
+        grams: int
+
+    class Hamper(dunlin.Object):
+        given: int = dunlin.field(default_factory=lambda: 1, stored_as="old")
+        day: date | None = dunlin.field(default_factory=lambda: date(2020, 2, 29))
+        best: dunlin.Maximum[int] = 4
+        text: dunlin.Text = dunlin.field(default_factory=lambda: "x")
+        tags: dunlin.Set[str] = dunlin.field(default_factory=lambda: {"a"})
+        votes: dunlin.Map[str, dunlin.Counter] = dunlin.field(default_factory=lambda: {"a/b": 2})
+        steps: dunlin.List[int] = dunlin.field(default_factory=lambda: [2, 1])
+        parts: dunlin.List[Portion] = dunlin.field(default_factory=lambda: [{"grams": 5}])
+        ends: dunlin.Expiry = dunlin.field(default_factory=lambda: datetime(2200, 1, 1, tzinfo=UTC))
+
+    assert ask("GET", "/v1/main/Hamper?fields", right="read")[0] == 404
+    assert {"Hamper", "Portion"} & set(ask("GET", "/inspector/setup")[1]["classes"]) == {"Hamper"}
+    creating = "PATCH", "/v1/main/Hamper/a", [{"op": "set", "path": "/old", "value": 0}]
+    assert [ask(*creating, headers=OWN_PAGE | {"HTTP_IF_NONE_MATCH": "*"})[0] for _ in range(2)] == [200, 412]
+    assert dunlin.plain(store.get(Hamper, "a")) == dunlin.plain(store.create(Hamper, given=0))
 
 
 def test_changes_obey_the_rules(filled):

@@ -10,18 +10,19 @@ const cases = []
 const as = (right, name, view, run) => cases.push({right, name, view, run})
 
 const all = (selector) => `[...document.querySelectorAll(${JSON.stringify(selector)})]`
-const named = (text) => `${all("a, button")}.find((e) => e.checkVisibility() && !e.disabled &&
+const named = (text) => `${all("a, button, input")}.find((e) => e.checkVisibility() && !e.disabled &&
     (e.ariaLabel ?? e.textContent) === ${JSON.stringify(text)})`
 
 function userOf(page) {
     const user = {
         page,
         sees: (selector, ...texts) => page.shows(`${all(selector)}.map((e) => e.textContent)`, texts),
-        seesKeys: (...keys) => user.sees(".objects tbody th a", ...keys),
+        seesKeys: (...keys) => page.shows(`${all(".browser tbody tr")}.map((e) => e.dataset.key)`, keys),
         reads: (text) => page.shows(`document.body.innerText.includes(${JSON.stringify(text)})`, true),
         go: (view) => page.run(`location.hash = ${JSON.stringify(`#/${view}`)}`),
         enter: (selector, value) => page.shows(`((e) => (e.value = ${JSON.stringify(value)},
-            e.dispatchEvent(new Event("change")), e.value))(${all(selector)}.at(-1))`, value),
+            e.dispatchEvent(new Event("change")), e.dispatchEvent(new Event("input")),
+            e.value))(${all(selector)}.at(-1))`, value),
         async press(text) {
             await page.shows(`((e) => (e?.click(), Boolean(e)))(${named(text)})`, true)
         },
@@ -31,6 +32,16 @@ function userOf(page) {
             if (value !== undefined) await user.enter(".editor label > *", value)
             await user.press("Save")
         },
+        async fill(values) {
+            for (const [field, value] of Object.entries(values))
+                await user.enter(`.row[data-key=${field}] :is(input, select, textarea):not([hidden])`, value)
+        },
+        async seesValues(texts) {
+            for (const [field, text] of Object.entries(texts)) await user.seesValue(field, text)
+        },
+        /** From now on, `sent` in the page has the body of each change. */
+        recordChanges: () => page.run(`window.sent = [], window.fetch = ((real) => (target, init) =>
+            (init.method === "GET" || sent.push(init.body), real(target, init)))(fetch), null`),
         seesValue: (field, text) => user.sees(`[data-key=${field}] pre`, text),
         async picture(name) {
             if (!process.env.SCREENSHOTS) return
@@ -58,13 +69,14 @@ as("read", "a table is sorted and filtered, and references are links", "objects/
     await user.press("likes")
     await user.seesKeys("b", "a", "c")
     await user.enter(".filter label select", "by")
-    await user.enter(".filter input", markup)
+    await user.enter(".picker select", markup)
     await user.press("Add filter")
     await user.seesKeys("a", "c")
     await user.reads("Objects 1 to 2 of 2 that match")
     await user.picture("table")
-    await user.press(markup)
-    await user.sees("h1, pre", markup, "ada@example.org")
+    await user.press("ada@example.org")
+    await user.sees("h1, pre", "ada@example.org", "ada@example.org")
+    await user.sees("[data-key='Meter.owner'] tbody th a", "a", "c")
     await user.press("Meter.owner")
     await user.seesKeys("a", "c")
     await user.go("objects/main/Essay?where.tags=b")
@@ -79,13 +91,17 @@ as("read", "named and sharded spaces are sorted too", "objects/side/Tallied?orde
     await user.reads("Objects 101 to 120")
     await user.go("objects/meters/Meter?order=number&descending")
     await user.seesKeys("b", "a", "c")
-    await user.press("bob")
+    await user.press("bob@example.org")
     await user.sees("pre", "bob@example.org")
 })
 
 as("read", "a reader sees no controls", "object/main/Essay/a", async (user) => {
     await user.seesValue("title", markup)
-    await user.sees("button")
+    await user.sees(".children tbody a", "on a")
+    await user.sees("button, .button")
+    await user.go("objects/main/Essay")
+    await user.seesKeys("a", "b", "c")
+    await user.sees(".button, [type=checkbox]")
     await user.go("jobs")
     await user.sees("td[data-title=Payload]", markup)
     await user.sees("button")
@@ -101,19 +117,19 @@ as("write", "each kind of field is edited, and numbers stay exact", "object/main
     await user.edit("likes", "-7")
     await user.seesValue("likes", "-5")
     await user.edit("tags", markup, "Remove an element")
-    await user.seesValue("tags", '["a"]')
+    await user.seesValue("tags", "a")
     await user.edit("stage", "PUBLIC")
     await user.seesValue("stage", "PUBLIC")
-    await user.edit("due", "2031-05-06T07:08")
+    await user.edit("due", "2031-05-06T00:08")
     await user.page.shows("document.querySelector('[data-key=due] pre').title", "1935817680000000000")
     await user.edit("due", undefined, "Set to no value")
-    await user.seesValue("due", "null")
+    await user.seesValue("due", "–")
     await user.press("Edit votes")
     await user.enter(".editor label:first-child input", "a/b")
     await user.enter(".editor input", "4")
     await user.picture("edit")
     await user.press("Save")
-    await user.seesValue("votes", '{"a/b":4}')
+    await user.seesValue("votes", "a/b: 4")
 })
 
 as("write", "an edit survives a change, and an ended log-in", "object/main/Essay/b", async (user) => {
@@ -143,7 +159,7 @@ as("write", "a unique value stays unique", "object/main/Editor/bob", async (user
 
 as("write", "an erase asks first, and takes the children along", "object/main/Essay/c", async (user) => {
     await user.press("Erase")
-    await user.reads('Each Critique that refers to it in the field "on" is erased too.')
+    await user.reads("Erased too: 1 Critique (by on)")
     await user.picture("erase")
     await user.press("Cancel")
     await user.sees("dialog")
@@ -152,6 +168,97 @@ as("write", "an erase asks first, and takes the children along", "object/main/Es
     await user.seesKeys("a", "b")
     await user.press("Critique")
     await user.seesKeys("on a", "on b")
+})
+
+as("read", "a row is one line, with the label and the columns of its class", "objects/main/Specimen", async (user) => {
+    await user.sees("thead th", "heading", "born", "shift", "price", "spare")
+    await user.sees("[data-key='1'] td", "May 17, 1990", "2 h", "12.50", "3 (default)")
+    await user.sees("[data-key='2'] td", "–", "0 s (default)", "0.00 (default)", "–")
+    await user.page.shows(`${all("tbody tr")}.every((row) => row.offsetHeight < 40)`, true)
+    await user.press("One\r\ntwo")
+    await user.seesValues({plan: "gold (default)", hours: "May 17, 1990: 1 h 30 min", pin: "(secret)"})
+    await user.picture("types")
+})
+
+as("read", "a search finds words and keys, but no secrets", "objects/main/Specimen", async (user) => {
+    for (const [text, ...keys] of [["TWO one", "1"], ["sesame"], ["2", "2"], ["o", "1", "2"]]) {
+        await user.enter("#key", text)
+        await user.seesKeys(...keys)
+    }
+    await user.press("price")
+    await user.seesKeys("2", "1")
+    await user.page.shows("document.querySelector('#key').value", "o")
+    await user.go("objects/meters/Meter/b?order=number")
+    await user.seesKeys("b")
+})
+
+as("write", "a form sends only what was changed", "change/main/Specimen/1", async (user) => {
+    await user.recordChanges()
+    await user.reads("default: gold")
+    await user.picture("form")
+    await user.press("Save")
+    for (const field of ["heading", "plan", "active", "visit", "hours", "readers", "ends", "pin"]) {
+        await user.edit(field)
+        await user.sees(".editor")
+    }
+    await user.press("Change")
+    await user.fill({visit: "5", spare: ""})
+    await user.press("Save")
+    await user.seesValue("spare", "–")
+    await user.page.shows("sent", ['[{"op":"set","path":"/spare","value":null},' +
+        '{"op":"set","path":"/visit","value":{"at":1893553445678901000,"guests":5}}]'])
+})
+
+as("write", "an object is created with a value of each type", "objects/main/Specimen", async (user) => {
+    const same = {heading: markup, plan: "a, <b>", ratio: "0.25", extra: '{"a":1}', token: crypto.randomUUID()}
+    await user.press("Add Specimen")
+    await user.fill({...same, born: "1960-01-31", shift: "soon", price: "-1", raw: "0A ff", pin: "x", Key: "1"})
+    await user.page.run(`${all(".elements > button, [type=checkbox]")}.forEach((e) => e.click())`)
+    await user.fill({holidays: "2030-12-24", readers: "bob", ends: "2200-01-01T10:00"})
+    for (const [problem, correction] of [
+        ['"soon" is not a duration', {shift: "1.5h"}], ['"1" is taken', {Key: ""}], ["must be at least", {price: "3"}],
+    ]) {
+        await user.press("Save")
+        await user.reads(problem)
+        await user.fill(correction)
+    }
+    await user.press("Save")
+    await user.seesValues({...same, born: "Jan 31, 1960", shift: "1 h 30 min", price: "3.00", raw: "0a ff (2 B)",
+        active: "no", holidays: "Dec 24, 2030", readers: "bob@example.org", made: "Feb 29, 2020", pin: "(secret)"})
+    await user.reads("Jan 1, 2200, 10:00:00")
+})
+
+as("write", "a class gets its first object", "objects/main/Essay", async (user) => {
+    for (const text of ["Unwritten", "Add Unwritten", "Save"]) await user.press(text)
+    await user.seesValue("text", "first")
+    await user.go("add/main/Tallied")
+    await user.press("Save")
+    await user.reads("The object is empty.")
+})
+
+as("write", "a sharded child is added at its parent, and erased", "object/main/Editor/bob", async (user) => {
+    await user.press("Add Meter")
+    await user.fill({number: "40", Key: "new"})
+    await user.press("Save")
+    await user.seesValues({number: "40", owner: "bob@example.org"})
+    for (const text of ["meters / Meter", "Select new", "Select a", "Erase 2 selected", "Yes, erase them"])
+        await user.press(text)
+    await user.seesKeys("b", "c")
+})
+
+as("write", "an erase of transactional objects names each effect", "object/main/Pavilion/east", async (user) => {
+    for (const text of ["Add Bench", "Save", "East", "main / Pavilion", "Select all", "Erase 3 selected"])
+        await user.press(text)
+    await user.sees("dialog h3", "Prevent the erase: 1 Rental (by bench)", "Erased too: 4 Bench (by hall)",
+        "Kept, with the reference cleared: 3 Placard (by hall)")
+    await user.sees("dialog :disabled", "Yes, erase them")
+    await user.picture("protected")
+    for (const text of ["Cancel", "Select west", "Erase 2 selected", "Yes, erase them"]) await user.press(text)
+    await user.seesKeys("west")
+    await user.press("Bench")
+    await user.seesKeys("west")
+    await user.press("Placard")
+    await user.sees("td[data-title=hall]", "–", "–", "West")
 })
 
 as("write", "a failed job runs again", "jobs", async (user) => {
@@ -169,7 +276,10 @@ test("mounted in Python", async (whole) => {
     for (const {right, name, view, run} of cases)
         await whole.test(name, async (t) => {
             await browser.call("Storage.setCookies", {cookies: [{name: "right", value: right, url, path: "/"}]})
-            const page = await browser.open(t, `${url}#/${view}`), user = userOf(page)
+            const page = await browser.open(t, `${url}#/jobs`), user = userOf(page)
+            await page.call("Emulation.setTimezoneOverride", {timezoneId: "America/Los_Angeles"})
+            await page.call("Emulation.setLocaleOverride", {locale: "en-US"})
+            await user.go(view)
             const size = {width: 1280, height: 860, deviceScaleFactor: 1, mobile: false}
             await page.call("Emulation.setDeviceMetricsOverride", size)
             await run(user).catch(async (error) => {

@@ -13,16 +13,16 @@ def now() -> datetime:
     return datetime.now(UTC)
 
 
-class User(dunlin.Object):
+class User(dunlin.Object, columns=["email", "bio", "following"]):
     username: Unique[str]
     email: Unique[str]
-    password_hash: str
+    password_hash: str = dunlin.field(secret=True)
     bio: str | None
     image: str | None
     following: dunlin.Set[Ref["User"]]
 
 
-class Article(dunlin.Object):
+class Article(dunlin.Object, label="title", columns=["author", "tags", "created"]):
     slug: Unique[str]
     author: Ref[User]
     title: str
@@ -41,7 +41,7 @@ class Article(dunlin.Object):
             self.fans.discard(user)
 
 
-class Comment(dunlin.Object):
+class Comment(dunlin.Object, label="body", columns=["article", "author", "created"]):
     article: Ref[Article] = dunlin.field(cascade=True)
     author: Ref[User]
     body: str

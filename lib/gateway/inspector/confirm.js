@@ -3,10 +3,10 @@ import {button, el, setText} from "./dom.js"
 
 /**
  * Shows a dialog, and runs `step` if the user agrees. If that fails, the dialog stays and says why.
- * @param {{question: string, details: (string | Node)[], verb: string}} texts
+ * @param {{question: string, details: (string | Node)[], verb: string, isAllowed?: Promise<boolean>}} texts
  * @param {() => Promise<void>} step
  */
-export function confirmThen({question, details, verb}, step) {
+export function confirmThen({question, details, verb, isAllowed}, step) {
     const problem = el("p", {class: "error", role: "alert"})
     const agree = button(verb, async () => {
         agree.disabled = true
@@ -19,9 +19,12 @@ export function confirmThen({question, details, verb}, step) {
         agree.disabled = false
     })
     agree.className = "danger"
+    agree.disabled = Boolean(isAllowed)
+    isAllowed?.then((is) => (agree.disabled = !is))
     const cancel = button("Cancel", () => dialog.close())
     const dialog = el("dialog", {"aria-label": question, onclose: () => dialog.remove()},
-        el("h2", {}, question), details.map((one) => el("p", {}, one)), problem, el("div", {}, agree, " ", cancel))
+        el("h2", {}, question), details.map((one) => el("div", {}, one)), problem,
+        el("div", {class: "bar"}, agree, cancel))
     document.querySelector("main")?.append(dialog)
     dialog.showModal()
     cancel.focus()

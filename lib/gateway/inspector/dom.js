@@ -4,9 +4,9 @@
 function make(element, attributes, children) {
     for (const [name, value] of Object.entries(attributes)) {
         if (name.startsWith("on")) element.addEventListener(name.slice(2), value)
-        else if (value !== false && value != null) element.setAttribute(name, value === true ? "" : value)
+        else if ((value ?? false) !== false) element.setAttribute(name, value === true ? "" : value)
     }
-    element.append(...children.flat().filter((child) => child != null && child !== false))
+    element.append(...children.flat().filter((child) => (child ?? false) !== false))
     return element
 }
 
@@ -33,6 +33,15 @@ export function seldom(f) {
     return () => {
         if (!waits) setTimeout(() => ((waits = false), f()), 100)
         waits = true
+    }
+}
+
+/// Returns a function that calls f once the user has stopped typing for 200 ms.
+export function afterTyping(f) {
+    let timer
+    return () => {
+        clearTimeout(timer)
+        timer = setTimeout(f, 200)
     }
 }
 

@@ -1,19 +1,29 @@
 // Inputs: the control in which a person types one value, for an edit or a filter. Whole numbers never become a number
 // of JavaScript, which would round them.
-import {el} from "./dom.js"
+import {button, el} from "./dom.js"
+import {isProse} from "./fields.js"
 import {parseJson, toJson} from "./gateway.js"
+import {picker} from "./picker.js"
+import {durationOf, durationText, msOf, nsInMs} from "./times.js"
+import {hexOf, scalarText} from "./values.js"
 
+/** @import {Logical} from "./fields.js" */
+/** @import {Model} from "./model.js" */
 /**
- * @typedef {object} ValueType
- * @property {string} letter The kind of the value, as in crdt/bytes/value.hpp. "E" is the deadline of an expiry.
- * @property {boolean} [time]
- * @property {[string, unknown][]} [choices] Names and values.
- * @property {"JSON" | "UUID"} [format] Of a string.
- * @property {boolean} [isOneLine]
+ * @typedef {object} Input
+ * @property {HTMLElement} element
+ * @property {() => string} text What it holds. Empty if it holds nothing.
+ * @property {() => any} read Throws an error for the user if it holds no value of its type.
+ * @property {string} [hint]
  */
-/** @typedef {{element: HTMLElement & {value: string}, read: () => unknown, hint?: string}} Input */
+/** @typedef {{isOneLine?: boolean, isSecret?: boolean}} Options */
 
+export const listedMost = 100 // elements that get an input each
 const rowsMost = 12
+const limitWords = {
+    min: "at least", max: "at most", above: "above", below: "below", min_length: "length at least",
+    max_length: "length at most", places: "decimal places:",
+}
 
 /** @param {string} text */
 function wholeNumberOf(text) {
@@ -49,66 +59,144 @@ function uuidOf(text) {
     return text.trim().toLowerCase()
 }
 
-/** @type {(present: unknown, parse: (text: string) => unknown) => Input} */
-function lineInput(present, parse) {
-    const element = el("input", {value: String(present ?? ""), autocomplete: "off", spellcheck: "false"})
-    return {element, read: () => parse(element.value)}
+/** @param {string} text */
+function bytesOf(text) {
+    if (/\S/.test(text.replace(/[\da-f]{2}/gi, ""))) throw new Error(`"${text}" is not hexadecimal, such as "00 ff".`)
+    return Uint8Array.from(text.match(/\S\S/g) ?? [], (pair) => parseInt(pair, 16))
 }
 
-/** @type {(text: string, parse: (text: string) => unknown) => Input} */
-function areaInput(text, parse) {
-    const rows = Math.min(rowsMost, text.split("\n").length + Math.floor(text.length / 60))
-    const element = el("textarea", {rows, spellcheck: "false"}, text)
+/** @type {(present: unknown, parse: (text: string) => unknown, attributes?: object) => Input} */
+function lineInput(present, parse, attributes = {}) {
+    const element = el("input", {value: String(present ?? ""), autocomplete: "off", spellcheck: "false", ...attributes})
+    return {element, text: () => element.value, read: () => parse(element.value)}
+}
+
+/** @type {(text: string, parse: (text: string) => unknown, hint?: string) => Input} */
+function areaInput(text, parse, hint) {
+    const element = el("textarea", {spellcheck: "false"}, text)
+    element.oninput = () =>
+        (element.rows = Math.min(rowsMost, element.value.split("\n").length + Math.floor(element.value.length / 80)))
+    element.oninput()
     const keepsReturns = text.includes("\r\n") && !/(?<!\r)\n/.test(text) // a textarea drops them
-    return {element, read: () => parse(keepsReturns ? element.value.replaceAll("\n", "\r\n") : element.value)}
+    const read = () => parse(keepsReturns ? element.value.replaceAll("\n", "\r\n") : element.value)
+    return {element, text: () => element.value, read, hint}
 }
 
-/** @type {(present: unknown, choices: [string, unknown][]) => Input} */
-function choiceInput(present, choices) {
-    const isKnown = present === undefined || choices.some(([, value]) => value === present)
-    const all = isKnown ? choices : [[String(present), present], ...choices]
+/** @type {(present: unknown, choices: [string, unknown][], isOptional?: boolean) => Input} */
+function choiceInput(present, choices, isOptional) {
+    const all = [...choices]
+    if (present !== undefined && !all.some(([, value]) => value === present)) all.unshift([String(present), present])
+    if (present === undefined || isOptional) all.unshift(["–", undefined])
     const element = el("select", {}, all.map(([name, value]) => el("option", {selected: value === present}, name)))
-    return {element, read: () => all[element.selectedIndex][1]}
+    const read = () => all[element.selectedIndex][1]
+    return {element, read, text: () => toJson(read()) ?? ""}
 }
 
-/** @type {(present: any, unitsInMs: bigint) => Input} */
-function timeInput(present, unitsInMs) {
-    const element = el("input", {type: "datetime-local", step: "any", required: true})
-    if (present !== undefined) element.valueAsNumber = Number(BigInt(present) / unitsInMs)
-    return {element, read: () => BigInt(element.valueAsNumber) * unitsInMs, hint: "UTC"}
+/** @type {(checked: boolean) => Input} */
+function checkbox(checked) {
+    const element = el("input", {type: "checkbox", checked})
+    return {element, text: () => String(element.checked), read: () => element.checked}
+}
+
+/** @type {(present: any) => Input} */
+function dateInput(present) {
+    const input = lineInput("", (text) => BigInt(Date.parse(text)) * nsInMs, {type: "date", max: "9999-12-31"})
+    if (present !== undefined) input.element.valueAsNumber = msOf(present)
+    return input
+}
+
+/** @type {(ms: number | undefined, unitsInMs: bigint) => Input} In the time zone in which the page shows times. */
+function timeInput(ms, unitsInMs) {
+    const attributes = {type: "datetime-local", step: 1, max: "9999-12-31T00:00"}
+    const input = lineInput("", (text) => BigInt(Date.parse(text)) * unitsInMs, attributes)
+    if (ms !== undefined)
+        input.element.valueAsNumber = Math.floor(ms / 1000 - new Date(ms).getTimezoneOffset() * 60) * 1000
+    return {...input, hint: Intl.DateTimeFormat().resolvedOptions().timeZone}
+}
+
+/** @type {(model: Model, type: Logical, present?: unknown[]) => Input} */
+function listInput(model, type, present) {
+    const inputs = new Set()
+    function add(value) {
+        const input = valueInput(model, type, value, {isOneLine: true})
+        const remove = button("×", () => inputs.delete(input) && item.remove())
+        const item = el("span", {}, input.element, Object.assign(remove, {ariaLabel: "Remove"}))
+        inputs.add(input)
+        more.before(item)
+        return item
+    }
+    const more = button("Add", () => add().querySelector("input, select, textarea")?.focus())
+    const element = el("span", {class: "elements"}, more)
+    present?.forEach(add)
+    const text = () => (inputs.size ? toJson([...inputs].map((input) => input.text())) : "")
+    return {element, text, read: () => [...inputs].map((input) => input.read())}
+}
+
+/** @type {(model: Model, members: Logical[], present?: Record<string, unknown>) => Input} */
+function structInput(model, members, present) {
+    const inputs = members.map((type) =>
+        [type.member, valueInput(model, type, present?.[type.member], {isOneLine: true})])
+    return {
+        element: el("span", {class: "elements"}, inputs.map((named) => labelled(...named))),
+        text: () => (inputs.some(([, input]) => input.text()) ? toJson(inputs.map(([, input]) => input.text())) : ""),
+        read: () => ({...present, ...Object.fromEntries(inputs
+            .filter(([, input]) => !present || input.isChanged()).map(([name, input]) => [name, input.read()]))}),
+    }
+}
+
+/** @type {(model: Model, type: Logical, present: any, options: Options) => Input} */
+function controlFor(model, type, present, {isOneLine, isSecret}) {
+    const {name, inside, choices, target, isOptional} = type
+    const shown = (convert) => (present === undefined ? undefined : convert(present))
+    if (name === "vector" && inside && (present ?? []).length <= listedMost) return listInput(model, inside[0], present)
+    if (name === "struct" && inside) return structInput(model, inside, present)
+    if (name === "bytes" && !Array.isArray(present))
+        return areaInput(hexOf(atob(present?.$bytes ?? "")), bytesOf, "hexadecimal")
+    const asJson = () => areaInput(toJson(present, 1) ?? "", jsonOf, "as JSON")
+    if (typeof present === "object") return asJson() // also a string that is not UTF-8
+    if (target) return picker(model, target, present)
+    if (choices) return choiceInput(present, choices, isOptional)
+    switch (name) {
+    case "bool":
+        if (present !== undefined && !isOptional) return checkbox(present)
+        return choiceInput(present, [["yes", true], ["no", false]], true)
+    case "date": return dateInput(present)
+    case "time": return timeInput(shown(msOf), nsInMs)
+    case "deadline": return timeInput(shown(Number), 1n)
+    case "duration": return {...lineInput(shown(durationText), durationOf), hint: "such as 1 d 2 h 30 min"}
+    case "int": case "unsigned": return lineInput(present, wholeNumberOf)
+    case "digits": return lineInput(present, (text) => String(wholeNumberOf(text)))
+    case "double": case "float": return lineInput(present, numberOf)
+    case "decimal": return lineInput(shown((value) => scalarText(type, value)), (text) => text.trim())
+    case "uuid": return lineInput(present, uuidOf, {size: 38})
+    case "json": return areaInput(present ?? "", checkedJson)
+    case "string":
+        if (isSecret) return lineInput("", String, {type: "password", autocomplete: "new-password"})
+        return isOneLine && !/[\r\n]/.test(present) ? lineInput(present, String) : areaInput(present ?? "", String)
+    default: return asJson()
+    }
 }
 
 /**
- * Its read() throws an error for the user if the input is no such value.
- * @param {ValueType} type
- * @param {unknown} [present] What the input shows at first.
- * @returns {Input}
+ * A control may show less than a value has, such as the nanoseconds of a time. So read() gives `present` itself until
+ * the user changes the input.
+ * @type {(model: Model, type: Logical, present?: unknown, options?: Options) => Input & {isChanged: () => boolean}}
  */
-export function valueInput({letter, time, choices, format, isOneLine}, present) {
-    if (choices) return choiceInput(present, choices)
-    if (letter === "b") return choiceInput(present, [["true", true], ["false", false]])
-    if (letter === "E") return timeInput(present, 1n)
-    if (letter === "i" && time) return timeInput(present, 1_000_000n)
-    if (letter === "i" || letter === "u") return lineInput(present, wholeNumberOf)
-    if (letter === "d") return lineInput(present, numberOf)
-    if (letter === "n") return lineInput(present, (text) => text.trim())
-    const isText = letter === "s" && typeof present !== "object" // bytes that are not UTF-8 come as an object
-    if (isText && format === "UUID") return lineInput(present, uuidOf)
-    if (isText && format && !isOneLine)
-        return {...areaInput(String(present ?? ""), checkedJson), hint: format}
-    if (isText) return isOneLine ? lineInput(present, String) : areaInput(String(present ?? ""), String)
-    return {...areaInput(present === undefined ? "" : toJson(present, 1), jsonOf), hint: "JSON"}
+export function valueInput(model, type, present, options = {}) {
+    const control = controlFor(model, type, present ?? undefined, options), first = control.text()
+    const isChanged = () => control.text() !== first
+    function read() {
+        if (present !== undefined && !isChanged()) return present
+        if (control.text()) return control.read()
+        if (type.isOptional) return null
+        if (isProse(type) || ["vector", "bytes"].includes(type.name)) return control.read()
+        throw new Error(`${type.member ?? "This"} needs a value.`)
+    }
+    const limits = Object.entries(type.limits ?? {})
+        .map(([word, limit]) => `${limitWords[word]} ${/length|places/.test(word) ? limit : scalarText(type, limit)}`)
+    return {...control, isChanged, read, hint: [control.hint, ...limits].filter(Boolean).join(", ")}
 }
 
-/**
- * Returns the type of the one value of a field, or of its elements.
- * @param {import("./values.js").Field} field
- * @returns {ValueType}
- */
-export function valueTypeOf({kind, inner, time, choices, format, linkOf}) {
-    const letter = {C: "i", B: "i", F: "b", D: "b", A: "s", E: "E"}[kind[0]] ?? (kind[1] === "a" ? inner : kind[1])
-    return {letter: letter ?? "a", time, choices, format, isOneLine: Boolean(linkOf)}
-}
-
-/** @type {(name: string, input: Input) => HTMLElement} */
-export const labelled = (name, {element, hint}) => el("label", {}, hint ? `${name} (${hint})` : name, element)
+/** @type {(name: string, input: Input) => HTMLElement} A click on a label would press the first button of a list. */
+export const labelled = (name, {element, hint}) =>
+    el(element.matches(".elements") ? "div" : "label", {class: "labelled"}, hint ? `${name} (${hint})` : name, element)

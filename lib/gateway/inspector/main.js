@@ -1,7 +1,8 @@
 // Main: builds the frame of the page, and chooses the view by the URL fragment. #/ shows the node, #/objects/SPACE/TYPE
-// shows a table of objects, perhaps with /PREFIX or ?FILTERS, #/object/SPACE/TYPE/KEY shows one object, and #/jobs
-// shows the failed jobs.
+// shows a table of objects, perhaps with /SEARCH and ?FILTERS, #/object/SPACE/TYPE/KEY shows one object,
+// #/add/SPACE/TYPE and #/change/SPACE/TYPE/KEY show forms, and #/jobs shows the failed jobs.
 import {el} from "./dom.js"
+import {changeView, createView} from "./form.js"
 import {TokenNeeded, useToken} from "./gateway.js"
 import {jobsView} from "./jobs.js"
 import {ownGateway} from "./mount.js"
@@ -9,7 +10,18 @@ import {nodeView} from "./node.js"
 import {objectView} from "./object.js"
 import {listView} from "./objects.js"
 
-const views = new Map(Object.entries({objects: listView, object: objectView, jobs: jobsView}))
+/**
+ * @typedef {object} View What each view gets, before the names in its address.
+ * @property {import("./gateway.js").Gateway} gateway
+ * @property {HTMLElement} content
+ * @property {AbortSignal} ended
+ * @property {(error: Error) => void} fail
+ * @property {URLSearchParams} query
+ */
+
+const views = new Map(Object.entries({
+    objects: listView, object: objectView, add: createView, change: changeView, jobs: jobsView,
+}))
 
 /// A program that embeds the inspector can pass an element as `panel`. The element is shown above each view.
 export function start({gateway = ownGateway(), panel} = {}) {

@@ -131,7 +131,8 @@ function decisionSection() {
         const named = (id) => nameOf([node, ...node.peers].find((n) => n.node === id) ?? {node: id})
         const names = d.voters.map(named).sort((a, b) => a.localeCompare(b, undefined, {numeric: true}))
         const tokens = Object.entries(d.tokens)
-        setText(voters, `Voters: ${names.join(", ") || "none yet"}. Decider: ${d.decider ? named(d.decider) : "none yet"}.`)
+        setText(voters,
+            `Voters: ${names.join(", ") || "none yet"}. Decider: ${d.decider ? named(d.decider) : "none yet"}.`)
         setText(trouble, d.trouble && `Trouble: ${d.trouble}`)
         queues.show(d.queues)
         queues.hidden = !d.queues.length

@@ -1,28 +1,25 @@
 // Object: the fields of one object as they change, who has written them, and which concurrent writes lost. A user who
 // may write can change the fields, and erase the object.
-import {confirmThen} from "./confirm.js"
+import {childrenSection} from "./children.js"
 import {button, el, seldom, setText, showAll, spanText, timeText} from "./dom.js"
-import {actionsOf, editor} from "./editor.js"
+import {editor} from "./editor.js"
+import {askToErase} from "./erase.js"
+import {typeText} from "./fields.js"
+import {formFields, rightsFor} from "./form.js"
 import {pathOf, toJson} from "./gateway.js"
 import {nameOf} from "./links.js"
+import {Model} from "./model.js"
 import {isMounted} from "./mount.js"
 import {repeat} from "./repeat.js"
-import {readRights, Setup, tableLink} from "./setup.js"
-import {readStructs, shapeBelow, showValue, withDates} from "./values.js"
+import {tableLink} from "./setup.js"
+import {fieldBelow, fieldHolding, showValue} from "./values.js"
 
 const unknownWriters = {kind: "", writers: [], writes: []}
-
-/// Returns a string unchanged, and any other value as JSON. Long JSON is split into several lines.
-function valueText(value) {
-    if (typeof value === "string") return value
-    const text = toJson(value)
-    return text.length <= 60 ? text : toJson(value, 1)
-}
 
 /// Returns the writer and the time of a write, such as "node2, 5 s ago".
 function writerText(write, names) {
     const name = names.get(write.node) ?? `node ${write.node.slice(0, 8)}`
-    if (write.time == null) return name
+    if (write.time === null) return name
     const age = (Date.now() - write.time) / 1000
     return `${name}, ${age < 3600 ? `${spanText(Math.max(0, age))} ago` : timeText(write.time)}`
 }
@@ -36,10 +33,10 @@ function writersText(field, names) {
 function writeItem() {
     const what = el("span", {class: "what"}), value = el("code"), who = el("small")
     const item = el("li", {}, what, " ", value, " ", who)
-    item.show = ({write, label, names, structs, shape}) => {
+    item.show = ({write, label, names, model, shape}) => {
         setText(what, label)
-        const written = write.path.reduce((above, name) => shapeBelow(structs, above, name), shape)
-        setText(value, valueText(withDates(structs, written, write.value)))
+        const written = write.path.reduce((above, name) => fieldBelow(model, above, name), shape)
+        showValue(value, model, fieldHolding(written.value), write, false)
         setText(who, writerText(write, names))
         item.className = write.shown ? "" : "lost"
     }
@@ -67,43 +64,35 @@ function fieldRow(save) {
     const edit = button("Edit", () => {
         writes.after((form = editor(editable, save, close)))
         edit.hidden = true
-        form.querySelector("label > *")?.focus()
+        form.querySelector(".labelled :is(input, select, textarea)")?.focus()
     })
     const control = el("td", {class: "number"})
     const row = el("tr", {}, el("th", {scope: "row"}, name, " ", kind), el("td", {}, value, writes), el("td", {}, who),
         control)
-    row.show = ({field, key, state, names, structs, shape, mayChange}) => {
+    row.show = ({field, reading, names, model, shape, mayChange}) => {
         const shown = field.writes.filter((w) => w.shown)
         const isSingle = shown.length === 1 && !shown[0].path.length
-        setText(name, key)
-        setText(kind, field.kind.match(/^<([^>]*)>/)?.[1] ?? shape?.type ?? "")
-        showValue(value, shape, state, valueText(withDates(structs, shape, state)) ?? "")
-        value.title = shape?.time ? toJson(state) : "" // a date leaves out the parts of a second
+        setText(name, shape.name)
+        setText(kind, field.kind.match(/^<([^>]*)>/)?.[1] ?? typeText(shape))
+        showValue(value, model, shape, reading, false)
+        value.title = shape.value.name === "time" ? toJson(reading.value) : "" // with the parts of a second
         setText(who, isSingle ? `written by ${writerText(shown[0], names)}` : writersText(field, names))
-        const noted = notedWrites(field, names).map((item) => ({...item, structs, shape}))
+        const noted = notedWrites(field, names).map((item) => ({...item, model, shape}))
         showAll(writes, noted, ({write}) => [write.node, write.run, ...write.path], writeItem)
         if (!mayChange) return
-        editable = {name: key, actions: actionsOf(structs, shape), present: state}
-        edit.setAttribute("aria-label", `Edit ${key}`)
+        editable = {model, field: shape, present: reading.value}
+        edit.setAttribute("aria-label", `Edit ${shape.name}`)
         if (!edit.parentNode) control.append(edit)
-        form?.show(state)
+        form?.show(reading.value)
     }
     return row
 }
 
-const referrerLink = ({space, type, field}, key) =>
-    el("a", {href: tableLink(space, type, new URLSearchParams([[`where.${field}`, key]]))}, `${type}.${field}`)
-
-function eraseButton(gateway, {space, type, key}, referrers) {
-    const details = referrers.map(({type: child, field, cascade}) =>
-        `Each ${child} that refers to it in the field "${field}" ${cascade ? "is erased too" : "stays, and keeps the key"}.`)
-    const texts = {question: `Erase the ${type} ${key}?`, details: [...details, "You cannot undo this."]}
-    const erase = button("Erase", () => confirmThen({...texts, verb: "Yes, erase it"}, async () => {
-        await gateway.erase("/v1" + pathOf(space, type, key))
-        location.hash = tableLink(space, type, new URLSearchParams())
-    }))
-    erase.className = "danger"
-    return erase
+function controls(model, key, rights) {
+    const {space, type} = model, erase = () => askToErase(model, [key], () => (location.hash = tableLink(space, type)))
+    const change = el("a", {class: "button main", href: `#/change${pathOf(space, type, key)}`}, "Change")
+    return el("div", {class: "bar", hidden: true}, formFields(model, rights).length > 0 && change,
+        rights.has("erase") && el("button", {type: "button", class: "danger", onclick: erase}, "Erase"))
 }
 
 /// Reports each state of the object. Returns a function that makes a change.
@@ -128,51 +117,42 @@ export async function objectView({gateway, content, ended, fail}, space, type, k
     const title = el("h1", {tabindex: -1}, key), state = el("p", {role: "status"}, "Loading"), body = el("tbody")
     const head = el("tr", {}, ["Field", "Value", "Writers"].map((t) => el("th", {scope: "col"}, t)), el("td"))
     const table = el("table", {class: "fields", "aria-label": "Fields"}, el("thead", {}, head), body)
-    const note = el("p", {}, "When two nodes write a field at the same time, one write wins. ",
+    const note = el("p", {class: "about-lost"}, "When two nodes write a field at the same time, one write wins. ",
         "The other one is shown as lost until the field is written again.")
-    const list = el("a", {href: `#/objects${pathOf(space, type)}`}, `${space} / ${type}`)
-    const existing = el("div", {hidden: true}, table, note)
-    content.append(el("p", {}, list), title, state, existing)
-    document.title = `${key} – dunlin`
+    const existing = el("div", {hidden: true}, table, note), heading = el("div", {class: "heading"}, title)
+    const list = el("a", {href: tableLink(space, type)}, `${space} / ${type}`)
+    content.append(el("p", {class: "quiet"}, list, ` / ${key}`), heading, state, existing)
 
-    const node = await gateway.get("inspector/node")
+    const [node, model] = await Promise.all([gateway.get("inspector/node"), Model.read({gateway, ended}, space, type)])
     const names = new Map([node, ...node.peers].map((one) => [one.node, nameOf(one)]))
-    let structs, setup, shapes, rights, last = null
-    async function describe() {
-        structs = await readStructs(gateway, space, type, ended)
-        setup = await Setup.read(gateway)
-        shapes = new Map(setup.fieldsOf(structs, space, type).map((field) => [field.name, field]))
-        const wishes = [...shapes.values()]
-            .flatMap((field) => actionsOf(structs, field).slice(0, 1).map(({op}) => [`change.${field.name}`, op]))
-        rights = await readRights(gateway, {space, type, key}, [["erase", ""], ...wishes])
-    }
-    await describe()
+    let rights = await rightsFor(model, key), last = null, newest
     if (ended.aborted) return
-    const referrers = setup.referrersOf(space, type)
-    if (referrers.length)
-        existing.append(el("section", {}, el("h2", {}, "Objects that refer to it"),
-            el("ul", {}, referrers.map((one) => el("li", {}, referrerLink(one, key))))))
-    if (rights.has("erase")) existing.append(el("section", {}, eraseButton(gateway, {space, type, key}, referrers)))
+    const bar = heading.appendChild(controls(model, key, rights))
+    existing.append(...model.setup.referrersOf(type).map((by) => childrenSection(model, key, by)))
 
     function show() {
+        if (!last || ended.aborted) return
         const {value} = last, writers = new Map(Object.entries(last.fields))
+        bar.hidden = value === null
         existing.hidden = value === null && !body.querySelector("form")
         if (value === null) return
-        const shown = Object.entries(value).filter(([name]) => writers.has(name) || shapes.has(name))
-            .map(([name, of]) => ({key: name, field: writers.get(name) ?? unknownWriters, state: of, names, structs,
-                shape: shapes.get(name), mayChange: rights.has(`change.${name}`)}))
-        showAll(body, shown, (f) => f.key, () => fieldRow(save))
+        setText(title, model.label ? model.labelOf(key, value) : key)
+        document.title = `${title.textContent} – dunlin`
+        const shown = model.stored.filter((shape) => Object.hasOwn(value, shape.name))
+            .map((shape) => ({shape, model, names, field: writers.get(shape.name) ?? unknownWriters,
+                reading: model.reading(key, value, shape), mayChange: rights.has(`change.${shape.name}`)}))
+        showAll(body, shown, ({shape}) => shape.name, () => fieldRow(save))
     }
-    const showSoon = seldom(show), asked = new Set()
+    const showSoon = seldom(() => model.readDefaults([key]).then(() => ((last = newest), show()))), asked = new Set()
     const save = follow({gateway, ended}, pathOf(space, type, key), (now) => {
-        last = now
-        setText(state, now.value ? "Live" : "This object does not exist. If somebody creates it, it appears here.")
+        newest = now
+        setText(state, now.value ? "" : "This object does not exist. If somebody creates it, it appears here.")
         // Another node can add a field at any time. Each new name is asked for once.
-        const unknown = Object.keys(now.value ?? {}).filter((name) => !shapes.has(name) && !asked.has(name))
+        const unknown = Object.keys(now.value ?? {}).filter((name) => !model.field(name) && !asked.has(name))
         for (const name of unknown) asked.add(name)
-        if (unknown.length) describe().catch(fail)
+        if (unknown.length) model.describe().then(async () => (rights = await rightsFor(model, key))).catch(fail)
         showSoon()
     }, (error) => setText(state, error.message))
-    const clock = setInterval(() => last && show(), 1000) // updates the ages, such as "5 s ago"
+    const clock = setInterval(show, 1000) // updates the ages, such as "5 s ago"
     ended.addEventListener("abort", () => clearInterval(clock))
 }

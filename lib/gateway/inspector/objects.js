@@ -1,17 +1,16 @@
-// Objects: lets the user choose a space and a type, and search its keys by their prefix, or filter it.
-import {button, el, numberText} from "./dom.js"
+// Objects: lets the user choose a space and a type, and search or filter its objects.
+import {afterTyping, button, el, numberText} from "./dom.js"
+import {formFields, newKey, rightsFor} from "./form.js"
 import {pathOf} from "./gateway.js"
+import {Model, readUnaskedMost} from "./model.js"
 import {ObjectPages} from "./object_pages.js"
 import {Selection} from "./selection.js"
-import {Setup} from "./setup.js"
-import {readUnaskedMost, Totals} from "./totals.js"
-import {readStructs} from "./values.js"
-
-const typingPause = 200 // milliseconds after the last letter until the search starts
+import {createLink, objectLink, Setup} from "./setup.js"
+import {Totals} from "./totals.js"
 
 const isOurs = (name) => name.startsWith("dunlin")
 const sorted = (names) => names.sort((a, b) => isOurs(a) - isOurs(b) || a.localeCompare(b))
-const linkTo = (view, ...names) => `#/${view}${pathOf(...names)}`
+const linkTo = (...names) => `#/objects${pathOf(...names)}`
 
 function choice(label, names, chosen, linkOf) {
     const linkFor = (name) => el("a", {href: linkOf(name), "aria-current": name === chosen && "true"}, name)
@@ -22,30 +21,23 @@ function choice(label, names, chosen, linkOf) {
 }
 
 /// Searches while the user types. Enter opens the object if the text is a whole key.
-function searchForm({space, type, ended}, pages, prefix, fail) {
-    const input = el("input", {type: "search", id: "key", value: prefix, autocomplete: "off", spellcheck: "false"})
-    const open = () => input.value && (location.hash = linkTo("object", space, type, input.value))
-    let timer
-    async function search(opensKey) {
-        clearTimeout(timer)
-        if (ended.aborted) return
-        const text = input.value
-        // With the prefix in the address, the browser's Back button returns to this search.
-        history.replaceState(null, "", linkTo("objects", space, type, ...(text ? [text] : [])))
-        const keys = await pages.search(text)
+function searchForm(model, selection, pages, fail) {
+    const input = el("input", {type: "search", id: "key", value: selection.search, autocomplete: "off",
+        spellcheck: "false", placeholder: `Search ${model.type}`, "aria-label": "Search"})
+    async function search() {
+        if (model.ended.aborted) return
+        selection.search = input.value
+        history.replaceState(null, "", selection.link()) // so the browser's Back button returns to this search
+        await pages.search(input.value)
         document.querySelector("main .problem")?.remove()
-        if (opensKey && keys[0] === text) open()
     }
-    input.oninput = () => {
-        clearTimeout(timer)
-        timer = setTimeout(() => search(false).catch(fail), typingPause)
-    }
+    input.oninput = afterTyping(() => search().catch(fail))
     const submit = (event) => {
         event.preventDefault()
-        search(true).catch(fail)
+        const key = input.value, open = () => (location.hash = objectLink(model.space, model.type, key))
+        if (key) model.get(pathOf(key)).then(open, search).catch(fail)
     }
-    return el("form", {onsubmit: submit, role: "search"}, el("label", {for: "key"}, "Key begins with "), input, " ",
-        button("Open this key", open))
+    return el("form", {onsubmit: submit, role: "search"}, input)
 }
 
 /// Waits until the user has agreed to a selection for which the node must read a large type.
@@ -59,27 +51,30 @@ async function agreeToScan(content, count) {
     question.remove()
 }
 
-export async function listView({gateway, content, ended, fail, query}, space, type, prefix = "") {
-    content.append(el("h1", {tabindex: -1}, "Objects"))
-    const {spaces} = await gateway.get("v1")
+export async function listView({gateway, content, ended, fail, query}, space, type, search = "") {
+    const title = el("h1", {tabindex: -1}, type || "Objects"), heading = el("div", {class: "heading"}, title)
+    const side = el("aside"), list = el("div", {}, heading)
+    content.append(el("div", {class: "browser"}, side, list))
+    const [{spaces}, setup] = await Promise.all([gateway.get("v1"), Setup.read(gateway)])
     space ||= spaces.includes("main") ? "main" : spaces[0]
-    content.append(choice("Space", sorted(spaces), space, (name) => linkTo("objects", name)))
-    const {types} = await gateway.get("v1" + pathOf(space))
+    side.append(choice("Spaces", sorted(spaces), space, linkTo))
+    const types = sorted([...new Set([...(await gateway.get("v1" + pathOf(space))).types, ...setup.typesOf(space)])])
     if (!types.length) {
-        content.append(el("p", {}, "This space has no types yet. A program declares them when it opens an object."))
+        list.append(el("p", {}, "This space has no types yet. A program declares them when it opens an object."))
         return
     }
-    type ||= sorted(types)[0]
-    content.append(choice("Type", sorted(types), type, (name) => linkTo("objects", space, name)))
+    title.textContent = type ||= types[0]
+    side.append(choice("Types", types, type, (name) => linkTo(space, name)))
 
-    const structs = await readStructs(gateway, space, type, ended), setup = await Setup.read(gateway)
-    const source = {gateway, setup, space, type, ended}
-    const totals = new Totals(source, fail), selection = new Selection(source, query)
-    const pages = new ObjectPages(source, selection, totals, fail)
-    const search = selection.isEmpty && searchForm(source, pages, prefix, fail)
-    const filters = selection.element(setup.fieldsOf(structs, space, type))
-    content.append(totals.element, el("div", {class: "finding"}, search, filters), pages.element)
-    if (selection.scans) await agreeToScan(content, await totals.readCount())
-    await pages.start(structs, selection.isEmpty ? prefix : "")
-    totals.start() // only now, because counting a large type would delay its first page
+    const model = await Model.read({gateway, ended, setup}, space, type), rights = await rightsFor(model, newKey(model))
+    if (formFields(model, rights).length)
+        heading.append(el("a", {class: "button main", href: createLink(space, type)}, `Add ${type}`))
+    const totals = new Totals(model, fail), selection = Object.assign(new Selection(model, query), {search})
+    const pages = new ObjectPages(model, selection, totals, fail, rights.has("erase"))
+    const finding = el("div", {class: "finding"}, searchForm(model, selection, pages, fail), selection.elements())
+    list.append(finding, pages.element)
+    if (selection.scans) await agreeToScan(list, await totals.readCount())
+    await pages.start()
+    list.append(totals.element)
+    totals.start(() => pages.showPlace()) // only now, because counting a large type would delay its first page
 }

@@ -1,37 +1,33 @@
 // Selection: the filters and the order of a table. They are in the page's address, in the words of the gateway, such as
 // where.author=ada&order=likes&descending.
 import {el, setText} from "./dom.js"
-import {labelled, valueInput, valueTypeOf} from "./inputs.js"
+import {canFilter, isSet} from "./fields.js"
+import {labelled, valueInput} from "./inputs.js"
 import {tableLink} from "./setup.js"
-import {briefText, withDates} from "./values.js"
+import {fieldHolding, showValue} from "./values.js"
 
-/** @import {Source} from "./object_table.js" */
-/** @import {Field} from "./values.js" */
+/** @import {Field} from "./fields.js" */
+/** @import {Model} from "./model.js" */
 
 const comparisons = new Map(Object.entries({
     where: "is", from: "is at least", above: "is above", to: "is at most", below: "is below", null: "has no value",
 }))
 
-/** @param {Field} field */
-const isSet = (field) => /^[SGW][iubdns]$/.test(field.kind)
-
-/** @param {Field} field */
-export const hasOrder = (field) => /^([CBFD]|[RXN][iubdns])$/.test(field.kind) ||
-    (field.kind === "Ra" && /^[iubdns]$/.test(field.inner ?? ""))
-
 /** @type {(field: Field | undefined, word: string) => string} */
 const comparisonText = (field, word) => (field && isSet(field) && word === "where" ? "has" : comparisons.get(word))
 
 export class Selection {
-    #source
+    #model
     #query
+    /** The text of the search box. */
+    search = ""
 
     /**
-     * @param {Source} source
+     * @param {Model} model
      * @param {URLSearchParams} query
      */
-    constructor(source, query) {
-        this.#source = source
+    constructor(model, query) {
+        this.#model = model
         this.#query = query
         this.order = query.get("order")
         this.isDescending = query.has("descending")
@@ -44,14 +40,19 @@ export class Selection {
         const fits = (index) => index.length === named.size && index.every((field) => named.has(field)) &&
             (!this.order || index.at(-1) === this.order)
         /** Without an index, the node reads all objects for each page. */
-        this.scans = !this.isEmpty && !source.setup.indexesOf(source.type).some(fits)
+        this.scans = !this.isEmpty && !model.setup.indexesOf(model.type).some(fits)
     }
 
-    /** Returns the parameters that select the objects, without the direction of the order. */
-    parameters() {
+    /**
+     * Returns the parameters that select the objects, without the direction of the order.
+     * @param {import("./search.js").Search} search
+     */
+    parameters({text, filter, scans}) {
+        if (this.isEmpty && !filter) return `prefix=${encodeURIComponent(text)}`
         const all = new URLSearchParams(this.conditions.map(({name, value}) => [name, value]))
         if (this.order) all.set("order", this.order)
-        return this.scans ? `${all}&scan` : String(all)
+        if (text) all.set("filter", JSON.stringify(filter ?? {$key__startswith: text}))
+        return this.scans || scans ? `${all}&scan` : String(all)
     }
 
     /**
@@ -61,26 +62,24 @@ export class Selection {
     sortBy(field) {
         const isSame = this.order === field
         const next = !isSame ? [["order", field]] : this.isDescending ? [] : [["order", field], ["descending", ""]]
-        location.hash = this.#link((name) => name !== "order" && name !== "descending", next)
+        location.hash = this.link((name) => name !== "order" && name !== "descending", next)
     }
 
-    /**
-     * Returns the form that adds a filter, and the links that remove one.
-     * @param {Field[]} fields
-     */
-    element(fields) {
-        const remover = (text, keeps) => el("li", {}, text, " ",
-            el("a", {href: this.#link(keeps, []), "aria-label": `Remove: ${text}`}, "×"))
+    /** Returns the form that adds a filter, and the buttons that remove one. */
+    elements() {
+        const model = this.#model
+        const remover = (text, keeps, value) => el("li", {}, text, " ", value,
+            el("button", {onclick: () => (location.hash = this.link(keeps)), "aria-label": `Remove: ${text}`}, "×"))
         const chosen = this.conditions.map(({name, word, field, value}) => {
-            const known = fields.find((one) => one.name === field)
-            const shown = known?.time && /^-?\d+$/.test(value) ? withDates(new Map(), known, BigInt(value)) : value
-            const text = `${field} ${comparisonText(known, word)} ${briefText(shown)}`.trim()
-            return remover(text, (other, its) => other !== name || its !== value)
+            const known = model.field(field), shown = el("span")
+            if (word !== "null") showValue(shown, model, fieldHolding(known?.value), {value})
+            return remover(`${field} ${comparisonText(known, word)}`,
+                (other, its) => other !== name || its !== value, shown)
         })
         if (this.order) chosen.push(remover(`sorted by ${this.order}`, (name) => !/^(order|descending)$/.test(name)))
-        const usable = fields.filter((field) => hasOrder(field) || isSet(field))
-        usable.sort((a, b) => Number(b.isIndexed) - Number(a.isIndexed))
-        return el("div", {}, usable.length > 0 && this.#form(usable), el("ul", {class: "chosen"}, chosen))
+        const usable = model.fields.filter(canFilter)
+        usable.sort((a, b) => Number(model.isIndexed(b.name)) - Number(model.isIndexed(a.name)))
+        return [usable.length > 0 && this.#form(usable), el("ul", {class: "chosen"}, chosen)]
     }
 
     /** @param {Field[]} fields */
@@ -91,14 +90,14 @@ export class Selection {
         let input
         how.onchange = () => (place.hidden = input.element.disabled = how.value === "null")
         which.onchange = () => {
-            const field = fields[which.selectedIndex], type = valueTypeOf(field)
-            const hasBounds = !isSet(field) && !type.choices && type.letter !== "b"
+            const field = fields[which.selectedIndex], type = field.value
+            const hasBounds = !isSet(field) && !type.choices && !type.target && type.name !== "bool"
             const words = [...comparisons.keys()]
                 .filter((word) => (word === "null" ? field.kind === "Ra" : word === "where" || hasBounds))
             how.replaceChildren(...words.map((word) => el("option", {value: word}, comparisonText(field, word))))
-            input = valueInput({...type, isOneLine: true})
+            input = valueInput(this.#model, {...type, isOptional: false, limits: {}}, undefined, {isOneLine: true})
             input.element.setAttribute("aria-label", "Value")
-            place.replaceChildren(input.element, input.hint ? ` ${input.hint}` : "")
+            place.replaceChildren(input.element, el("small", {}, input.hint && ` ${input.hint}`))
             how.onchange()
         }
         which.onchange()
@@ -108,7 +107,7 @@ export class Selection {
             try {
                 const value = how.value === "null" ? "" : String(input.read())
                 const keeps = (name, its) => name !== added || (isSet(field) && its !== value)
-                location.hash = this.#link(keeps, [[added, value]])
+                location.hash = this.link(keeps, [[added, value]])
             } catch (error) {
                 setText(problem, error.message)
             }
@@ -121,8 +120,8 @@ export class Selection {
      * @param {(name: string, value: string) => boolean} keeps
      * @param {string[][]} added
      */
-    #link(keeps, added) {
+    link(keeps = () => true, added = []) {
         const kept = [...this.#query].filter(([name, value]) => keeps(name, value))
-        return tableLink(this.#source.space, this.#source.type, new URLSearchParams([...kept, ...added]))
+        return tableLink(this.#model.space, this.#model.type, [...kept, ...added], this.search)
     }
 }

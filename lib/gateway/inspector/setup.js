@@ -2,8 +2,7 @@
 import {pathOf} from "./gateway.js"
 
 /** @import {Gateway} from "./gateway.js" */
-/** @import {Field, Structs} from "./values.js" */
-/** @typedef {{space: string, type: string, field: string, cascade: boolean}} Referrer */
+/** @import {Referrer} from "./referrers.js" */
 
 const wishesMost = 100 // in one request, so that its URL stays short
 
@@ -19,8 +18,15 @@ function nothingIfForbidden(error) {
 /** @type {(space: string, type: string, key: string) => string} */
 export const objectLink = (space, type, key) => `#/object${pathOf(space, type, key)}`
 
-/** @type {(space: string, type: string, query: URLSearchParams) => string} */
-export const tableLink = (space, type, query) => `#/objects${pathOf(space, type)}${String(query) && `?${query}`}`
+/** @param {string[][]} parameters */
+const queryOf = (parameters) => (parameters.length ? `?${new URLSearchParams(parameters)}` : "")
+
+/** @type {(space: string, type: string, parameters?: string[][], search?: string) => string} */
+export const tableLink = (space, type, parameters = [], search = "") =>
+    `#/objects${pathOf(space, type)}${search && pathOf(search)}${queryOf(parameters)}`
+
+/** @type {(space: string, type: string, references?: string[][]) => string} */
+export const createLink = (space, type, references = []) => `#/add${pathOf(space, type)}${queryOf(references)}`
 
 export class Setup {
     #told
@@ -44,36 +50,36 @@ export class Setup {
         return memberOf(this.#told.indexes, type) ?? []
     }
 
-    /**
-     * Returns the fields of a type, with what the program says of them.
-     * @param {Structs} structs
-     * @param {string} space
-     * @param {string} type
-     * @returns {Field[]}
-     */
-    fieldsOf(structs, space, type) {
-        return (structs.get(type) ?? []).map((field) => {
-            const target = memberOf(memberOf(this.#told.references, type), field.name)?.type
-            return {
-                ...field,
-                isIndexed: this.indexesOf(type).some((names) => names.length === 1 && names[0] === field.name),
-                choices: memberOf(memberOf(this.#told.choices, type), field.name),
-                format: memberOf(memberOf(this.#told.formats, type), field.name),
-                linkOf: target && ((key) => objectLink(this.#spaceOf(target, space), target, key)),
-            }
-        })
+    /** @type {(type: string) => string[]} The fields whose words have an index. */
+    searchableOf(type) {
+        return memberOf(this.#told.searchable, type) ?? []
     }
 
-    /**
-     * Returns the fields that may refer to an object.
-     * @param {string} space
-     * @param {string} target
-     * @returns {Referrer[]}
-     */
-    referrersOf(space, target) {
+    /** @type {(type: string) => {label: string, columns: string[]}} */
+    viewOf(type) {
+        return memberOf(this.#told.views, type) ?? {label: "", columns: []}
+    }
+
+    /** @type {(space: string) => string[]} Types that the program has for the space, perhaps without any object yet. */
+    typesOf(space) {
+        return (space === "main" && this.#told.classes) || []
+    }
+
+    /** @type {(type: string, field: string) => string | undefined} */
+    targetOf(type, field) {
+        return memberOf(memberOf(this.#told.references, type), field)?.type
+    }
+
+    /** @type {(type: string, field: string) => string | undefined} For a field that has none in `?fields`. */
+    descriptionOf(type, field) {
+        return memberOf(memberOf(this.#told.descriptions, type), field)
+    }
+
+    /** @type {(target: string) => Referrer[]} The fields that may refer to an object of this type. */
+    referrersOf(target) {
         return Object.entries(this.#told.references ?? {}).flatMap(([type, fields]) => Object.entries(fields)
-            .filter(([, to]) => to.type === target)
-            .map(([field, {cascade}]) => ({space: this.#spaceOf(type, space), type, field, cascade})))
+            .filter(([, to]) => to.type === target).map(([field, to]) => ({type, field, onErase: to.on_erase})))
+            .sort((a, b) => a.type.localeCompare(b.type) || a.field.localeCompare(b.field))
     }
 
     /**
@@ -81,7 +87,7 @@ export class Setup {
      * @param {string} type
      * @param {string} from
      */
-    #spaceOf(type, from) {
+    spaceOf(type, from) {
         const own = memberOf(this.#told.sharded, from)
         if (own?.includes(type)) return from
         const other = Object.entries(this.#told.sharded ?? {}).find(([, types]) => types.includes(type))

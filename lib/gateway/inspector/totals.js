@@ -2,17 +2,17 @@
 // So that happens once, and for a large type only when the user asks for it.
 import {bytesText, el, numberText, setText} from "./dom.js"
 import {pathOf} from "./gateway.js"
-import {keyLink} from "./object_table.js"
+import {readUnaskedMost} from "./model.js"
 import {repeat} from "./repeat.js"
+import {objectLink} from "./setup.js"
+import {shortKey} from "./values.js"
 
-/** @import {Source} from "./object_table.js" */
+/** @import {Model} from "./model.js" */
 /** @typedef {{objects: number, bytes: number, largest?: {key: string, bytes: number}}} Usage */
-
-export const readUnaskedMost = 10_000 // objects
 
 /**
  * Adds up the steps of the usage.
- * @param {Source} source
+ * @param {Model} model
  * @param {AbortSignal} signal
  * @param {(done: number) => void} progress
  */
@@ -35,7 +35,7 @@ async function readUsage({gateway, space, type}, signal, progress) {
 export class Totals {
     /** The number of objects. It is Infinity until the node has counted them. */
     count = Infinity
-    #source
+    #model
     #fail
     #values = {count: el("dd", {}, "…"), size: el("dd", {}, "–"), mean: el("dd", {}, "–"), largest: el("dd", {}, "–")}
     #button = el("button", {type: "button", onclick: () => this.#measureOrStop()}, "Measure sizes")
@@ -43,21 +43,21 @@ export class Totals {
     #measuring = null
 
     /**
-     * @param {Source} source
+     * @param {Model} model
      * @param {(error: Error) => void} fail
      */
-    constructor(source, fail) {
-        this.#source = source
+    constructor(model, fail) {
+        this.#model = model
         this.#fail = fail
         const {count, size, mean, largest} = this.#values
         const figures = Object.entries({Objects: count, Size: size, Average: mean, Largest: largest})
         const list = figures.map(([label, value]) => el("div", {}, el("dt", {}, label), value))
         this.element = el("div", {class: "totals"}, el("dl", {class: "figures"}, list), this.#button)
-        source.ended.addEventListener("abort", () => this.#measuring?.abort())
+        model.ended.addEventListener("abort", () => this.#measuring?.abort())
     }
 
     async readCount() {
-        const {gateway, space, type, ended} = this.#source
+        const {gateway, space, type, ended} = this.#model
         const {count} = await gateway.get(`v1${pathOf(space, type)}?count`, {signal: ended})
         if (this.count === Infinity && count <= readUnaskedMost && !this.#measuring) this.#measureOrStop()
         this.count = count
@@ -65,10 +65,10 @@ export class Totals {
         return count
     }
 
-    /** Keeps the count up to date. */
-    start() {
+    /** @param {() => void} counted Is called after each new count. */
+    start(counted) {
         // The table is useful without the count, so a failure is shown only in place of the number.
-        repeat(() => this.readCount(), this.#source.ended, (error) => {
+        repeat(() => this.readCount().then(counted), this.#model.ended, (error) => {
             this.#values.count.replaceChildren(el("span", {title: error.message}, "unknown"))
         })
     }
@@ -79,7 +79,7 @@ export class Totals {
         const progress = (/** @type {number} */ done) => setText(this.#button, `Stop at ${Math.floor(100 * done)}%`)
         progress(0)
         try {
-            this.#showUsage(await readUsage(this.#source, signal, progress))
+            this.#showUsage(await readUsage(this.#model, signal, progress))
         } catch (error) {
             if (!signal.aborted) this.#fail(/** @type {Error} */ (error))
         }
@@ -92,7 +92,8 @@ export class Totals {
         setText(this.#values.size, bytesText(bytes))
         setText(this.#values.mean, objects ? bytesText(bytes / objects) : "–")
         if (!largest) return setText(this.#values.largest, "–")
-        const link = el("small", {}, keyLink(this.#source, largest.key))
+        const href = objectLink(this.#model.space, this.#model.type, largest.key)
+        const link = el("small", {}, el("a", {href}, shortKey(largest.key)))
         this.#values.largest.replaceChildren(bytesText(largest.bytes), " ", link)
     }
 }

@@ -1,107 +1,98 @@
-// Values: turns the value of a field into text. The description of the type says which numbers are times.
-import {el, setText, timeText} from "./dom.js"
-import {pathOf} from "./gateway.js"
+// Values: shows the value of a field as its logical type asks: a date as a date, and a reference as a link.
+import {el, numberText, timeText} from "./dom.js"
+import {elementOf, isSecret, keyTypeOf, membersOf} from "./fields.js"
+import {toJson} from "./gateway.js"
+import {dateText, durationText, msOf} from "./times.js"
 
-/** @import {Gateway} from "./gateway.js" */
-/** @typedef {{kind: string, time: boolean}} Shape The kinds are those of lib/space/core/schema/shapes.hpp. */
-/**
- * @typedef {object} Details
- * @property {string} name
- * @property {string} type
- * @property {string} [inner] The kind of the value in an optional.
- * @property {boolean} [isIndexed] This and what follows comes from setup.js.
- * @property {[string, unknown][]} [choices]
- * @property {"JSON" | "UUID"} [format] Of a string.
- * @property {(key: string) => string} [linkOf] Set for a reference.
- */
-/** @typedef {Shape & Details} Field */
-/** @typedef {Map<string, Field[]>} Structs The fields of a type and of the structs inside it, by their names. */
+/** @import {Field, Logical} from "./fields.js" */
+/** @import {Model} from "./model.js" */
+/** @typedef {string | {target: string, key: string}} Part A piece of text, or a reference. */
 
 const briefMost = 200 // characters
-const linksMost = 100
+const elementsMost = {brief: 5, whole: 1000}
+const nothing = "–"
 
-/**
- * @param {Gateway} gateway
- * @param {string} space
- * @param {string} type
- * @param {AbortSignal} signal
- * @returns {Promise<Structs>}
- */
-export async function readStructs(gateway, space, type, signal) {
-    const {fields} = await gateway.get(`v1${pathOf(space, type)}?fields`, {signal})
-    const withTime = (/** @type {any} */ field) => ({...field, time: field.time || Boolean(field.times)})
-    return new Map(Object.entries(fields).map(([name, all]) => [name, all.map(withTime)]))
-}
-
-/**
- * Returns the shape of a member of a struct, or of an element of a collection.
- * @param {Structs} structs
- * @param {Shape | undefined} shape
- * @param {string} name
- * @returns {Shape | undefined}
- */
-export function shapeBelow(structs, shape, name) {
-    if (!shape) return undefined
-    const struct = shape.kind.match(/^\{(.*)\}$/)?.[1]
-    if (struct) return structs.get(struct)?.find((field) => field.name === name)
-    return {kind: shape.kind.replace(/^[ML][a-z]?(<[^>]*>)?/, ""), time: shape.time}
-}
-
-/**
- * Returns the value with a date in place of each time.
- * @param {Structs} structs
- * @param {Shape | undefined} shape
- * @param {unknown} value
- * @returns {unknown}
- */
-export function withDates(structs, shape, value) {
-    if (!shape || value === null) return value
-    if (typeof value === "object") {
-        /** @type {(name: string, inner: unknown) => unknown} */
-        const below = (name, inner) => withDates(structs, shapeBelow(structs, shape, name), inner)
-        if (Array.isArray(value)) return value.map((inner) => below("", inner))
-        return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, below(name, inner)]))
-    }
-    if (typeof value !== "number" && typeof value !== "bigint") return value
-    // A deadline counts milliseconds, and a time point counts nanoseconds.
-    const ms = shape.kind.startsWith("E") ? Number(value) : shape.time ? Number(BigInt(value) / 1_000_000n) : NaN
-    return Number.isNaN(new Date(ms).getTime()) ? value : timeText(ms)
-}
-
-/**
- * @param {unknown} value
- * @param {boolean} isInner
- * @returns {string}
- */
-function lineOf(value, isInner) {
-    if (value === null || typeof value !== "object") return String(value)
-    const text = Array.isArray(value)
-        ? value.slice(0, briefMost).map((inner) => lineOf(inner, true)).join(", ")
-        : Object.entries(value).slice(0, briefMost).map(([name, inner]) => `${name}: ${lineOf(inner, true)}`).join(", ")
-    return !isInner ? text : Array.isArray(value) ? `[${text}]` : `{${text}}`
-}
-
-/**
- * Returns a short line without quotes, for a cell of a table.
- * @param {unknown} value
- */
+/** @param {unknown} value Gives a short text, for a cell of a table. */
 export function briefText(value) {
-    const text = lineOf(value ?? "", false)
+    const text = typeof value === "string" ? value : toJson(value)
     return text.length > briefMost ? `${text.slice(0, briefMost)}…` : text
 }
 
+/** @param {string} key Keeps only the end of a UUID, because those that dunlin makes begin with the time. */
+export const shortKey = (key) => key.replace(/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{4}(?=[\da-f]{8}$)/, "…")
+
+/** @type {(type: Logical, value: any) => string} For a value without parts. */
+export function scalarText({name, choices, limits}, value) {
+    if (value === null || value === undefined) return nothing
+    if (typeof value === "object") return value.$bytes === undefined ? toJson(value) : bytesLine(atob(value.$bytes))
+    const text = String(value), chosen = choices?.find(([, one]) => String(one) === text) // the key of a map is text
+    if (chosen) return chosen[0]
+    if (name === "bool") return text === "true" ? "yes" : "no"
+    if (name === "decimal" && limits?.places)
+        return text.replace(/^(-?\d+)\.?(\d*)$/, (_, whole, rest) => `${whole}.${rest.padEnd(limits.places, "0")}`)
+    if (!/^-?\d+$/.test(text)) return text
+    if (name === "duration") return durationText(BigInt(text))
+    if (name === "date") return dateText(msOf(value))
+    return name === "time" ? timeText(msOf(value)) : name === "deadline" ? timeText(Number(value)) : text
+}
+
+/** @param {string} bytes One character for each byte. */
+export const hexOf = (bytes) => Array.from(bytes, (one) => one.charCodeAt(0).toString(16).padStart(2, "0")).join(" ")
+
+/** @param {string} bytes */
+const bytesLine = (bytes) =>
+    `${hexOf(bytes.slice(0, briefMost))}${bytes.length > briefMost ? " …" : ""} (${numberText(bytes.length)} B)`
+
+/** @type {(value?: Logical) => Field} */
+export const fieldHolding = (value = {name: "any"}) => ({name: "", kind: "R", value, keys: [], rules: []})
+
+/** @type {(model: Model, field: Field, name: string) => Field} A member or an element. */
+export function fieldBelow(model, field, name) {
+    const members = membersOf(model.structs, field), {inside} = field.value
+    if (members) return members.find((one) => one.name === name) ?? fieldHolding()
+    if ("MLSGWV".includes(field.kind[0])) return elementOf(field) ?? fieldHolding(field.value)
+    return fieldHolding(inside?.find((one) => (one.member ?? name) === name))
+}
+
+/** @type {(model: Model, field: Field, value: any, isBrief: boolean, isInner?: boolean) => Part[]} */
+function partsOf(model, field, value, isBrief, isInner = false) {
+    if (isSecret(field)) return [value === null ? nothing : "(secret)"]
+    if (value === null && !field.value.isOptional) value = field.default ?? null
+    if (field.value.target && typeof value === "string")
+        return [value ? {target: field.value.target, key: value} : nothing]
+    if (value === null || typeof value !== "object" || typeof value.$bytes === "string")
+        return [(isBrief ? briefText : String)(scalarText(field.value, value))]
+    const isList = Array.isArray(value), all = Object.keys(value), most = elementsMost[isBrief ? "brief" : "whole"]
+    const nameOf = (name) =>
+        (field.kind[0] === "M" ? partsOf(model, fieldHolding(keyTypeOf(field)), name, true) : [name])
+    const between = isBrief || isInner || (isList && typeof value[0] !== "object") ? ", " : "\n"
+    const parts = all.slice(0, most).flatMap((name) => [
+        between, ...(isList ? [] : [...nameOf(name), ": "]),
+        ...partsOf(model, fieldBelow(model, field, name), value[name], isBrief, true),
+    ]).slice(1)
+    if (all.length > most) parts.push(` and ${numberText(all.length - most)} more`)
+    return !isInner ? parts : isList ? ["[", ...parts, "]"] : ["{", ...parts, "}"]
+}
+
+/** @type {(model: Model, field: Field, value: unknown) => string} One short line, with keys for references. */
+export const valueText = (model, field, value) =>
+    briefText(partsOf(model, field, value, true).map((part) => part.key ?? part).join(""))
+
+/** @type {WeakMap<HTMLElement, string>} */
+const lastShown = new WeakMap()
+
 /**
- * Shows the text of a value. The keys in a reference become links, and a member of an enum shows its name.
+ * Leaves the element alone if it would show the same, so that the user's selection is kept.
  * @param {HTMLElement} element
- * @param {Field | undefined} field
- * @param {unknown} value
- * @param {string} text
+ * @param {Model} model
+ * @param {Field} field
+ * @param {{value: unknown, note?: string}} reading
  */
-export function showValue(element, field, value, text) {
-    const keys = [value].flat(), linkOf = field?.linkOf, chosen = field?.choices?.find(([, one]) => one === value)
-    if (chosen) return setText(element, chosen[0])
-    if (!linkOf || !keys.every((key) => key && typeof key === "string")) return setText(element, text)
-    const shown = keys.slice(0, linksMost), rest = keys.length > linksMost ? ` and ${keys.length - linksMost} more` : ""
-    if (element.children.length === shown.length && element.textContent === shown.join(", ") + rest) return
-    element.replaceChildren(...shown.flatMap((key) => [", ", el("a", {href: linkOf(key)}, key)]).slice(1), rest)
+export function showValue(element, model, field, {value, note}, isBrief = true) {
+    const parts = partsOf(model, field, value, isBrief), shown = JSON.stringify([parts, note])
+    if (lastShown.get(element) === shown) return
+    lastShown.set(element, shown)
+    const nodes = parts.map((part) => (part.target ? model.linkTo(part.target, part.key) : part))
+    element.replaceChildren(...nodes, note ? el("small", {}, ` (${note})`) : "")
+    element.classList.toggle("quiet", Boolean(note) || value === null || isSecret(field))
 }

@@ -1,0 +1,37 @@
+// Times: converts between what people read and type, and the nanoseconds in which times and durations are stored.
+
+export const nsInMs = 1_000_000n
+const second = 1000n * nsInMs
+const units = new Map(Object.entries({
+    d: 86_400n * second, h: 3600n * second, min: 60n * second, s: second, ms: nsInMs, us: 1000n, ns: 1n,
+}))
+
+/** @param {number | bigint} ns Rounds down, also before 1970. */
+export const msOf = (ns) => Number(BigInt(ns) / nsInMs) - Number(BigInt(ns) % nsInMs < 0n)
+
+/** @param {number} ms A date is stored as midnight in UTC, which is the day before in America. */
+export const dateText = (ms) => new Date(ms).toLocaleDateString(undefined, {dateStyle: "medium", timeZone: "UTC"})
+
+/** @param {number | bigint} ns Gives a text such as "2 h 30 min", which is exact. */
+export function durationText(ns) {
+    let rest = BigInt(ns < 0 ? -ns : ns)
+    const parts = []
+    for (const [name, size] of units) {
+        if (rest >= size) parts.push(`${rest / size} ${name}`)
+        rest %= size
+    }
+    return (ns < 0 ? "-" : "") + (parts.join(" ") || "0 s")
+}
+
+/** @param {string} text Such as "2 h 30 min", "1.5h" or "2:30:00". */
+export function durationOf(text) {
+    const words = text.trim().replace(/(\d+):([0-5]\d):([0-5]\d(\.\d+)?)$/, "$1h $2min $3s")
+    let sum = 0n
+    const rest = words.replace(/(\d+)(?:\.(\d+))?\s*(d|h|min|ms|us|ns|s)\s*/g, (_, whole, fraction = "", unit) => {
+        sum += BigInt(whole + fraction) * units.get(unit) / 10n ** BigInt(fraction.length)
+        return ""
+    })
+    if (rest === words || rest !== (words[0] === "-" ? "-" : ""))
+        throw new Error(`"${text}" is not a duration. Write it like "1 d 2 h 30 min" or "2:30:00".`)
+    return rest ? -sum : sum
+}
