@@ -55,6 +55,7 @@ std::vector<command> const& commands() {
         {"serve", "", "runs a node with the gateway and the inspector", 0, 0, serve,
          {{"--types", "FILE", R"(JSON such as {"page": {"title": "string", "visits": "counter"}})"},
           {"--index", "TYPE:A,B", "lets clients select by the field A and order by B; may be repeated"},
+          {"--show", "TYPE:A,B", "the inspector labels objects by A, and shows column B; may be repeated"},
           {"--sharded", "NAME", "holds some of the shards of this sharded space; also NAME:SHARDS:COPIES"},
           {"--http", "ADDRESS", "where the gateway listens; the default is 127.0.0.1:8080"},
           {"--token-file", "FILE", "clients need one of the secrets in this file"},

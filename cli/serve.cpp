@@ -89,6 +89,15 @@ dunlin::sharded name_sharded(dunlin::node const& node, std::string const& text) 
     return node.sharded(parts[0], o.shards(numbers[0]).copies(numbers[1]));
 }
 
+auto type_and_fields(std::vector<dunlin::dynamic_type> const& types, std::string const& option,
+                     std::string const& text) {
+    auto const colon = std::min(text.rfind(':'), text.size());
+    auto const type = std::ranges::find(types, text.substr(0, colon), &dunlin::dynamic_type::name);
+    if (type == types.end() || colon + 1 >= text.size())
+        throw wrong_arguments{option + " takes TYPE:FIELD,FIELD for a type of --types, and got '" + text + "'"};
+    return std::pair(*type, split_at(',', text.substr(colon + 1)));
+}
+
 void declare_types(dunlin::node const& node, dunlin::gateway const& web, call const& c) {
     auto const types = types_in(c);
     std::vector<dunlin::sharded> sharded;
@@ -102,11 +111,12 @@ void declare_types(dunlin::node const& node, dunlin::gateway const& web, call co
         for (auto const& one : sharded) one.declare(type);
     }
     for (auto const& text : all_values(c, "--index")) {
-        auto const colon = std::min(text.rfind(':'), text.size());
-        auto const type = std::ranges::find(types, text.substr(0, colon), &dunlin::dynamic_type::name);
-        if (type == types.end() || colon + 1 >= text.size())
-            throw wrong_arguments{"--index takes TYPE:FIELD,FIELD for a type of --types, and got '" + text + "'"};
-        web.order_by(*type, split_at(',', text.substr(colon + 1)));
+        auto const [type, fields] = type_and_fields(types, "--index", text);
+        web.order_by(type, fields);
+    }
+    for (auto const& text : all_values(c, "--show")) {
+        auto const [type, fields] = type_and_fields(types, "--show", text);
+        web.show(type, {.label = fields.front(), .columns = {fields.begin() + 1, fields.end()}});
     }
 }
 
