@@ -261,6 +261,12 @@ class Node(Space, Decisions):
         node = self._life.node
         return node is not None and node.is_ready()
 
+    @property
+    def is_live(self) -> bool:
+        """For a liveness probe. False if the running node has a fault that only a restart of the process mends."""
+        node = self._life.node
+        return node is None or node.is_live()
+
     def status(self) -> Any:
         """What `dunlin status --json` shows."""
         return json.loads(wait(self._life.started()).status())

@@ -5,6 +5,7 @@ import contextlib
 import signal
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import dunlin
 import pytest
@@ -271,3 +272,18 @@ def test_a_node_gets_its_port_and_its_slot_again_right_after_a_fork():
         print(dunlin.Node(data="state", listen=address).open(Page, "home").visits)
     """)
     assert printed == "1"
+
+
+def test_a_node_whose_file_was_replaced_is_not_live():
+    class Lamp(dunlin.Object):
+        lit: dunlin.Counter
+
+    node = dunlin.Node(data="state")
+    lamp = node.open(Lamp, "a")
+    assert node.is_live
+    Path("other").write_text("another file")
+    Path("other").replace("state/0.db")
+    lamp.lit += 1
+    eventually(lambda: not node.is_live)
+    with pytest.raises(dunlin.Error):
+        node.stop()
