@@ -90,6 +90,7 @@ nav:
       - Only in Python:
           - docs/guides/python_web.md
           - docs/guides/python_hosts.md
+          - docs/guides/django_sessions.md
       - Only in C++:
           - docs/guides/threads.md
           - docs/guides/own_types.md
@@ -111,6 +112,7 @@ nav:
           - docs/guides/recipes/todo.md
   - Operating:
       - Running a cluster:
+          - docs/operating/machines.md
           - docs/operating/cluster.md
           - docs/operating/tool.md
           - docs/operating/backups.md

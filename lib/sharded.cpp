@@ -55,7 +55,7 @@ awaitable<std::string> sharding::call_at(std::optional<node_id> holder, address 
                                          std::string function, std::string arguments,
                                          std::chrono::nanoseconds deadline) {
     if (arguments.size() > call_message::payload_max)
-        throw_bad_call("the arguments of a call have more than 1 MiB: split them");
+        throw_bad_call("the arguments of a call are too large: split them into parts well below 1 MiB");
     deadline = std::clamp<std::chrono::nanoseconds>(deadline, {}, std::chrono::hours(24));
     struct state {
         call_message request;

@@ -267,8 +267,8 @@ std::unique_ptr<feed> objects::feed_of_type(query_scope const& in, target& t,
         return t.refuse("Counts and scans cannot be watched. Watch the rows, or ask again."), nullptr;
     auto const rows = ordered_list::of(in, indexes_, t, asks);
     if (rows && !rows->can_be_watched())
-        return t.refuse("A filter, an aggregate and an order of several fields cannot be watched. Watch the type, and "
-                        "ask again."),
+        return t.refuse("This query cannot be watched, because it has `filter`, `aggregate`, `explain`, several "
+                        "orders or `order=-FIELD`. Use `descending`, or watch the type and repeat the query."),
                nullptr;
     return rows ? rows->watch() : nullptr;
 }
