@@ -194,7 +194,8 @@ if(TARGET CLI11::CLI11)
   target_link_libraries(dunlin_table PRIVATE dunlin_lib dunlin_warnings)
   dunlin_ahead(dunlin_table)
   dunlin_program(dunlin ${cli} $<TARGET_OBJECTS:dunlin_table>)
-  target_link_libraries(dunlin PRIVATE CLI11::CLI11 ${sqlite})
+  find_package(Iconv REQUIRED QUIET) # part of the C library on Linux, but not on macOS
+  target_link_libraries(dunlin PRIVATE CLI11::CLI11 Iconv::Iconv ${sqlite})
   if(TARGET OpenSSL::SSL) # for `dunlin serve`
     target_link_libraries(dunlin PRIVATE dunlin_gateway)
   else()

@@ -5,6 +5,7 @@
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
+#include <dunlin/net/system/platform.hpp>
 #include <fcntl.h>
 #include <iostream>
 #include <poll.h>
@@ -156,7 +157,8 @@ void send_to_output(std::string const& path) {
                 fail_to_send();
         }
     });
-    if (::fsync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != ENOTSUP && errno != EROFS) fail_to_send();
+    if (dunlin::platform::sync(STDOUT_FILENO) != 0 && errno != EINVAL && errno != ENOTSUP && errno != EROFS)
+        fail_to_send();
 }
 
 /// The backup is finished in TMPDIR first. So the reader gets nothing of one that fails, and may be slow.

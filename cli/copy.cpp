@@ -5,6 +5,7 @@
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/link/tcp.hpp>
 #include <dunlin/net/system.hpp>
+#include <dunlin/net/system/platform.hpp>
 #include <fcntl.h>
 #include <fstream>
 #include <unistd.h>
@@ -33,7 +34,7 @@ private_folder::~private_folder() {
 
 void put_in_place(std::string const& from, std::string const& to) {
     int const file = ::open(from.c_str(), O_RDONLY | O_CLOEXEC);
-    bool const is_synced = file >= 0 && ::fsync(file) == 0;
+    bool const is_synced = file >= 0 && dunlin::platform::sync(file) == 0;
     if (file >= 0) ::close(file);
     // rename() is for file systems without hard links.
     if (!is_synced ||

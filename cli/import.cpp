@@ -53,7 +53,7 @@ file_hints hints_in(call const& c) {
 /// Copies the input as UTF-8. Excel writes "Unicode text" as UTF-16.
 void copy_as_utf8(std::istream& in, std::string const& to) {
     std::ofstream out(to, std::ios::binary);
-    std::unique_ptr<void, int (*)(iconv_t)> from_utf16(nullptr, ::iconv_close);
+    std::unique_ptr<std::remove_pointer_t<iconv_t>, int (*)(iconv_t)> from_utf16(nullptr, ::iconv_close);
     std::string waiting, piece(1 << 16, '\0'), converted(2 * piece.size(), '\0');
     progress shown;
     for (bool is_first = true; in.read(piece.data(), std::ssize(piece)), in.gcount(); is_first = false) {

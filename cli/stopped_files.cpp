@@ -7,6 +7,7 @@
 #include <dunlin/lib/store/store_file.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
+#include <dunlin/net/system/platform.hpp>
 #include <fstream>
 #include <sys/stat.h>
 
@@ -24,8 +25,7 @@ std::pair<std::chrono::nanoseconds, std::uintmax_t> last_write(std::string const
     std::pair<std::chrono::nanoseconds, std::uintmax_t> last{};
     for (auto const& path : {file, wal_of(file)})
         if (struct stat found{}; ::stat(path.c_str(), &found) == 0) {
-            auto const at =
-                std::chrono::seconds(found.st_mtim.tv_sec) + std::chrono::nanoseconds(found.st_mtim.tv_nsec);
+            std::chrono::nanoseconds const at(dunlin::platform::modified_ns(found));
             last = {std::max(last.first, at), last.second + std::uintmax_t(found.st_size)};
         }
     return last;

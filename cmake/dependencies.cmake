@@ -12,6 +12,10 @@ foreach(policy CMP0144 CMP0167) # newer versions of CMake find Boost by its own 
   endif()
 endforeach()
 
+if(APPLE) # Homebrew keeps its SQLite out of the usual paths
+  list(APPEND CMAKE_PREFIX_PATH $ENV{HOMEBREW_PREFIX}/opt/sqlite /opt/homebrew/opt/sqlite /usr/local/opt/sqlite)
+endif()
+
 # dunlin_find(DESCRIPTION DEBIAN-PACKAGES HEADER NAME ARGUMENTS...): NAME and ARGUMENTS are those of find_package.
 macro(dunlin_find description packages header name)
   if(CMAKE_CXX_COMPILER_LOADED)
@@ -42,12 +46,21 @@ dunlin_find("zstd" libzstd-dev zstd.h zstd)
 dunlin_find("OpenSSL 3, for the gateway and the inspector" libssl-dev openssl/ssl.h OpenSSL 3)
 dunlin_find("CLI11 2.1, for the command `dunlin`" libcli11-dev CLI/CLI.hpp CLI11 2.1)
 
+if(SQLite3_LIBRARY MATCHES "\\.tbd$")
+  list(APPEND dunlin_missing "another SQLite than Apple's, whose commits do not survive a power cut")
+  unset(SQLite3_LIBRARY CACHE)
+  unset(SQLite3_INCLUDE_DIR CACHE)
+endif()
+
 if(dunlin_missing)
   list(TRANSFORM dunlin_left_out APPEND " (optional)")
   list(APPEND dunlin_missing ${dunlin_left_out})
   list(JOIN dunlin_missing "\n  " dunlin_missing)
   list(JOIN dunlin_packages " " dunlin_packages)
-  message(FATAL_ERROR "dunlin cannot be built. These are missing or too old:\n  ${dunlin_missing}\n"
-    "On Debian, run this as root, and try again:\n  apt-get install ${dunlin_packages}")
+  set(advice "On Debian, run this as root, and try again:\n  apt-get install ${dunlin_packages}")
+  if(APPLE)
+    set(advice "With Homebrew, run this, and try again:\n  brew install boost libsodium sqlite zstd openssl@3 cli11")
+  endif()
+  message(FATAL_ERROR "dunlin cannot be built. These are missing or too old:\n  ${dunlin_missing}\n${advice}")
 endif()
 find_package(Threads REQUIRED)

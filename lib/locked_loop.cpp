@@ -1,4 +1,5 @@
 #include "locked_loop.hpp"
+#include "../net/system/platform.hpp"
 #include "log.hpp"
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -21,7 +22,7 @@ template <class F> void logging_errors(F run) {
 
 blocked_signals::blocked_signals() {
     sigset_t all;
-    ::sigfillset(&all);
+    sigfillset(&all);
     ::pthread_sigmask(SIG_SETMASK, &all, &before_);
 }
 
@@ -29,7 +30,7 @@ blocked_signals::~blocked_signals() { ::pthread_sigmask(SIG_SETMASK, &before_, n
 
 std::thread thread_without_signals(std::function<void()> run) {
     blocked_signals const inherited;
-    return std::thread(std::move(run));
+    return platform::start_thread(std::move(run));
 }
 
 /// The lock, for the loop's thread. A handler that runs inside of another one cannot give way.

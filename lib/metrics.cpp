@@ -7,7 +7,7 @@ namespace dunlin {
 namespace {
 
 std::string text_of(double d) { return number_text(d); }
-std::string text_of(std::uint64_t n) { return std::to_string(n); }
+std::string text_of(std::unsigned_integral auto n) { return std::to_string(n); }
 
 std::string escaped(std::string const& value) {
     std::string out;

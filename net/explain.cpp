@@ -1,6 +1,7 @@
 #include "explain.hpp"
 #include "../crdt/bytes/digits.hpp"
 #include "../crdt/bytes/value.hpp"
+#include "system/platform.hpp"
 #include <cerrno>
 #include <filesystem>
 #include <map>
@@ -64,9 +65,7 @@ class category_arena {
             for (std::size_t k = 0; k < per_block; ++k)
                 (void)std::error_code(0, *new (blank_ + k) category(block->plain));
         }
-#ifdef __linux__
-        ::mremap(blank_, 0, block_bytes, MREMAP_MAYMOVE | MREMAP_FIXED, block); // old size 0: map the same pages again
-#endif
+        platform::map_again(blank_, block_bytes, block);
     }
 
 public:

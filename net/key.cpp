@@ -1,6 +1,7 @@
 #include "key.hpp"
 #include "error.hpp"
 #include "explain.hpp"
+#include "system/platform.hpp"
 #include "system/seams.hpp"
 #include <algorithm>
 #include <cerrno>
@@ -68,7 +69,7 @@ bool stays_exposed(int fd, struct stat const& s, bool restrict) {
     constexpr mode_t others = 07;
     if (!(s.st_mode & others)) return false;
     bool ours = restrict && s.st_uid == ::geteuid() && ::fchmod(fd, s.st_mode & 07770) == 0;
-    struct stat now{};
+    struct stat now {};
     // The permissions are read again, because some file systems ignore fchmod().
     return !ours || ::fstat(fd, &now) != 0 || (now.st_mode & others);
 }
@@ -78,7 +79,7 @@ bool read_private(std::string const& file, std::string& text, net_error unreadab
                   bool restrict = true) {
     descriptor d(::open(file.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
     if (d.fd < 0 && errno == ENOENT) return false;
-    struct stat s{};
+    struct stat s {};
     if (d.fd < 0 || ::fstat(d.fd, &s) != 0 || !S_ISREG(s.st_mode))
         fail(unreadable, file + path_problem(file, file_use::read));
     exposed = stays_exposed(d.fd, s, restrict);
@@ -125,7 +126,7 @@ void sync_folder_of(std::string const& file) {
     auto slash = file.rfind('/');
     auto folder = slash == file.npos ? std::string(".") : file.substr(0, slash + 1);
     descriptor d(::open(folder.c_str(), O_RDONLY | O_CLOEXEC | O_DIRECTORY));
-    if (d.fd >= 0) ::fsync(d.fd);
+    if (d.fd >= 0) platform::sync(d.fd);
 }
 
 [[noreturn]] void fail_unwritten(net_error unwritable, std::string const& file, int error) {
@@ -142,7 +143,7 @@ bool create_private(std::string const& file, bytes_view text, chance& source, ne
     if (d.fd < 0) fail_unwritten(unwritable, file, errno);
     errno = 0;
     bool written = ::fchmod(d.fd, 0600) == 0 && ::write(d.fd, text.data(), text.size()) == ssize_t(text.size()) &&
-                   ::fsync(d.fd) == 0;
+                   platform::sync(d.fd) == 0;
     auto error = errno ? errno : ENOSPC; // errno is 0 if only a part was written
     bool linked = written && ::link(aside.c_str(), file.c_str()) == 0;
     bool exists = written && !linked && errno == EEXIST;
@@ -177,7 +178,7 @@ std::vector<cluster_key> cluster_key::read_all(std::string const& file, bool* ex
 }
 
 void cluster_key::write_file(std::string const& file, chance& source) const {
-    struct stat s{};
+    struct stat s {};
     bool exists = ::lstat(file.c_str(), &s) == 0;
     auto line = text() + "\n";
     if (!exists) exists = !create_private(file, line, source, net_error::key_unwritable);

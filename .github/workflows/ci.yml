@@ -38,3 +38,40 @@ jobs:
           restore-keys: dunlin-
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
+
+  # The other tests use calls that only Linux has, to inject faults and to watch processes.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: brew install boost libsodium sqlite zstd openssl@3 cli11
+      - run: pip wheel --wheel-dir build/dist .
+      - run: pip install build/dist/*.whl -r tests/python/requirements.txt
+      - run: dunlin --version
+      - run: pytest tests/python/test_manual.py tests/python/test_platform.py
+
+  wheels:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        python: ["3.11", "3.12", "3.13", "3.14"]
+    runs-on: ${{ matrix.runner }}
+    container: python:${{ matrix.python }}-bookworm
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: bash tests/consumers/packages.sh wheel python3 # builds the wheel, installs it and tries it
+      - uses: actions/upload-artifact@v4
+        with:
+          name: wheel-${{ matrix.python }}-${{ matrix.runner }}
+          path: build/dist/*.whl
+          if-no-files-found: error

@@ -1,5 +1,6 @@
 #include "backup_file.hpp"
 #include "../../net/explain.hpp"
+#include "../../net/system/platform.hpp"
 #include "../error.hpp"
 #include "../store/store_aside.hpp"
 #include <cerrno>
@@ -163,7 +164,7 @@ void backup_writer::add(bytes_view bytes) {
     write(copy_, bytes);
     if ((unsynced_ += bytes.size()) < unsynced_max) return;
     unsynced_ = 0;
-    if (::fsync(file_) != 0 || ::fsync(copy_) != 0) fail_to_write(path_, errno);
+    if (platform::sync(file_) != 0 || platform::sync(copy_) != 0) fail_to_write(path_, errno);
 }
 
 database_report backup_writer::end_part(std::function<void()> const& pulse) {
@@ -186,7 +187,7 @@ void backup_writer::begin_next_part(backup_head const& head) {
 
 void backup_writer::finish() {
     delete_copy();
-    if (::fsync(file_) != 0 || ::rename(partial_.c_str(), path_.c_str()) != 0) fail_to_write(path_, errno);
+    if (platform::sync(file_) != 0 || ::rename(partial_.c_str(), path_.c_str()) != 0) fail_to_write(path_, errno);
     ::close(std::exchange(file_, -1));
     sync_folder_with(path_);
 }

@@ -193,7 +193,7 @@ void shown_text::edit(object& o, text_edit const& e, heads const& known, dot ent
              ": the edit goes beyond its end");
     auto const at = position_of(e.at), erased = position_of(e.at + e.erase) - at;
     auto t = place_.find(o);
-    auto const size_before = or_empty(t).size(), kept = parts_.size - erased;
+    std::size_t const size_before = or_empty(t).size(), kept = parts_.size - erased;
     // The author of an edit of the present text sees all entries, so the name needs no list of edits.
     bool const is_present = or_empty(t).edits_since(version_).empty();
     auto present = is_present ? text_summary(or_empty(place_.find_even_if_hidden(o)), known.seen()) : text_summary();

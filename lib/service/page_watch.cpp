@@ -87,7 +87,7 @@ private:
     }
 
     void merge() {
-        if (!std::ranges::all_of(pages_, &std::optional<index_page>::has_value)) return;
+        if (!std::ranges::all_of(pages_, [](auto const& page) { return page.has_value(); })) return;
         index_page all;
         std::vector<index_row const*> rows;
         for (auto const& one : pages_) {

@@ -128,12 +128,13 @@ struct disk_vfs {
         });
     }
 
-    static int sync(sqlite3_file* f, int) {
+    static int sync(sqlite3_file* f, int flags) {
         return guarded([&] {
             handle& h = at(f);
             disk& d = *h.of;
             if (gone_for_change(h)) return SQLITE_IOERR_FSYNC;
             ++d.counts.syncs;
+            d.counts.weak_syncs += (flags & SQLITE_SYNC_FULL) != SQLITE_SYNC_FULL;
             d.spent_ += d.timing.sync;
             d.spent_ += nanoseconds(std::int64_t(d.chance_.exponential(double(d.timing.sync_mean.count()))));
             if (auto const* fault = d.struck(on_sync)) {
@@ -171,7 +172,7 @@ struct disk_vfs {
             handle wal = at(f);
             wal.inode = wal.of->model_.find(std::string(wal.path) + "-wal");
             if (wal.inode == disk_model::none || gone(wal)) return SQLITE_OK;
-            int rc = wal.of->model_.is_synced(wal.inode) ? SQLITE_OK : sync(&wal.file, 0);
+            int rc = wal.of->model_.is_synced(wal.inode) ? SQLITE_OK : sync(&wal.file, SQLITE_SYNC_FULL);
             if (!gone(wal)) wal.of->change({disk_op::evict, false, wal.inode, 0, {}});
             return rc;
         });

@@ -88,8 +88,9 @@ struct disk_timing {
 
 struct disk_counts {
     std::uint64_t reads = 0, writes = 0, syncs = 0, truncates = 0, written_bytes = 0;
-    std::uint64_t changes = 0; ///< calls of write, sync, truncate, create and remove, also those that failed
-    std::uint64_t fired = 0;   ///< faults and bit flips that happened
+    std::uint64_t changes = 0;    ///< calls of write, sync, truncate, create and remove, also those that failed
+    std::uint64_t fired = 0;      ///< faults and bit flips that happened
+    std::uint64_t weak_syncs = 0; ///< syncs that would not survive a power cut on macOS
 };
 
 class disk {

@@ -26,7 +26,7 @@ std::string first_page_fault(std::string const& path, char const* vfs, std::func
     page_check_pulse progress{pulse, nullptr};
     store_connection file;
     store_statement check;
-    if (sqlite3_open_v2(std::filesystem::absolute(path).c_str(), &file.db, SQLITE_OPEN_READWRITE, vfs) ||
+    if (file.open(std::filesystem::absolute(path), SQLITE_OPEN_READWRITE, vfs) ||
         file.run("PRAGMA locking_mode = EXCLUSIVE") || check.prepare(file.db, "PRAGMA integrity_check(1)"))
         return sqlite3_errmsg(file.db);
     sqlite3_progress_handler(file.db, steps_between_pulses, page_check_pulse::call, &progress);

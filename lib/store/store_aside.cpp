@@ -1,5 +1,6 @@
 // Store aside: confirms that a file is damaged, and moves it aside to another name. The file is never deleted.
 #include "store_aside.hpp"
+#include "../../net/system/platform.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_indexes.hpp"
@@ -42,11 +43,11 @@ public:
             if (file_->pMethods->xRead(file_.get(), page, n, at)) return false;
             if (to.file_->pMethods->xWrite(to.file_.get(), page, n, at)) return false;
         }
-        return !to.file_->pMethods->xSync(to.file_.get(), SQLITE_SYNC_NORMAL);
+        return !to.file_->pMethods->xSync(to.file_.get(), SQLITE_SYNC_FULL);
     }
     bool write(std::string const& text) {
         return !file_->pMethods->xWrite(file_.get(), text.data(), int(text.size()), 0) &&
-               !file_->pMethods->xSync(file_.get(), SQLITE_SYNC_NORMAL);
+               !file_->pMethods->xSync(file_.get(), SQLITE_SYNC_FULL);
     }
     bool read(std::string& text) {
         return text.empty() || !file_->pMethods->xRead(file_.get(), text.data(), int(text.size()), 0);
@@ -112,7 +113,7 @@ bool write_note(store_options const& file, std::string const& name, std::string 
     }
     int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return false;
-    bool written = ::write(fd, text.data(), text.size()) == ssize_t(text.size()) && ::fsync(fd) == 0;
+    bool written = ::write(fd, text.data(), text.size()) == ssize_t(text.size()) && platform::sync(fd) == 0;
     written = ::close(fd) == 0 && written;
     sync_folder_with(path);
     return written;

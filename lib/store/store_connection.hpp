@@ -80,6 +80,12 @@ struct store_handle {
     store_handle(store_handle const&) = delete;
     store_handle& operator=(store_handle const&) = delete;
     ~store_handle() { sqlite3_close(db); }
+
+    /// Reads nothing yet. Without the pragma, a commit on macOS would reach only the drive's cache.
+    int open(std::string const& path, int flags, char const* vfs) {
+        int const rc = sqlite3_open_v2(path.c_str(), &db, flags, vfs);
+        return rc ? rc : sqlite3_exec(db, "PRAGMA fullfsync = ON", nullptr, nullptr, nullptr);
+    }
 };
 
 struct store_connection : store_handle {

@@ -141,8 +141,7 @@ boost::system::error_code store_file::open(store_options const& options, bool re
     connection_ = std::make_unique<store_connection>();
     auto flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
     boost::system::error_code error;
-    if (int rc = checked(sqlite3_open_v2(options.path.c_str(), &connection_->db, flags,
-                                         options.vfs.empty() ? nullptr : options.vfs.c_str())))
+    if (int rc = checked(connection_->open(options.path, flags, options.vfs.empty() ? nullptr : options.vfs.c_str())))
         error = meaning(rc);
     if (int rc = error ? SQLITE_OK : checked(drop_cached_wal(connection_->db))) error = meaning(rc);
     if (!error) error = check_file();

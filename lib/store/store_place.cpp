@@ -12,6 +12,7 @@
 //
 // Only real files are checked, because nobody deletes the files of a simulated disk.
 #include "../../crdt/type/table.hpp"
+#include "../../net/system/platform.hpp"
 #include "store_aside.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
@@ -32,15 +33,11 @@ void sync_folder_with(std::string const& path) {
     auto folder = std::filesystem::path(path).parent_path().string();
     int fd = ::open(folder.empty() ? "." : folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return;
-    ::fsync(fd); // errors are ignored: some file systems cannot sync a folder
+    platform::sync(fd); // errors are ignored: some file systems cannot sync a folder
     ::close(fd);
 }
 
 namespace {
-
-std::int64_t changed_ns(struct stat const& of) {
-    return std::int64_t(of.st_mtim.tv_sec) * 1'000'000'000 + of.st_mtim.tv_nsec;
-}
 
 constexpr std::int64_t untimed = -1; // the `changed_ns` of a file whose time must not be read
 
@@ -75,8 +72,9 @@ store_file::place store_file::find_place(std::string const& path, file_status& k
         bool gone = known.inode && (errno == ENOENT || errno == ENOTDIR);
         return gone ? place::nowhere : place::here; // after other errors the file is probably still there
     }
-    if (known.inode && (known.device != found.st_dev || known.inode != found.st_ino)) return place::elsewhere;
-    known = {found.st_dev, found.st_ino, is_timed ? changed_ns(found) : untimed, found.st_size};
+    auto const device = std::uint64_t(found.st_dev);
+    if (known.inode && (known.device != device || known.inode != found.st_ino)) return place::elsewhere;
+    known = {device, found.st_ino, is_timed ? platform::modified_ns(found) : untimed, found.st_size};
     return place::here;
 }
 
@@ -109,7 +107,7 @@ void store_file::note_content() {
     ++version_;
     struct stat now;
     if (name_.empty() || !connection_ || ::stat(name_.c_str(), &now) != 0) return;
-    content_ = {changed_ns(now), now.st_size, first_page()};
+    content_ = {platform::modified_ns(now), now.st_size, first_page()};
 }
 
 /// Returns true if another program has written to the file. A new modification time alone does not prove this, because
@@ -150,7 +148,7 @@ boost::system::error_code store_file::copy_to_name() {
     if (fd < 0) return place_error(errno);
     ::close(fd);
     store_handle to;
-    int rc = sqlite3_open_v2(fresh.c_str(), &to.db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
+    int rc = to.open(fresh, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
     if (!rc) {
         auto copy = sqlite3_backup_init(to.db, "main", connection_->db, "main");
         if (copy) sqlite3_backup_step(copy, -1);

@@ -1,4 +1,5 @@
 #include "store_runner.hpp"
+#include "../../net/system/platform.hpp"
 #include <atomic>
 #include <boost/asio/post.hpp>
 #include <condition_variable>
@@ -91,7 +92,7 @@ public:
     }
     void start(step work) override {
         work_ = std::move(work);
-        thread_ = std::thread([this] { run(); });
+        thread_ = platform::start_thread([this] { run(); });
     }
     void wake() override { wake_within({}); }
     void wake_within(nanoseconds delay) override {

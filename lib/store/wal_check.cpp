@@ -1,6 +1,7 @@
 #include "wal_check.hpp"
 #include "../../crdt/bytes/codec.hpp"
 #include "../../crdt/type/table.hpp"
+#include "../../net/system/platform.hpp"
 #include <boost/endian/conversion.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cerrno>
@@ -127,10 +128,8 @@ int drop_cached_wal(sqlite3* database) {
     // SQLite holds no lock on the WAL, so closing this descriptor releases none.
     int fd = ::open(sqlite3_filename_wal(sqlite3_db_filename(database, "main")), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0) return SQLITE_OK; // there is no WAL, or SQLite will fail to open it too
-    bool failed = ::fsync(fd) != 0 && errno != EINVAL && errno != EROFS;
-#ifdef POSIX_FADV_DONTNEED
-    ::posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-#endif
+    bool failed = platform::sync(fd) != 0 && errno != EINVAL && errno != EROFS;
+    platform::drop_cached_pages(fd);
     ::close(fd);
     return failed ? SQLITE_IOERR_FSYNC : SQLITE_OK;
 }

@@ -1,5 +1,6 @@
 #include "folder_sockets.hpp"
 #include "../system/address.hpp"
+#include "../system/platform.hpp"
 #include <algorithm>
 #include <fcntl.h>
 #include <filesystem>
@@ -15,7 +16,7 @@ folder_sockets::folder_sockets(std::string folder) : folder_(std::move(folder)) 
     if (folder_.size() <= socket_folder_max) return;
     descriptor_ = ::open(folder_.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (descriptor_ >= 0) mark_.emplace([this] { ::close(descriptor_); });
-    folder_ = descriptor_ < 0 ? "" : "/proc/self/fd/" + std::to_string(descriptor_);
+    folder_ = descriptor_ < 0 ? "" : platform::short_path(descriptor_);
 }
 
 folder_sockets::~folder_sockets() {

@@ -1,5 +1,6 @@
 #include "lookup.hpp"
 #include "../system.hpp"
+#include "platform.hpp"
 #include <algorithm>
 #include <atomic>
 #include <boost/asio/error.hpp>
@@ -99,7 +100,7 @@ private:
         sigfillset(&all);
         pthread_sigmask(SIG_SETMASK, &all, &before); // the new thread must not get signals that are for the program
         try {
-            std::thread([this] { run(); }).detach();
+            platform::start_thread([this] { run(); }).detach();
             ++threads_;
         } catch (std::system_error const&) {
             if (!threads_) answer_line();

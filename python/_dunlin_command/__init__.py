@@ -9,7 +9,8 @@ import sys
 
 MISSING = """\
 dunlin: this command was not built, because CLI11 2.1 was missing when pip compiled the package.
-Install CLI11 and OpenSSL 3 (on Debian: apt-get install libcli11-dev libssl-dev). Then repeat your `pip install`
+Install CLI11 and OpenSSL 3 (on Debian: apt-get install libcli11-dev libssl-dev; on macOS: brew install cli11 openssl@3).
+Then repeat your `pip install`
 with --force-reinstall --no-cache-dir. The Python package works without the command."""
 
 

@@ -15,7 +15,7 @@ from . import _native
 from ._dispatcher import log
 from ._errors import Error, error
 from ._siblings import result_by
-from ._slots import Slot, open_private, text_made_once
+from ._slots import Slot, open_private, sync, sync_folder, text_made_once
 from ._waiting import steady_time
 from ._workers import Folder
 
@@ -62,17 +62,9 @@ def _copy_pages(source: Path, target: Path, size: int, is_needless: Callable[[],
                 if not (count := _copy_piece(old.fileno(), new.fileno(), wanted)):
                     raise OSError(errno.EIO, "the file is shorter than its node has said")
                 wanted -= count
-            os.fsync(new.fileno())  # one long sync at the end would hold up the commits of the others
+            sync(new.fileno())  # one long sync at the end would hold up the commits of the others
             if left > _PIECE and is_needless():
                 raise SlotFreed
-
-
-def _sync_folder(path: Path) -> None:
-    folder = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(folder)
-    finally:
-        os.close(folder)
 
 
 def _borrow(link: _native.Sibling, source: Slot, own: Slot, folder: Folder) -> None:
@@ -87,9 +79,9 @@ def _borrow(link: _native.Sibling, source: Slot, own: Slot, folder: Folder) -> N
         with open_private(Path(f"{own.file()}.copied")) as note:
             note.truncate(0)
             text_made_once(note, str(loan["run"]))
-        _sync_folder(copy.parent)  # the copy must never be there without its note
+        sync_folder(copy.parent)  # the copy must never be there without its note
         copy.rename(own.file())
-        _sync_folder(copy.parent)
+        sync_folder(copy.parent)
     finally:
         copy.unlink(missing_ok=True)
 

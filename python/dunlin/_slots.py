@@ -16,6 +16,7 @@ import contextlib
 import fcntl
 import json
 import os
+import sys
 import time
 import weakref
 from pathlib import Path
@@ -41,17 +42,24 @@ def _leave_locks_to_parent() -> None:
 os.register_at_fork(after_in_child=_leave_locks_to_parent)
 
 
-def _start_of(process: int | str) -> float | None:
-    try:
-        fields = Path(f"/proc/{process}/stat").read_bytes().rpartition(b")")[2].split()
-    except OSError:
-        return None
-    return None if fields[0] == b"Z" else int(fields[19]) / os.sysconf("SC_CLK_TCK")
-
-
 def process_start() -> float:
     """In seconds, on a clock that all processes share."""
-    return _start_of("self") or _loaded
+    return _native.process_start(os.getpid()) or _loaded
+
+
+def sync(descriptor: int) -> None:
+    os.fsync(descriptor)
+    if sys.platform == "darwin":  # there, fsync leaves the data in the drive's cache
+        with contextlib.suppress(OSError):  # some network drives lack this call
+            fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+
+
+def sync_folder(path: Path) -> None:
+    folder = os.open(path, os.O_RDONLY)
+    try:
+        sync(folder)
+    finally:
+        os.close(folder)
 
 
 def open_private(path: Path) -> IO[str]:
@@ -86,7 +94,7 @@ def text_made_once(file: IO[str], fresh: str) -> str:
     if text := file.read():
         return text
     _replace_text(file, fresh)
-    os.fsync(file.fileno())
+    sync(file.fileno())
     return fresh
 
 
@@ -162,7 +170,7 @@ class Slot:
         if theirs != own and (addresses := _text_of(theirs)):
             with open_private(own) as file:
                 _replace_text(file, addresses)
-                os.fsync(file.fileno())
+                sync(file.fileno())
 
     # ---- its lock
 
@@ -265,7 +273,7 @@ class Slot:
 
     def has_living_holder(self) -> bool:
         holder = self._last_holder()
-        return _start_of(holder.process) == holder.start
+        return _native.process_start(holder.process) == holder.start
 
     def _lock_id(self) -> str:
-        return f"{self.path('slot').stat().st_ino} {_text_of(Path('/etc/machine-id')).strip()}"
+        return f"{self.path('slot').stat().st_ino} {_native.machine_id()}"

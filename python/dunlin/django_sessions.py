@@ -25,6 +25,7 @@ from django.utils.module_loading import import_string
 
 from . import Expiry, Node, NotFound, Object, Taken, _life, field
 from ._board import USUAL_WAIT, missing_after_wait
+from ._slots import sync_folder
 from ._waiting import wait
 
 __all__ = ["DjangoSession", "SessionStore"]
@@ -157,11 +158,7 @@ def _bury(tombstone: Path, until: float) -> None:
     tombstone.parent.mkdir(0o700, parents=True, exist_ok=True)
     tombstone.touch(0o600)
     os.utime(tombstone, (until, until))
-    bucket = os.open(tombstone.parent, os.O_RDONLY)
-    try:
-        os.fsync(bucket)
-    finally:
-        os.close(bucket)
+    sync_folder(tombstone.parent)
     _sweep(tombstone.parent)
 
 

@@ -4,6 +4,7 @@
 #include "last_stop.hpp"
 #include "values.hpp"
 #include <dunlin/net/explain.hpp>
+#include <dunlin/net/system/platform.hpp>
 
 namespace dunlin::python {
 
@@ -72,6 +73,8 @@ NB_MODULE(_native, m) {
         .def("cancel", &operation::cancel);
     bind_class<request>(m, "Request").def("answer", &request::answer);
     m.def("refuse_other_tasks", [] { engine::current().refuse_other_tasks(); });
+    m.def("process_start", &dunlin::platform::process_start);
+    m.def("machine_id", &dunlin::platform::machine_id);
     bind_values(m);
     bind_fields(m);
     bind_spaces(m);

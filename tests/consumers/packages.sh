@@ -76,7 +76,8 @@ wheel() { # PYTHON
 
 # Without optimisation, to save time.
 install_from_git() { # CMAKE-ARGUMENTS...
-    CMAKE_ARGS="-DCMAKE_CXX_FLAGS_RELEASE=-O0 $*" venv/bin/pip install --no-cache-dir "git+file://$work/dunlin"
+    block 'shell: requirement' docs/guides/install.md | sed "s|https:.*\.git@COMMIT|file://localhost$work/dunlin@main|" >requirements.txt
+    CMAKE_ARGS="-DCMAKE_CXX_FLAGS_RELEASE=-O0 $*" venv/bin/pip install --no-cache-dir -r requirements.txt
 }
 
 from_git() {

@@ -110,7 +110,7 @@ def test_without_room_only_the_new_worker_fails(worker, monkeypatch):
     assert worker().get(Stall, "a").sales == 2
 
 
-STEPS = "_copies._copy_piece _copies._copy_pages _copies._sync_folder _copies._borrow _life._unmark_when_synced"
+STEPS = "_copies._copy_piece _copies._copy_pages _copies.sync_folder _copies._borrow _life._unmark_when_synced"
 
 
 @pytest.mark.parametrize("step", STEPS.split())

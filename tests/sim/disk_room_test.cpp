@@ -63,6 +63,17 @@ void make_cold(cluster& c, std::size_t i) {
     c.advance(2s);
 }
 
+TEST(disk_syncs, all_ask_the_drive_to_empty_its_cache) {
+    cluster c(1, seed(1), make_lone);
+    change(
+        c, 0, "a", [](player& p) { p.score += 1; }, true);
+    c.kill(0);
+    c.restart(0); // this copies the WAL into the file
+    c.stop(0);
+    EXPECT_GT(c.disk(0).counts.syncs, 0U);
+    EXPECT_EQ(c.disk(0).counts.weak_syncs, 0U);
+}
+
 TEST(erased_objects, leave_the_rows_and_the_log_of_every_node) {
     cluster c(2, seed(1));
     for (int k = 0; k < 400; ++k) {

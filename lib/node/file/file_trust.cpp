@@ -1,5 +1,5 @@
 #include "file_trust.hpp"
-#include <fcntl.h>
+#include "../../../net/system/platform.hpp"
 #include <sys/stat.h>
 
 namespace dunlin {
@@ -10,12 +10,10 @@ std::string file_trust::fingerprint() const {
     if (path_.empty()) return owner;
     encoder out;
     if (struct stat s{}; ::stat(path_.c_str(), &s) == 0) out.u(s.st_ino);
-#ifdef STATX_BTIME
-    if (struct statx s{}; ::statx(AT_FDCWD, path_.c_str(), 0, STATX_BTIME, &s) == 0 && (s.stx_mask & STATX_BTIME)) {
-        out.u(std::uint64_t(s.stx_btime.tv_sec));
-        out.u(s.stx_btime.tv_nsec);
+    if (auto const born = platform::birth_time(path_)) {
+        out.u(std::uint64_t(born->tv_sec));
+        out.u(std::uint64_t(born->tv_nsec));
     }
-#endif
     return owner + out.take();
 }
 

@@ -1,5 +1,6 @@
 #include "node_identity.hpp"
 #include "../../../net/error.hpp"
+#include "../../../net/system/platform.hpp"
 #include "../context/settings_check.hpp"
 #include <cstdio>
 #include <fcntl.h>
@@ -16,7 +17,7 @@ bool write_missing_file(std::string const& file, std::string const& text) {
     ::unlink(fresh.c_str());
     int fd = ::open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0) return false;
-    bool written = ::write(fd, text.data(), text.size()) == ssize_t(text.size()) && ::fsync(fd) == 0;
+    bool written = ::write(fd, text.data(), text.size()) == ssize_t(text.size()) && platform::sync(fd) == 0;
     written = ::close(fd) == 0 && written && ::rename(fresh.c_str(), file.c_str()) == 0;
     if (!written) ::unlink(fresh.c_str());
     return written;

@@ -55,7 +55,7 @@ std::size_t checked_size(query_expression const& e, std::size_t depth = 1) {
 /// A long word is likely to be rare, so it comes first. A text without words finds nothing.
 query_expression test_of_words(expression_form is, indexed_field const& field, std::string const& text) {
     auto words = words_in(text);
-    std::ranges::stable_sort(words, std::greater(), &std::string::size);
+    std::ranges::stable_sort(words, std::greater(), std::ranges::size);
     std::vector<query_expression> parts;
     parts.reserve(words.size());
     for (auto const& word : words) parts.push_back({is, field, {word}});
