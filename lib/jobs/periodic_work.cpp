@@ -21,7 +21,8 @@ void periodic_work::step() {
     constexpr std::int64_t longest_wait_ms = 1000;
     if (!may_run() && !is_busy()) return; // a busy duty may resume
     auto const now_ms = context().now_ms();
-    due_ms_ = std::min(due_ms_, now_ms + period_.count()); // the period is shorter now, or a clock was ahead
+    // The period may be shorter now, or a clock was ahead.
+    due_ms_ = std::min<std::int64_t>(due_ms_, now_ms + period_.count());
     if (now_ms < due_ms_ || is_busy()) {
         auto const wait_ms = is_busy() ? longest_wait_ms : std::min(due_ms_ - now_ms, longest_wait_ms);
         return timer_->expires_after(std::chrono::milliseconds(wait_ms), [this] { step(); });

@@ -312,7 +312,7 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     auto at = free_at(o, deadline, by_lease, now);
     auto& who = whose(set_by).node;
     auto& us = context_.writer().node;
-    if (who == us) return std::max(at, settled);
+    if (who == us) return std::max<std::int64_t>(at, settled);
     // `who` has set the deadline and should erase. In case it does not, each other node erases after its own delay,
     // given by `rank`. The rank depends only on the two node ids, so the same node takes over all objects whose
     // deadline `who` has set.
@@ -322,7 +322,7 @@ std::int64_t expiry_sweeper::goes_at(object const& o, std::int64_t deadline, dea
     auto ranks = std::clamp<std::size_t>(contacts_.members(), 1, ranks_max) * ranks_a_second;
     auto rank = std::int64_t(hash_bytes(names.view()) % ranks);
     auto first = takeover_ms + (contacts_.is_linked(who) ? thresholds_.sweep_linked_ms : 0);
-    return std::max(settled, later(at, first + rank * 1'000 / std::int64_t(ranks_a_second)));
+    return std::max<std::int64_t>(settled, later(at, first + rank * 1'000 / std::int64_t(ranks_a_second)));
 }
 
 } // namespace dunlin
