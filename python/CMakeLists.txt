@@ -15,7 +15,9 @@ include(${top}/cmake/batches.cmake)
 dunlin_batches(_native "calls=/(inspector|last_stop|module|nodes|rules|siblings)\\.cpp")
 target_compile_features(_native PRIVATE cxx_std_20)
 target_compile_options(_native PRIVATE -Wall -Wextra -Wconversion)
-target_link_options(_native PRIVATE $<$<PLATFORM_ID:Linux>:LINKER:--exclude-libs,ALL>)
+include(CheckLinkerFlag)
+check_linker_flag(CXX LINKER:--exclude-libs,ALL can_hide_libraries)
+target_link_options(_native PRIVATE $<$<BOOL:${can_hide_libraries}>:LINKER:--exclude-libs,ALL>)
 
 # Compiling the library takes minutes. So the tests and the benchmarks name a build of a preset that has it already.
 set(DUNLIN_BUILD "" CACHE PATH "A build whose libraries are used")
