@@ -15,6 +15,12 @@ from ._snapshot import is_of, snapshot
 from ._values import Codec, Watched, codec_of, require
 
 
+def _plain_but_objects(value: Any) -> Any:
+    if type(value) is list:
+        return list(map(_plain_but_objects, value))
+    return value if hasattr(type(value), "_forms") else plain(value)
+
+
 class Form:
     """A field that is changed through the object that `read` gives. += and |= assign that object back."""
 
@@ -59,7 +65,11 @@ class Form:
             form, was = value.origin
             if form is self and plain(self.read(was)) == value:
                 return was.state()  # it also tells which values were never written
-        return self._state_of(plain(value))
+        return self._state_of(self.plain_of(value))
+
+    def plain_of(self, value: Any) -> Any:
+        """Like plain(), but an object that is given for a reference stays an object."""
+        return _plain_but_objects(value) if self.codec and ' target "' in self.codec.name else plain(value)
 
     def _state_of(self, value: Any) -> Any:
         return value
@@ -85,6 +95,9 @@ class MapForm(Form):
         name = f"map<{key.name}, {child.name}>"
         super().__init__(name, lambda field: Map(field, keys, child), "use update() or clear()")
 
+    def plain_of(self, value: Any) -> Any:
+        return {key: self._child.plain_of(part) for key, part in value.items()} if issubclass(type(value), dict) else plain(value)
+
     def _state_of(self, value: Any) -> Any:
         require(value, Mapping)
         return {self._keys.codec.to_native(key): self._child.state_of(part) for key, part in value.items()}
@@ -94,8 +107,12 @@ class ListForm(Form):
     def __init__(self, child: Form) -> None:
         element = child.watched if isinstance(child, ValueForm) and child.name == child.watched.name else child
         self._element = element
+        self._child = child
         self.has_secret = child.has_secret
         super().__init__(f"list<{child.name}>", lambda field: List(field, element), "use extend() or clear()")
+
+    def plain_of(self, value: Any) -> Any:
+        return list(map(self._child.plain_of, value)) if issubclass(type(value), list) else plain(value)
 
     def _state_of(self, value: Any) -> Any:
         if isinstance(self._element, Watched):
@@ -109,6 +126,11 @@ class ObjectForm(Form):
         self._members = members
         self.has_secret = any(one.has_secret for one in members.values())
 
+    def plain_of(self, value: Any) -> Any:
+        if not issubclass(type(value), dict):
+            return plain(value)
+        return {name: self._members[name].plain_of(part) if name in self._members else part for name, part in value.items()}
+
     def state_of(self, value: Any) -> Any:
         form, was = value.origin if isinstance(value, Popped) else (None, None)
         unchanged = {}
@@ -117,7 +139,7 @@ class ObjectForm(Form):
                 if name in value and plain(member.read(was.member(name))) == value[name]:
                     unchanged[name] = was.member(name).state()
             value = {name: part for name, part in value.items() if name not in unchanged}
-        return self._state_of(plain(value)) | unchanged
+        return self._state_of(self.plain_of(value)) | unchanged
 
     def _state_of(self, value: Any) -> Any:
         require(value, Mapping)

@@ -504,3 +504,30 @@ def test_a_write_right_after_an_erase_that_wins_is_refused():
         with pytest.raises(dunlin.NotFound), node.atomic():
             node.erase(rumour)
             rumour.likes += 1
+
+
+def test_objects_stand_for_references_inside_collections(node):
+    class Admirer(dunlin.Object):
+        name: str
+
+    class Mention(dunlin.Object):
+        of: Ref[Admirer] | None
+
+    class Ballad(dunlin.Object):
+        fans: dunlin.Set[Ref[Admirer]]
+        line: dunlin.List[Ref[Admirer]]
+        roles: dunlin.Map[str, Ref[Admirer]]
+        groups: dunlin.Map[str, dunlin.Set[Ref[Admirer]]]
+        mentions: dunlin.List[Mention]
+        copies: dunlin.List[Admirer]
+
+    def fields(one):
+        return {"fans": [one], "line": [one], "roles": {"a": one}, "groups": {"a": [one]}, "mentions": [{"of": one}], "copies": [ada]}
+
+    ada, bob = (node.create(Admirer, name, name=name) for name in ("ada", "bob"))
+    ballad = node.create(Ballad, **fields(ada))
+    assert (ballad.fans, ballad.copies[0].name) == ({"ada"}, "ada")
+    assert dunlin.plain(ballad) == dunlin.plain(node.create(Ballad, **fields("ada")))
+    assert dunlin.plain(node.update(ballad, **fields(bob))) == dunlin.plain(node.create(Ballad, **fields("bob")))
+    with pytest.raises(TypeError, match="not Ballad"):
+        node.create(Ballad, fans=[ballad])
