@@ -1,6 +1,7 @@
 """Objects: turns the annotations of a class into a type of dunlin."""
 
 import dataclasses
+import dis
 import functools
 import inspect
 import itertools
@@ -194,6 +195,9 @@ class _ConvertedMember(_Member):
             return self.form.watched.from_native(None)
 
 
+_NOT_GIVEN: Any = object()
+
+
 class _WithoutDict(type):
     """So assigning to a misspelt field raises, instead of being forgotten."""
 
@@ -211,6 +215,8 @@ class Object(View, metaclass=_WithoutDict):
     change the objects; that implies `erase_wins`.
 
     The inspector names an object by the field `label`, and its table shows the fields in `columns`.
+
+    If a base class of yours takes `validate`, `transactional`, `label` or `columns` itself, dunlin ignores that keyword.
     """
 
     __slots__ = ("_field",)
@@ -236,26 +242,30 @@ class Object(View, metaclass=_WithoutDict):
         name: str | None = None,
         erase_wins: bool = False,
         sharded: "Sharded | None" = None,
-        validate: bool | None = None,
-        transactional: bool = False,
-        label: str | None = None,
-        columns: Iterable[str] | None = None,
+        validate: bool | None = _NOT_GIVEN,
+        transactional: bool = _NOT_GIVEN,
+        label: str | None = _NOT_GIVEN,
+        columns: Iterable[str] | None = _NOT_GIVEN,
         **options: Any,
     ) -> None:
+        ours: dict[str, Any] = {}
+        for keyword, value in {"validate": validate, "transactional": transactional, "label": label, "columns": columns}.items():
+            if value is not _NOT_GIVEN:
+                (options if _is_for_mixin(cls, keyword) else ours)[keyword] = value
         super().__init_subclass__(**options)
         cls._name = text(name or cls.__name__, "name")
         structs: dict[str, type[Object]] = {}
-        cls._dunlin_validates = cls._dunlin_validates if validate is None else validate
+        cls._dunlin_validates = cls._dunlin_validates if ours.get("validate") is None else ours["validate"]
         hints = _take_key(cls, _hints_of(cls))
         cls._dunlin_declared = {field: _declared_of(cls, field) for field in hints}
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
-        cls._dunlin_transactional = bool(transactional) or any(base._dunlin_transactional for base in bases)
+        cls._dunlin_transactional = bool(ours.get("transactional")) or any(base._dunlin_transactional for base in bases)
         erase_wins = erase_wins or cls._dunlin_transactional or any(base._dunlin_erase_wins for base in bases)
         cls._dunlin_erase_wins = erase_wins or any(one.on_erase() for one in cls._dunlin_declared.values())
         cls._forms = _forms_of(cls, hints, structs)
         has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
         cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
-        _choose_view(cls, label, columns)
+        _choose_view(cls, ours.get("label"), ours.get("columns"))
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
@@ -349,6 +359,29 @@ def _take_key(cls: type[Object], hints: dict[str, Any]) -> dict[str, Any]:
         cls._dunlin_key, cls._dunlin_key_type = name, kind
         setattr(cls, name, property(_own_key))
     return {name: hint for name, hint in hints.items() if name not in keys}
+
+
+def _is_for_mixin(cls: type[Object], keyword: str) -> bool:
+    """Release 0.4 passed this keyword on to the bases after Object. This reads their code, because a trial would run it twice."""
+    for base in cls.__mro__[cls.__mro__.index(Object) + 1 :]:
+        hook = getattr(vars(base).get("__init_subclass__"), "__func__", None)
+        if not (code := hook and getattr(inspect.unwrap(hook), "__code__", None)):
+            continue
+        taken = inspect.getargs(code)
+        if keyword in taken.args:
+            return True
+        if not taken.varkw:
+            return False
+        if any(keyword in (one if isinstance(one, tuple | frozenset) else [one]) for one in code.co_consts):  # options.pop("label")
+            return True
+        if all(step.opname != "CALL_FUNCTION_EX" for step in dis.get_instructions(code)):  # it has no call with **
+            if keyword in ("validate", "transactional"):
+                warn(
+                    f"'{base.__name__}' takes all class keywords of '{cls.__name__}', so dunlin ignores {keyword}=; "
+                    "in its __init_subclass__, name the keywords that it needs, and pass the others to super()"
+                )
+            return True
+    return False
 
 
 def _choose_view(cls: type[Object], label: str | None, columns: Iterable[str] | None) -> None:
