@@ -36,6 +36,7 @@ _FOR_ONE_NODE = ("DUNLIN_DATA", "DUNLIN_LISTEN", "DUNLIN_JOIN", "DUNLIN_FOUNDERS
 _SAVE_WITHIN = 10  # gunicorn kills a worker that is silent for 30 s
 _AGE_MAX = 100 * 365 * 86400
 _TOMBSTONE_GRACE = 3600  # for a clock that steps, and for a new file whose time is not set yet
+_SWEEP_EVERY = 3600
 
 _nodes: dict[tuple[int, bool], Node] = {}  # by process, because a running node is of no use after a fork
 _lock = threading.Lock()
@@ -80,9 +81,12 @@ class SessionStore(SessionBase):
 
     def cycle_key(self) -> None:
         """Django's own would carry the user over to the new key after a concurrent log-out."""
-        if self.session_key and not self.exists(self.session_key):
+        self._get_session()
+        old = self.session_key
+        self.create()
+        if old and not _Entry(old).erase():  # no client knows the new key yet
             self.clear()
-        super().cycle_key()
+            self.save()
 
     async def acycle_key(self) -> None:
         await sync_to_async(self.cycle_key)()
@@ -91,7 +95,7 @@ class SessionStore(SessionBase):
     def clear_expired(cls) -> None:
         """Deletes old tombstones, and starts no node. The workers erase expired sessions by themselves."""
         if folder := _node()._life.folder:
-            for bucket in folder.file("logged-out").glob("*"):
+            for bucket in folder.file("logged-out").glob("??"):
                 _sweep(bucket)
 
 
@@ -103,8 +107,8 @@ class _Entry:
         self._key = hashlib.sha256(session_key.encode(errors="surrogatepass")).hexdigest()
         folder, self._board = node._life.folder, node._life.board("main")
         self._tombstone = folder.file(f"logged-out/{self._key[:2]}/{self._key}") if folder else None
-        wait(missing_after_wait(node._now(), self._board, set(), USUAL_WAIT))
-        self._lags = bool(self._board and self._board.is_late())
+        missing = wait(missing_after_wait(node._now(), self._board, set(), USUAL_WAIT))
+        self._lags = bool(missing or (self._board and self._board.is_late()))
         try:
             self._session: DjangoSession | None = node.get(DjangoSession, self._key)
         except NotFound:
@@ -130,17 +134,23 @@ class _Entry:
             raise refusal from None
         self._publish()
 
-    def erase(self) -> None:
-        """A key that nobody knows leaves no tombstone, or made-up cookies could fill the disk."""
+    def erase(self) -> bool:
+        """True if this call has ended the session. An unknown key leaves no tombstone, or made-up cookies could fill the disk."""
+        is_first, deadline = False, None
+        with contextlib.suppress(NotFound):  # another request has just erased it
+            if self._session:
+                is_first, deadline = True, self._session.expires.deadline
         try:
             if self._tombstone and (self._session or self._lags):
-                deadline = self._session.expires.deadline if self._session else None
-                _bury(self._tombstone, max(deadline.timestamp() if deadline else 0, time.time() + settings.SESSION_COOKIE_AGE))
+                is_first &= _bury(self._tombstone, max(deadline.timestamp() if deadline else 0, time.time() + settings.SESSION_COOKIE_AGE))
         finally:  # on a full disk, the erase still reaches the other workers
             if self._session:
                 with contextlib.suppress(NotFound):
                     self._node.erase(self._session)
                 self._publish()
+        if self._tombstone:
+            _sweep_if_due(self._tombstone.parent)
+        return is_first
 
     def _is_logged_out(self) -> bool:
         return self._tombstone is not None and self._tombstone.exists()
@@ -153,13 +163,27 @@ class _Entry:
             self._board.post(space)
 
 
-def _bury(tombstone: Path, until: float) -> None:
-    """The time of the file says how long some worker might still take the session for valid."""
+def _bury(tombstone: Path, until: float) -> bool:
+    """True if the file is new. Its time says how long some worker might still take the session for valid."""
     tombstone.parent.mkdir(0o700, parents=True, exist_ok=True)
-    tombstone.touch(0o600)
-    os.utime(tombstone, (until, until))
+    try:
+        tombstone.touch(0o600, exist_ok=False)
+        is_new = True
+    except FileExistsError:
+        is_new = False
+    if tombstone.stat().st_mtime < until:  # an earlier log-out may have known a later deadline
+        os.utime(tombstone, (until, until))
     sync_folder(tombstone.parent)
-    _sweep(tombstone.parent)
+    return is_new
+
+
+def _sweep_if_due(bucket: Path) -> None:
+    """A busy site has thousands of tombstones in each bucket, which is too many to read at each log-out."""
+    note = bucket.with_suffix(".swept")
+    with contextlib.suppress(OSError):  # the log-out has succeeded; clearsessions reports such a fault
+        if not note.exists() or abs(time.time() - note.stat().st_mtime) > _SWEEP_EVERY:
+            note.touch(0o600)
+            _sweep(bucket)
 
 
 def _sweep(bucket: Path) -> None:

@@ -30,6 +30,12 @@ def view(request, action):
     return HttpResponse(request.session.get("user", "nobody"))
 urlpatterns = [path("<action>", view)]
 """
+WRAPPED = """
+import dunlin
+from django.core.wsgi import get_wsgi_application
+node = dunlin.Node(data="state")
+application = dunlin.WsgiMiddleware(get_wsgi_application(), node)
+"""
 WORKER = """
 import datetime, sys, dunlin
 from asyncio import run
@@ -172,6 +178,45 @@ def test_a_new_key_keeps_the_user_unless_logged_out_meanwhile(worker, cycle):
     assert a(f"run(Store(s.session_key).aflush()); {cycle}; run(s.asave()); run(Store(s.session_key).aload())") == {}
 
 
+def test_a_log_out_in_the_middle_of_cycle_key_holds(worker):
+    a = worker()
+    assert a("old = log_in(); s = Store(old); s.create = lambda: (Store.create(s), Store(old).flush()); s.cycle_key()") is None
+    assert a("s.get('user'), user(s.session_key), user(old)") == (None, None, None)
+
+
+def test_the_second_of_two_concurrent_log_outs_succeeds_and_keeps_the_tombstone(worker):
+    a = worker()
+    assert a("key = log_in(10**8); second = engine._Entry(key); Store(key).flush()") is None
+    until = tombstones()[0].stat().st_mtime
+    assert not a("second.erase()")
+    assert tombstones()[0].stat().st_mtime == until
+
+
+def test_a_log_out_covers_a_late_log_in_whose_worker_posts_again_during_the_wait(worker):
+    a, b = worker(DUNLIN_DATA="cut"), worker()
+    b("log_in()")
+    late, board = a("log_in()"), FOLDER / "written"
+    own = board.read_bytes()
+    board.write_bytes(own + Path("cut/written").read_bytes())
+    a("log_in()")
+    post = f"engine.Path({str(board)!r}).write_bytes({own + Path('cut/written').read_bytes()!r})"
+    assert b(f"engine.USUAL_WAIT = 0.05; dunlin._board.log.warning = lambda *_: {post}; Store({late!r}).flush()") is None
+    assert len(tombstones()) == 1
+
+
+def test_log_outs_sweep_a_bucket_only_now_and_then(worker):
+    a = worker()
+    assert a("key = log_in(); second, third = engine._Entry(key), engine._Entry(key); Store(key).flush()") is None
+    old = tombstones()[0].with_name("old")
+    old.touch()
+    os.utime(old, (0, 0))
+    assert not a("second.erase()")
+    assert old.exists()
+    os.utime(old.parent.with_suffix(".swept"), (0, 0))
+    assert not a("third.erase()")
+    assert not old.exists()
+
+
 def test_expiry_and_clearsessions(worker):
     manage("clearsessions")
     assert not FOLDER.exists()
@@ -242,10 +287,11 @@ class Tests(django.test.SimpleTestCase):
     "command",
     [
         "gunicorn --preload --workers 3 --bind 127.0.0.1:{} django.core.wsgi:get_wsgi_application()",
+        "gunicorn --workers 3 --bind 127.0.0.1:{} wrapped",
         "uvicorn --port {} --factory django.core.asgi:get_asgi_application",
         "django runserver --noreload 127.0.0.1:{}",
     ],
-    ids=["gunicorn", "uvicorn", "runserver"],
+    ids=["gunicorn", "middleware", "uvicorn", "runserver"],
 )
 def test_one_line_is_enough_in_a_server(start, command):
     def get(action, cookie=""):
@@ -254,6 +300,9 @@ def test_one_line_is_enough_in_a_server(start, command):
         with connection.getresponse() as response:
             return response.read(), response.getheader("Set-Cookie", "").partition(";")[0]
 
+    if "wrapped" in command:
+        Path("settings.py").write_text(SETTINGS + "DUNLIN_SESSION_NODE = 'wrapped.node'")
+        Path("wrapped.py").write_text(WRAPPED)
     port = free_port()
     start(sys.executable, "-m", *command.format(port).split())
     eventually(lambda: listens(port))
