@@ -40,9 +40,10 @@ from ._forms import (
     ObjectForm,
     SetForm,
 )
+from ._life import Life
 from ._node import Node
 from ._object import Object, type_of
-from ._plain import plain
+from ._sharded import used_in_shards
 from ._values import Codec, Reference, Watched, inside_optional, strictly
 from ._waiting import Lasting, Steps, await_, wait
 
@@ -138,17 +139,19 @@ def _describe(cls: type[Object], setup: dict[str, Any]) -> None:
                 setup["references"].setdefault(cls._name, {})[_stored_name(cls, name)] = reference
 
 
-def _main_classes() -> dict[str, type[Object]]:
-    """Those that are neither sharded nor the elements of a collection."""
-    known, elements = _known_classes(), set()
+def _main_classes(life: Life, node: _native.Node) -> dict[str, type[Object]]:
+    """Those that are neither sharded nor the elements of a collection. A class can be in shards without `sharded=`."""
+    known, elsewhere = _known_classes(), set()
+    for part in list(life.sharded.values()):
+        elsewhere.update(json.loads(_native.stored_sharded_fields(part.of(node))))
     for cls in known.values():
         inner: Form | Watched
         for inner in cls._forms.values():
             while isinstance(inner, MapForm | ListForm):
                 inner = inner._child if isinstance(inner, MapForm) else inner._element
             if isinstance(inner, ObjectForm):
-                elements.add(inner.name)
-    return {name: cls for name, cls in known.items() if not cls._dunlin_sharded and name not in elements}
+                elsewhere.add(inner.name)
+    return {name: cls for name, cls in known.items() if cls not in used_in_shards and name not in elsewhere}
 
 
 def _json_of(codec: Codec, value: object) -> object:
@@ -195,7 +198,7 @@ def _with_defaults(cls: type[Object], body: bytes) -> bytes:
     for name, declared in cls._dunlin_declared.items():
         if _stored_name(cls, name) not in given and (declared.default_factory or declared.default is not NO_DEFAULT):
             form, value = cls._forms[name], declared.default_factory() if declared.default_factory else declared.default
-            added += _filling(form, f"/{_stored_name(cls, name)}", value if form.is_value else plain(value))
+            added += _filling(form, f"/{_stored_name(cls, name)}", value if form.is_value else form.plain_of(value))
     first = ",".join(json.dumps({"op": op, "path": path, "value": value}) for op, path, value in added)
     return body.replace(b"[", f"[{first}{',' if added and given else ''}".encode(), 1)  # the user's numbers stay exact
 
@@ -303,15 +306,16 @@ class _Inspector:
         if refusal := changed and _refusal_of_program(changed, request.body):
             return refusal
         body = _with_defaults(changed, request.body) if changed and request.headers.get("if-none-match") == "*" else request.body
-        if may_write and space == "main" and (used := _main_classes().get(name)):  # it may get its first object here
-            (yield from self._life.started()).space("main").declare(type_of(used))
+        node = yield from self._life.started()
+        if may_write and space == "main" and (used := _main_classes(self._life, node).get(name)):  # it may get its first object here
+            node.space("main").declare(type_of(used))
         found = yield from self._ask(request.method, target, request.headers, body)
         if parts.path != "/inspector/setup" or found.status != HTTPStatus.OK:
             return found
         setup = json.loads(found.body)
         for cls in _known_classes().values():
             _describe(cls, setup)
-        return _json(setup | {"classes": list(_main_classes()) if may_write else []})
+        return _json(setup | {"classes": list(_main_classes(self._life, node)) if may_write else []})
 
     def _ask(self, method: str, target: str, sent: Mapping[str, str] | None = None, body: bytes = b"") -> Steps[_Answer]:
         native = self._native_for((yield from self._life.started()), target)

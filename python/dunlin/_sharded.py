@@ -4,6 +4,7 @@ import copy
 import functools
 import inspect
 import typing
+import weakref
 from collections.abc import Callable, Coroutine, Sequence
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
@@ -27,6 +28,8 @@ P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T", bound=Object)
 F = TypeVar("F", bound=Callable[..., Any])
+
+used_in_shards: weakref.WeakSet[type[Object]] = weakref.WeakSet()  # the inspector keeps them out of main
 
 
 def _encoded(codecs: Sequence[Codec], values: Sequence[object]) -> bytes:
@@ -269,6 +272,7 @@ class Sharded:
         """Makes a type known in all shards. Queries and watches need that on every node. It can decorate the class."""
         kind = type_of(cls)
         self._part.life.set_up_shards(lambda node, _: self._part.of(node).declare(kind))
+        used_in_shards.add(cls)
         return cls
 
     def _adopt(self, cls: type[Object]) -> None:
@@ -312,8 +316,12 @@ class Sharded:
 
     def open(self, cls: type[T], key: str) -> T:
         """The object with this key. A node that does not hold its shard fetches the whole shard first."""
-        return self.shard_of(key).open(cls, key)
+        found = self.shard_of(key).open(cls, key)
+        used_in_shards.add(cls)
+        return found
 
     async def aopen(self, cls: type[T], key: str) -> T:
         """`open` for asyncio."""
-        return await (await self.ashard_of(key)).aopen(cls, key)
+        found = await (await self.ashard_of(key)).aopen(cls, key)
+        used_in_shards.add(cls)
+        return found

@@ -94,6 +94,31 @@ class Placard(dunlin.Object):
     hall: dunlin.Ref[Pavilion] | None = dunlin.field(set_none=True)
 
 
+@dataclasses.dataclass(frozen=True)
+class Credentials:
+    user: str
+    phrase: str
+
+
+class Drawer(dunlin.Object):
+    code: str = dunlin.field(secret=True)
+
+
+class Strongbox(dunlin.Object):
+    notes: str
+    opened: datetime
+    record: dunlin.Maximum[int]
+    turns: dunlin.Counter
+    worth: Decimal
+    pem: str = dunlin.field(secret=True)
+    login: Credentials | None = dunlin.field(secret=True)
+    drawers: dunlin.Map[str, Drawer]
+
+
+class Docket(dunlin.Object):
+    on: dunlin.Ref[Critique] = dunlin.field(cascade=True)
+
+
 class Unwritten(dunlin.Object):
     text: str = "first"
 
@@ -132,6 +157,9 @@ def fill_for_browser():
         bench = node.create(Bench, name, hall=hall)
         node.create(Placard, name, hall=hall)
     node.create(Rental, bench=bench)
+    repeated = datetime(2030, 11, 3, 9, 30, tzinfo=UTC)  # the second 01:30 of that night in Los Angeles
+    box = node.create(Strongbox, "a", notes="a\r\nb\nc\rd", opened=repeated, record=5, drawers={"top": {"code": "1"}})
+    box.turns += 2**60 + 1
 
 
 def right_in(cookies):

@@ -212,3 +212,21 @@ def test_it_changes_a_transactional_object_by_a_transaction(filled):
     assert (seen, till.coins) == ([1, 5], 10)
     assert ask("DELETE", "/v1/main/Till/a")[0] == 204
     assert not store.load(Till, ["a"])
+
+
+@pytest.mark.parametrize("is_declared", [True, False])
+def test_a_look_at_main_does_not_put_a_class_of_the_shards_there(node, is_declared):
+    shards, name = node.sharded("gauges", shards=1), f"Gauge{is_declared}"
+
+    class Gauge(dunlin.Object, name=name):
+        level: int
+
+    def get(target):
+        return call("GET", "/?" + urlencode({"target": target}), app=dunlin.WsgiInspector(node, lambda _: "write"))
+
+    if is_declared:
+        shards.declare(Gauge)
+    else:
+        shards.open(Gauge, "a").level = 1
+    assert get(f"/v1/main/{name}?fields")[0] == 404
+    assert name not in json.loads(get("/inspector/setup")[1])["classes"] + json.loads(get("/v1/main")[1])["types"]

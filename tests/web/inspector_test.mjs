@@ -42,6 +42,9 @@ function userOf(page) {
         /** From now on, `sent` in the page has the body of each change. */
         recordChanges: () => page.run(`window.sent = [], window.fetch = ((real) => (target, init) =>
             (init.method === "GET" || sent.push(init.body), real(target, init)))(fetch), null`),
+        /** @param {string} expression It has `target`, `init` and `response`, and gives what the page receives. */
+        replaceResponses: (expression) => page.run(`window.fetch = ((real) => (target, init) =>
+            real(target, init).then((response) => ${expression}))(fetch), null`),
         seesValue: (field, text) => user.sees(`[data-key=${field}] pre`, text),
         async picture(name) {
             if (!process.env.SCREENSHOTS) return
@@ -259,6 +262,63 @@ as("write", "an erase of transactional objects names each effect", "object/main/
     await user.seesKeys("west")
     await user.press("Placard")
     await user.sees("td[data-title=hall]", "–", "–", "West")
+})
+
+for (const [name, field, typed, op, json] of [
+    ["mixed line ends", "notes", "A\nb\nc\nD", "set", JSON.stringify("A\r\nb\nc\rD")],
+    ["the offset in a repeated hour", "opened", "2030-11-03T01:31", "set", `${Date.parse("2030-11-03T09:31Z")}000000`],
+    ["the local time in summer", "opened", "2030-07-01T01:00", "set", `${Date.parse("2030-07-01T08:00Z")}000000`],
+    ["the lines of a secret", "pem", "a\nb\n", "set", JSON.stringify("a\nb\n")],
+    ["each digit of a counter", "turns", String(2n ** 60n + 2n), "add", "1"],
+    ["each digit of a decimal", "worth", "9007199254740993.01", "set", '"9007199254740993.01"'],
+])
+    as("write", `a form keeps ${name}`, "change/main/Strongbox/a", async (user) => {
+        await user.recordChanges()
+        await user.fill({[field]: typed})
+        await user.press("Save")
+        await user.reads("Writers")
+        assert.deepEqual(await user.page.run("sent"), [`[{"op":"${op}","path":"/${field}","value":${json}}]`])
+    })
+
+as("write", "a form refuses what would not be stored as typed", "change/main/Strongbox/a", async (user) => {
+    await user.recordChanges()
+    await user.fill({opened: "2030-03-10T02:30", record: "4", login: "only the user"})
+    await user.press("Save")
+    assert.deepEqual(await user.page.run("sent"), [])
+    for (const text of ["skip 2030-03-10T02:30", "can only rise", "Fill in phrase too"]) await user.reads(text)
+})
+
+as("write", "an empty input keeps the secret of an element", "object/main/Strongbox/a", async (user) => {
+    await user.recordChanges()
+    await user.press("Edit drawers")
+    await user.enter(".editor label:first-child input", "top")
+    await user.press("Save")
+    await user.sees(".editor")
+    assert.deepEqual(await user.page.run("sent"), [])
+})
+
+as("write", "a lost response leads to no second object", "add/main/Unwritten", async (user) => {
+    await user.replaceResponses(`init.method === "PATCH" && response.ok ? Response.json({}, {status: 504}) : response`)
+    await user.press("Save")
+    await user.reads("The change may have been made.")
+    await user.press("Save")
+    await user.reads("Your earlier attempt has created the object")
+})
+
+as("write", "a preview goes on below children that it cannot list", "object/main/Essay/a", async (user) => {
+    await user.replaceResponses("/Critique%3Ffilter/.test(target) ? Response.json({}, {status: 403}) : response")
+    await user.press("Erase")
+    await user.sees("dialog h3",
+        "Erased too: an unknown number of Critique (by on)", "Erased too: an unknown number of Docket (by on)")
+})
+
+as("write", "Cancel stops an erase of many objects", "objects/side/Tallied", async (user) => {
+    await user.reads("Objects 1 to 50")
+    await user.recordChanges()
+    await user.replaceResponses(`(init.method === "DELETE" && ${named("Cancel")}?.click(), response)`)
+    for (const text of ["Select all", "Erase 50 selected", "Yes, erase them"]) await user.press(text)
+    await user.sees("dialog, tbody :checked")
+    assert.equal(await user.page.run("sent.length"), 1)
 })
 
 as("write", "a failed job runs again", "jobs", async (user) => {

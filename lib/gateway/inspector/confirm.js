@@ -4,14 +4,14 @@ import {button, el, setText} from "./dom.js"
 /**
  * Shows a dialog, and runs `step` if the user agrees. If that fails, the dialog stays and says why.
  * @param {{question: string, details: (string | Node)[], verb: string, isAllowed?: Promise<boolean>}} texts
- * @param {() => Promise<void>} step
+ * @param {(isWanted: () => boolean) => Promise<void>} step A long one asks whether the user has cancelled.
  */
 export function confirmThen({question, details, verb, isAllowed}, step) {
     const problem = el("p", {class: "error", role: "alert"})
     const agree = button(verb, async () => {
         agree.disabled = true
         try {
-            await step()
+            await step(() => dialog.open)
             dialog.close()
         } catch (error) {
             setText(problem, /** @type {Error} */ (error).message)

@@ -13,6 +13,7 @@ import {labelled, valueInput} from "./inputs.js"
  * @property {(string | {ask: string, type: Logical})[]} steps The path below the field. The user enters some.
  * @property {Logical} [takes]
  * @property {string} [noun] For what it takes.
+ * @property {boolean} [inSecret] It changes a secret member of an element.
  * @property {boolean} [startsEmpty] The field shows several values, but is set to one.
  */
 
@@ -52,6 +53,7 @@ function plainActions(field) {
 export function actionsOf(structs, field, depth = 0) {
     if (depth > depthMost) return []
     const inner = (one) => actionsOf(structs, one, depth + 1)
+        .map((its) => ({...its, inSecret: its.inSecret || isSecret(one)}))
     const members = membersOf(structs, field), element = elementOf(field)
     if (members) return members.flatMap((member) => below(inner(member), member.name, member.name))
     if (!/^[ML]/.test(field.kind)) return plainActions(field)
@@ -72,15 +74,17 @@ export function actionsOf(structs, field, depth = 0) {
  * @param {{model: Model, field: Field, present: unknown}} edited
  * @param {Action} chosen
  */
-function inputsOf({model, field, present}, {op, steps, takes, noun = "", startsEmpty}) {
+function inputsOf({model, field, present}, {op, steps, takes, noun = "", startsEmpty, inSecret}) {
+    const isHidden = inSecret || isSecret(field)
     const stepInput = (type) =>
         valueInput(model, isScalar(type) ? type : {name: "string"}, undefined, {isOneLine: true})
     const asked = steps.map((step) => step.ask && stepInput(step.type))
-    const isFilled = op === "set" && !steps.length && !startsEmpty && !isSecret(field)
-    const value = takes && valueInput(model, takes, isFilled ? present : undefined, {isSecret: isSecret(field)})
+    const isFilled = op === "set" && !steps.length && !startsEmpty && !isHidden
+    const value = takes && valueInput(model, takes, isFilled ? present : undefined, {isSecret: isHidden})
     function operation() {
         const all = [...asked, value].filter(Boolean)
         if (all.length && !all.some((input) => input.isChanged())) return null
+        if (isHidden && op === "set" && value && !value.isChanged()) return null
         const path = [field.name, ...steps.map((step, n) => (asked[n] ? asked[n].read() : step))]
         return {op, path, value: value ? value.read() : op === "set" ? null : undefined}
     }

@@ -26,11 +26,14 @@ async function effectsOf(model, keys) {
     async function follow(effect, {parent, gone, isPartial}) {
         const child = await childModel(parent, effect), found = [], wasPartial = effect.isPartial
         if (!child) return
-        effect.isPartial ||= isPartial
+        effect.isPartial ||= isPartial || model.setup.shardedSpacesOf(child.type).length > 1 // only one is searched
         for (const some of batchesOf(gone)) {
             const room = keysMost - effect.keys.size
             const page = room > 0 && ++queries <= queriesMost &&
-                await queryReferrers(child, effect.field, some, `total=false&limit=${room}`)
+                await queryReferrers(child, effect.field, some, `total=false&limit=${room}`).catch((error) => {
+                    effect.problem = error.message
+                    return {} // the cascade goes on below the objects that cannot be listed
+                })
             effect.isPartial ||= page.next !== null
             for (const key of (page.rows ?? []).map((row) => row.key).filter(isSpared(child.type))) {
                 effect.keys.add(key)
@@ -67,13 +70,14 @@ function effectElement(model, {type, field, onErase, keys, isPartial, problem}) 
         problem && el("small", {}, problem), someLinks(model, type, [...keys]))
 }
 
-/** @type {(model: Model, left: Set<string>) => Promise<void>} Removes each key whose object it has erased. */
-async function eraseAll(model, left) {
+/** @type {(model: Model, left: Set<string>, isWanted: () => boolean) => Promise<void>} Removes the erased keys. */
+async function eraseAll(model, left, isWanted) {
     const wanted = left.size
     let before, refusal
     do { // one of them may protect another
         before = left.size
         for (const key of left) {
+            if (!isWanted()) return
             const error = await model.gateway.erase(model.path + pathOf(key)).catch((thrown) => thrown)
             if (!error || error.status === 404) left.delete(key) // a cascade may have been faster
             else if (error.status === 403 || error.status === 409) refusal = `"${key}" was not erased: ${error.message}`
@@ -96,5 +100,5 @@ export function askToErase(model, keys, done) {
     const [question, verb] = keys.length === 1 ? [`Erase this ${model.type}?`, "Yes, erase it"]
         : [`Erase ${keys.length} objects of the type ${model.type}?`, "Yes, erase them"]
     const left = new Set(keys), details = [someLinks(model, model.type, keys), preview]
-    confirmThen({question, verb, details, isAllowed}, () => eraseAll(model, left).then(done))
+    confirmThen({question, verb, details, isAllowed}, (isWanted) => eraseAll(model, left, isWanted).then(done))
 }

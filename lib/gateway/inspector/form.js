@@ -13,6 +13,7 @@ import {valueText} from "./values.js"
 /** @import {Input} from "./inputs.js" */
 /** @import {View} from "./main.js" */
 /** @typedef {{element: HTMLElement, operations: () => unknown[][] | null}} Row Null stands for a wrong input. */
+/** @typedef {{value: any, note?: string, isNew?: boolean, isPreset?: boolean}} Start A note marks a default. */
 
 /** @param {Model} model Gives a key as create() makes it: 16 digits, or a UUID of version 7. */
 export function newKey(model) {
@@ -35,6 +36,9 @@ export const formFields = (model, rights) => model.fields.filter((field) =>
 function operationsFor(field, before, value) {
     const path = [field.name], [letter] = field.kind
     if (letter === "C") return [["add", path, value - BigInt(before ?? 0)]]
+    const areNumbers = [before, value].every((one) => ["number", "bigint"].includes(typeof one))
+    if (areNumbers && {X: value < before, N: value > before}[letter]) // the node would ignore it
+        throw new Error(`This field can only ${letter === "X" ? "rise" : "fall"}.`)
     if (!isSet(field)) return [[{X: "raise", N: "lower"}[letter] ?? "set", path, value]]
     const without = (all, others) => all.filter((one) => !others.some((other) => toJson(other) === toJson(one)))
     return [
@@ -51,8 +55,8 @@ function rowElement(name, {element, hint}, hints, problem) {
         el("div", {}, element, el("small", {}, [...hints, hint].filter(Boolean).join(" · ")), problem))
 }
 
-/** @type {(model: Model, field: Field, start: {value: any, isNew?: boolean, isPreset?: boolean}) => Row} */
-function fieldRow(model, field, {value, isNew, isPreset}) {
+/** @type {(model: Model, field: Field, start: Start) => Row} */
+function fieldRow(model, field, {value, note, isNew, isPreset}) {
     const has = (rule) => field.rules.includes(rule), problem = el("p", {class: "error", role: "alert"})
     const isLeftEmpty = isSecret(field) || (isNew && !isPreset && (has("factory") || has("required")))
     const type = isSet(field) ? {name: "vector", inside: [field.value]}
@@ -69,7 +73,8 @@ function fieldRow(model, field, {value, isNew, isPreset}) {
     function operations() {
         setText(problem, "")
         try {
-            return input.isChanged() || isPreset ? operationsFor(field, isNew ? null : value, input.read()) : []
+            if (!input.isChanged() && !isPreset) return []
+            return operationsFor(field, isNew || note ? null : value, input.read())
         } catch (error) {
             setText(problem, error.message)
             return null
@@ -128,6 +133,8 @@ export async function createView(view, space, type) {
             await model.gateway.change(path, operations, {headers: {"If-None-Match": "*"}})
             await model.get(pathOf(key)) // an object without any value does not exist
         } catch (cause) {
+            if (cause.status === 412 && key === ownKey)
+                throw new Error(`Your earlier attempt has created the object, with the key "${key}".`, {cause})
             if (cause.status === 412) throw new Error(`The key "${key}" is taken. Choose another key.`, {cause})
             const isEmpty = !operations.length && [400, 404].includes(cause.status)
             throw isEmpty ? new Error("The object is empty. Fill in its fields.", {cause}) : cause

@@ -4,7 +4,7 @@ import {button, el} from "./dom.js"
 import {isProse} from "./fields.js"
 import {parseJson, toJson} from "./gateway.js"
 import {picker} from "./picker.js"
-import {durationOf, durationText, msOf, nsInMs} from "./times.js"
+import {durationOf, durationText, localTimeOf, msOf, nsInMs, onWallClock} from "./times.js"
 import {hexOf, scalarText} from "./values.js"
 
 /** @import {Logical} from "./fields.js" */
@@ -71,15 +71,35 @@ function lineInput(present, parse, attributes = {}) {
     return {element, text: () => element.value, read: () => parse(element.value)}
 }
 
+/** @type {(edited: string, before: string) => string} A textarea turns each line end into "\n". */
+function withLineEnds(edited, before) {
+    if (!before.includes("\r")) return edited
+    const old = [...before.matchAll(/([^\r\n]*)(\r\n?|\n)|[^\r\n]+/g)].filter(([, , end]) => end), endsOf = new Map()
+    for (const [, line, end] of old.toReversed()) (endsOf.get(line) ?? endsOf.set(line, []).get(line)).push(end)
+    const lines = edited.split("\n"), last = lines.pop()
+    let end = ""
+    return lines.map((line, n) => {
+        const own = endsOf.get(line)?.pop() ?? (old[n] ?? old.at(-1))[2]
+        end = end === "\r" && !line && own === "\n" ? "\r" : own // otherwise two line ends would become one
+        return line + end
+    }).join("") + last
+}
+
 /** @type {(text: string, parse: (text: string) => unknown, hint?: string) => Input} */
 function areaInput(text, parse, hint) {
     const element = el("textarea", {spellcheck: "false"}, text)
     element.oninput = () =>
         (element.rows = Math.min(rowsMost, element.value.split("\n").length + Math.floor(element.value.length / 80)))
     element.oninput()
-    const keepsReturns = text.includes("\r\n") && !/(?<!\r)\n/.test(text) // a textarea drops them
-    const read = () => parse(keepsReturns ? element.value.replaceAll("\n", "\r\n") : element.value)
-    return {element, text: () => element.value, read, hint}
+    return {element, text: () => element.value, read: () => parse(withLineEnds(element.value, text)), hint}
+}
+
+/** @returns {Input} An input of the type "password" would drop the line ends of a pasted private key. */
+function secretInput() {
+    const input = areaInput("", String)
+    Object.assign(input.element, {className: "secret", autocomplete: "off", autocapitalize: "off"})
+    input.element.onkeydown = (event) => event.key !== "Enter" || event.shiftKey // no unseen line end after a password
+    return input
 }
 
 /** @type {(present: unknown, choices: [string, unknown][], isOptional?: boolean) => Input} */
@@ -108,9 +128,8 @@ function dateInput(present) {
 /** @type {(ms: number | undefined, unitsInMs: bigint) => Input} In the time zone in which the page shows times. */
 function timeInput(ms, unitsInMs) {
     const attributes = {type: "datetime-local", step: 1, max: "9999-12-31T00:00"}
-    const input = lineInput("", (text) => BigInt(Date.parse(text)) * unitsInMs, attributes)
-    if (ms !== undefined)
-        input.element.valueAsNumber = Math.floor(ms / 1000 - new Date(ms).getTimezoneOffset() * 60) * 1000
+    const input = lineInput("", (text) => BigInt(localTimeOf(text, ms)) * unitsInMs, attributes)
+    if (ms !== undefined) input.element.valueAsNumber = Math.floor(onWallClock(ms) / 1000) * 1000
     return {...input, hint: Intl.DateTimeFormat().resolvedOptions().timeZone}
 }
 
@@ -132,10 +151,10 @@ function listInput(model, type, present) {
     return {element, text, read: () => [...inputs].map((input) => input.read())}
 }
 
-/** @type {(model: Model, members: Logical[], present?: Record<string, unknown>) => Input} */
-function structInput(model, members, present) {
+/** @type {(model: Model, members: Logical[], present?: Record<string, unknown>, isSecret?: boolean) => Input} */
+function structInput(model, members, present, isSecret) {
     const inputs = members.map((type) =>
-        [type.member, valueInput(model, type, present?.[type.member], {isOneLine: true})])
+        [type.member, valueInput(model, type, present?.[type.member], {isOneLine: true, isSecret})])
     return {
         element: el("span", {class: "elements"}, inputs.map((named) => labelled(...named))),
         text: () => (inputs.some(([, input]) => input.text()) ? toJson(inputs.map(([, input]) => input.text())) : ""),
@@ -149,7 +168,7 @@ function controlFor(model, type, present, {isOneLine, isSecret}) {
     const {name, inside, choices, target, isOptional} = type
     const shown = (convert) => (present === undefined ? undefined : convert(present))
     if (name === "vector" && inside && (present ?? []).length <= listedMost) return listInput(model, inside[0], present)
-    if (name === "struct" && inside) return structInput(model, inside, present)
+    if (name === "struct" && inside) return structInput(model, inside, present, isSecret)
     if (name === "bytes" && !Array.isArray(present))
         return areaInput(hexOf(atob(present?.$bytes ?? "")), bytesOf, "hexadecimal")
     const asJson = () => areaInput(toJson(present, 1) ?? "", jsonOf, "as JSON")
@@ -171,7 +190,7 @@ function controlFor(model, type, present, {isOneLine, isSecret}) {
     case "uuid": return lineInput(present, uuidOf, {size: 38})
     case "json": return areaInput(present ?? "", checkedJson)
     case "string":
-        if (isSecret) return lineInput("", String, {type: "password", autocomplete: "new-password"})
+        if (isSecret) return secretInput()
         return isOneLine && !/[\r\n]/.test(present) ? lineInput(present, String) : areaInput(present ?? "", String)
     default: return asJson()
     }
@@ -189,12 +208,14 @@ export function valueInput(model, type, present, options = {}) {
         if (present !== undefined && !isChanged()) return present
         if (control.text()) return control.read()
         if (type.isOptional) return null
+        if (options.isSecret && type.member) throw new Error(`Fill in ${type.member} too: a secret is replaced whole.`)
         if (isProse(type) || ["vector", "bytes"].includes(type.name)) return control.read()
         throw new Error(`${type.member ?? "This"} needs a value.`)
     }
     const limits = Object.entries(type.limits ?? {})
         .map(([word, limit]) => `${limitWords[word]} ${/length|places/.test(word) ? limit : scalarText(type, limit)}`)
-    return {...control, isChanged, read, hint: [control.hint, ...limits].filter(Boolean).join(", ")}
+    const whole = options.isSecret && type.inside && "your input replaces all its parts"
+    return {...control, isChanged, read, hint: [control.hint, whole, ...limits].filter(Boolean).join(", ")}
 }
 
 /** @type {(name: string, input: Input) => HTMLElement} A click on a label would press the first button of a list. */

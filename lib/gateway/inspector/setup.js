@@ -82,6 +82,11 @@ export class Setup {
             .sort((a, b) => a.type.localeCompare(b.type) || a.field.localeCompare(b.field))
     }
 
+    /** @type {(type: string) => string[]} */
+    shardedSpacesOf(type) {
+        return Object.entries(this.#told.sharded ?? {}).flatMap(([name, types]) => (types.includes(type) ? [name] : []))
+    }
+
     /**
      * Where the objects of a type are, seen from another object. lib/rules/places.hpp has the rule.
      * @param {string} type
@@ -90,8 +95,7 @@ export class Setup {
     spaceOf(type, from) {
         const own = memberOf(this.#told.sharded, from)
         if (own?.includes(type)) return from
-        const other = Object.entries(this.#told.sharded ?? {}).find(([, types]) => types.includes(type))
-        return other?.[0] ?? (own ? "main" : from)
+        return this.shardedSpacesOf(type)[0] ?? (own ? "main" : from)
     }
 }
 

@@ -12,6 +12,20 @@ export const msOf = (ns) => Number(BigInt(ns) / nsInMs) - Number(BigInt(ns) % ns
 /** @param {number} ms A date is stored as midnight in UTC, which is the day before in America. */
 export const dateText = (ms) => new Date(ms).toLocaleDateString(undefined, {dateStyle: "medium", timeZone: "UTC"})
 
+/** @param {number} ms Gives the time at which a clock in UTC shows what the browser's clock shows at `ms`. */
+export function onWallClock(ms) {
+    const at = new Date(ms), day = new Date(0).setUTCFullYear(at.getFullYear(), at.getMonth(), at.getDate())
+    return new Date(day).setUTCHours(at.getHours(), at.getMinutes(), at.getSeconds(), at.getMilliseconds())
+}
+
+/** @type {(text: string, before?: number) => number} In an hour that occurs twice, it keeps the offset of `before`. */
+export function localTimeOf(text, before = NaN) {
+    const wall = Date.parse(`${text}Z`)
+    const ms = [wall - onWallClock(before) + before, Date.parse(text)].find((one) => onWallClock(one) === wall)
+    if (ms === undefined) throw new Error(`The clocks of your time zone skip ${text}. Choose another time.`)
+    return ms
+}
+
 /** @param {number | bigint} ns Gives a text such as "2 h 30 min", which is exact. */
 export function durationText(ns) {
     let rest = BigInt(ns < 0 ? -ns : ns)
