@@ -419,6 +419,8 @@ class _Selection(Generic[T]):
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         cls = self._source.cls
+        if how == "range" and isinstance(value, tuple | list) and len(value) == 2:  # two bounds can be watched
+            return self._with_condition(field, "gte", value[0])._with_condition(field, "lte", value[1])
         if how != "exact" and how not in BOUNDS:
             return self._with_expression(_conditions.test(cls, field, how, value))
         name, codec = field_of(cls, field)
