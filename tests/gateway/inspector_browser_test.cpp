@@ -338,7 +338,7 @@ TEST_F(heavy_inspector, shows_voters_owners_and_queues_once_there_are_decisions)
     auto const has_row = [](std::string const& cells) {
         return "[...document.querySelectorAll('.decisions tr')].some(r => r.innerText === '" + cells + "')";
     };
-    b.until("document.querySelector('.decisions').innerText.includes('Voters: <i>node1. Decider: <i>node1.')");
+    b.until("document.querySelector('.decisions').innerText.includes('Voters: <i>node1. Leader: <i>node1.')");
     b.until(has_row(R"(<img src=x>\tyes\t1\t0\t1\t0\t1)"));
     b.until(has_row(R"(<img src=x>\tname\t)" + std::to_string(owned.token())));
     b.until("!document.querySelector('img, i')");

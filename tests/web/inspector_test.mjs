@@ -212,6 +212,15 @@ as("write", "a form sends only what was changed", "change/main/Specimen/1", asyn
         '{"op":"set","path":"/visit","value":{"at":1893553445678901000,"guests":5}}]'])
 })
 
+as("write", "a form asks before it overwrites the change of another user", "change/main/Specimen/1", async (user) => {
+    await user.fill({ratio: "7"})
+    await changeElsewhere("/v1/main/Specimen/1", {op: "set", path: "/ratio", value: 5})
+    await user.press("Save")
+    await user.reads("somebody has changed ratio to 5.")
+    await user.press("Save")
+    await user.seesValue("ratio", "7")
+})
+
 as("write", "an object is created with a value of each type", "objects/main/Specimen", async (user) => {
     const same = {heading: markup, plan: "a, <b>", ratio: "0.25", extra: '{"a":1}', token: crypto.randomUUID()}
     await user.press("Add Specimen")

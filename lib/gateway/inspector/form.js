@@ -143,6 +143,16 @@ export async function createView(view, space, type) {
     })
 }
 
+/** @type {(model: Model, key: string, fields: Field[], seen: object) => Promise<void>} Adds the values to `seen`. */
+async function refuseUnseenValues(model, key, fields, seen) {
+    const now = await model.get(pathOf(key)).catch((error) => error.status === 404 ? seen : Promise.reject(error))
+    const changed = fields.filter(({name}) => toJson(now[name] ?? null) !== toJson(seen[name] ?? null))
+    if (!changed.length) return
+    for (const {name} of changed) seen[name] = now[name]
+    const news = changed.map((field) => `${field.name} to ${valueText(model, field, now[field.name])}`).join(", ")
+    throw new Error(`Nothing was saved, because somebody has changed ${news}. Save again to overwrite that.`)
+}
+
 /** @type {(view: View, space: string, type: string, key: string) => Promise<void>} */
 export async function changeView(view, space, type, key) {
     const model = await Model.read(view, space, type)
@@ -154,7 +164,10 @@ export async function changeView(view, space, type, key) {
     const rows = fields.map((field) => fieldRow(model, field, model.reading(key, state, field)))
     const title = `Change ${model.labelOf(key, state)}`
     const others = model.fields.filter((field) => !fields.includes(field))
+    const seen = {...state}
     showForm(view, model, {title, rows, others, back: objectLink(space, type, key)}, async (operations) => {
+        const replaced = fields.filter(({name}) => operations.some(([op, path]) => op === "set" && path[0] === name))
+        if (replaced.length) await refuseUnseenValues(model, key, replaced, seen)
         // Without the condition, a change would bring back an object that somebody has just erased.
         const options = {headers: {"If-Match": "*"}}
         if (operations.length) await model.gateway.change(model.path + pathOf(key), operations, options)

@@ -132,7 +132,7 @@ function decisionSection() {
         const names = d.voters.map(named).sort((a, b) => a.localeCompare(b, undefined, {numeric: true}))
         const tokens = Object.entries(d.tokens)
         setText(voters,
-            `Voters: ${names.join(", ") || "none yet"}. Decider: ${d.decider ? named(d.decider) : "none yet"}.`)
+            `Voters: ${names.join(", ") || "none yet"}. Leader: ${d.decider ? named(d.decider) : "none yet"}.`)
         setText(trouble, d.trouble && `Trouble: ${d.trouble}`)
         queues.show(d.queues)
         queues.hidden = !d.queues.length
