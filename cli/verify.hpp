@@ -1,4 +1,5 @@
-// Verify: the command `dunlin verify`, which lets a node compare its objects with all its peers (docs/operating/verify.md).
+// Verify: the command `dunlin verify`, which lets a node compare its objects with all its peers
+// (docs/operating/verify.md).
 #pragma once
 #include "commands.hpp"
 

@@ -1,4 +1,5 @@
-// Changed from: a field F that was a latest<Old> before, and shows the values that were stored then (docs/guides/changes.md).
+// Changed from: a field F that was a latest<Old> before, and shows the values that were stored then
+// (docs/guides/changes.md).
 //
 //   dunlin::changed_from<std::string, dunlin::latest<std::optional<std::string>>> name;
 //   dunlin::changed_from<std::string, dunlin::text> body;

@@ -1,4 +1,5 @@
-// Chat: a room for browsers. Every node shows the same messages and the same people. docs/guides/recipes/chat.md explains it.
+// Chat: a room for browsers. Every node shows the same messages and the same people.
+// docs/guides/recipes/chat.md explains it.
 //
 //   chat [HOST:PORT]      default 127.0.0.1:8080; prints the address of the page
 #include "sign_in.hpp"

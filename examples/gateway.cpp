@@ -1,4 +1,5 @@
-// A service whose objects can be read, changed and watched over HTTP. docs/reference/gateway.md shows what to do with it.
+// A service whose objects can be read, changed and watched over HTTP.
+// docs/reference/gateway.md shows what to do with it.
 //
 //   gateway [HOST:PORT]       default 127.0.0.1:8080; prints where it listens, and runs until it is stopped by a signal
 #include <boost/asio/co_spawn.hpp>

@@ -1,4 +1,5 @@
-// Note: a text that people edit together in their browsers, each through a node of their own. docs/guides/recipes/note.md
+// Note: a text that people edit together in their browsers, each through a node of their own.
+// docs/guides/recipes/note.md
 //
 //   note [HOST:PORT]      default 127.0.0.1:8080; prints the address of the page
 #include "sign_in.hpp"

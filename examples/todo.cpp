@@ -1,5 +1,6 @@
 // To-do: a list that two people reorder, also while they are disconnected. Each call is a process that opens its file:
-// todo, todo add TEXT, todo move FROM TO, or todo watch, which lets others join. docs/guides/recipes/todo.md explains it.
+// todo, todo add TEXT, todo move FROM TO, or todo watch, which lets others join.
+// docs/guides/recipes/todo.md explains it.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <dunlin/dunlin.hpp>

@@ -7,8 +7,8 @@
 //   co_await r.saved();
 //   std::cout << alice.json();
 //
-// docs/reference/changes_by_name.md lists the operations of each type. Types and spaces whose names begin with `dunlin` belong to
-// dunlin: they can be read and watched, but not changed.
+// docs/reference/changes_by_name.md lists the operations of each type. Types and spaces whose names begin with `dunlin`
+// belong to dunlin: they can be read and watched, but not changed.
 // Threads  Use it on the executor of the space.
 // Errors   open() and list() can fail with unknown_type, and with the errors of space::open. A change fails with
 //          bad_operation if a name, path or value is wrong; the message says what is allowed. It can also fail with

@@ -1,5 +1,5 @@
-// Decisions: the handles for what needs one winner. node.hpp has the calls that return them, and docs/guides/decisions.md
-// explains them.
+// Decisions: the handles for what needs one winner. node.hpp has the calls that return them, and
+// docs/guides/decisions.md explains them.
 //
 // Each call takes a round trip to most voters. If its deadline passes, it fails with no_majority, which names the
 // missing nodes, or with timed_out. It may have taken effect then. Every call is safe to repeat.

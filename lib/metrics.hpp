@@ -1,5 +1,5 @@
-// Metrics: formats the statistics of a node for Prometheus, and answers the probes of Kubernetes. docs/operating/monitoring.md
-// lists all metrics. Use these functions to answer the usual HTTP paths:
+// Metrics: formats the statistics of a node for Prometheus, and answers the probes of Kubernetes.
+// docs/operating/monitoring.md lists all metrics. Use these functions to answer the usual HTTP paths:
 //
 //   /metrics   metrics_text(node.stats())
 //   /livez     live_answer(node.readiness())

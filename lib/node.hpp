@@ -112,9 +112,9 @@ public:
     template <class Token = default_token> auto backup(std::string path, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), backing_up(std::move(path)));
     }
-    /// Removes all that was erased or overwritten so far from the files of all members (docs/operating/cluster.md). Completes
-    /// with one sentence for each thing that it could not reach. Fails with purge_failed; after the deadline, the purge
-    /// goes on.
+    /// Removes all that was erased or overwritten so far from the files of all members (docs/operating/cluster.md).
+    /// Completes with one sentence for each thing that it could not reach. Fails with purge_failed; after the deadline,
+    /// the purge goes on.
     template <class Token = default_token>
     auto purge(time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::vector<std::string>)>(std::forward<Token>(token),

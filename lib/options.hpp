@@ -106,7 +106,8 @@ public:
         return *this;
     }
     /// After a crash, releases the rights that the crashed run has left in bounded counters as soon as the node has
-    /// caught up. That can overspend: see docs/reference/guarantees.md. Default: they are released when that run is closed.
+    /// caught up. That can overspend: see docs/reference/guarantees.md.
+    /// Default: they are released when that run is closed.
     options& release_after_crash(bool at_once) {
         release_after_crash_ = at_once;
         return *this;

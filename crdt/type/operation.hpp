@@ -9,8 +9,8 @@
 //   {"op":"add","path":"/score","value":5}
 // Its path is then a JSON Pointer (RFC 6901), in whose names ~1 stands for a slash and ~0 for ~.
 //
-// The names of fields and keys, and the arguments, are those that to_json shows. docs/reference/changes_by_name.md lists what
-// each type can do.
+// The names of fields and keys, and the arguments, are those that to_json shows. docs/reference/changes_by_name.md
+// lists what each type can do.
 // Bounds  One text has at most 1,000 operations. A path has at most 64 names.
 // Errors  The text of bad_operation names the value and the path, and lists what is possible. Nothing was changed then.
 #pragma once

@@ -1,4 +1,5 @@
-// Shop: accounts, carts, stock, order numbers and mails, without a database or a queue. docs/tutorials/shop.md explains it.
+// Shop: accounts, carts, stock, order numbers and mails, without a database or a queue.
+// docs/tutorials/shop.md explains it.
 //
 //   shop [HOST:PORT]     default 127.0.0.1:8080
 //

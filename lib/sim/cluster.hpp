@@ -115,7 +115,8 @@ public:
     void before_start(std::function<void(std::size_t, dunlin::node&)> f) { before_start_ = std::move(f); }
     /// Adds a host for a new node that joins all others, and returns its number. The host is not started yet.
     std::size_t add(adjuster const& adjust = {});
-    /// Sets how often nodes compare their objects (docs/operating/verify.md). It affects only nodes that are started afterwards.
+    /// Sets how often nodes compare their objects (docs/operating/verify.md).
+    /// It affects only nodes that are started afterwards.
     void compare_objects(comparison_pace pace) { comparing_ = pace; }
     /// Gives the later runs of node i other random numbers. Needed for a node whose file was lost: with the old random
     /// numbers it would become the same writer again.

@@ -21,8 +21,8 @@ std::optional<name_collector::writer_numbers> name_collector::step(store_file& f
     return std::exchange(named_, {});
 }
 
-/// Adds the writers that the row refers to. A state begins with a list of its writers (docs/internals/disk.md). Returns false if
-/// the row cannot be read.
+/// Adds the writers that the row refers to. A state begins with a list of its writers (docs/internals/disk.md). Returns
+/// false if the row cannot be read.
 bool name_collector::note(object_state const& row) {
     if (row.is != row_presence::present) return false;
     decoder in(row.state);

@@ -1,4 +1,5 @@
-// Store format: encodes and decodes the bytes inside the rows of the file (docs/internals/disk.md). Private to store_file*.cpp.
+// Store format: encodes and decodes the bytes inside the rows of the file (docs/internals/disk.md).
+// Private to store_file*.cpp.
 // Below, `u` is an unsigned varint, and "n x (...)" repeats the bracket n times.
 //
 // The rowid `h` of an object has three groups of bits. The slot tells apart objects that have the same hash:

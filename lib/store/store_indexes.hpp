@@ -1,4 +1,5 @@
-// Store indexes: the indexes in the file of a node. These are their tables, which the first index makes (docs/internals/disk.md):
+// Store indexes: the indexes in the file of a node. These are their tables, which the first index makes
+// (docs/internals/disk.md):
 //
 //   table          columns                                                    a row holds
 //   index_def      ix, space, type, layout, definition, built_to, terms, sum  one index; space 0: it was dropped

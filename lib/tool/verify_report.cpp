@@ -1,4 +1,5 @@
-// Verify report: answers `dunlin verify` (docs/operating/verify.md). "begin" first begins to compare all spaces with all peers.
+// Verify report: answers `dunlin verify` (docs/operating/verify.md).
+// "begin" first begins to compare all spaces with all peers.
 #include "../../crdt/json/json_text.hpp"
 #include "../node/node_status.hpp"
 #include "../space/features/comparison_runner.hpp"

@@ -33,8 +33,8 @@
 //         not linked, it keeps only which entries that node has on disk, and which it has confirmed.
 // Threads Used only on the executor of the space. The caller passes in the current time and the random numbers.
 // Errors  They are returned as events in `actions`.
-// Source  This is Scuttlebutt reconciliation (van Renesse 2008), with pushes and delta dependencies. `docs/internals/wire.md`
-//         describes the messages.
+// Source  This is Scuttlebutt reconciliation (van Renesse 2008), with pushes and delta dependencies.
+//         `docs/internals/wire.md` describes the messages.
 //
 // Folder net/gossip/: how a space becomes equal on all nodes, as a machine without I/O. Read next: heads.hpp (what a
 // node has of each writer) and ephemeral_table.hpp (values that are not stored). The other files are parts of the

@@ -6,9 +6,9 @@
 // The payload of a message about a space begins with the number of that space. A program skips a message whose kind it
 // does not know, if the bit 0x80 of the kind is set.
 //
-// docs/internals/wire.md has the fields. Each link has its own numbers for spaces and writers (dictionary.hpp). Before the first
-// message that needs a number, `name_space` or `name_writer` defines it. A vector in a message is sorted by writer, has
-// each writer once, and no number 0.
+// docs/internals/wire.md has the fields. Each link has its own numbers for spaces and writers (dictionary.hpp). Before
+// the first message that needs a number, `name_space` or `name_writer` defines it. A vector in a message is sorted by
+// writer, has each writer once, and no number 0.
 // State   A link has numbers for up to 65,536 writers and 4,096 spaces in each direction, and a buffer for one message.
 // Threads The codec is used on the executor of its link.
 // Errors  A `refusal` says why a message was refused. If the kind of the message was unknown, it names that kind. The

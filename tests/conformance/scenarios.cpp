@@ -1,8 +1,8 @@
 // Runs scenarios whose steps are written as text, and compares each result with `expected`. Most steps follow the
 // grammar of notation.cpp. The other scenarios are coded here, and are looked up by their exact steps, not by name.
 //
-// A scenario that names a conflict policy applies only if dunlin has that policy (docs/reference/types.md). If a scenario expects
-// a property instead of a value, its function here checks that property.
+// A scenario that names a conflict policy applies only if dunlin has that policy (docs/reference/types.md). If a
+// scenario expects a property instead of a value, its function here checks that property.
 #include "stage.hpp"
 #include <functional>
 

@@ -67,7 +67,8 @@ void act(replica& r, notes& note, chance& c) {
     }
 }
 
-/// Decodes the shares (docs/internals/formats.md). Checks that no writer has spent and given away more than it has pocketed.
+/// Decodes the shares (docs/internals/formats.md). Checks that no writer has spent and given away more than it has
+/// pocketed.
 void invariant(replica& r) {
     auto bytes = r.save().member("balance", "B");
     dunlin::decoder in(bytes);

@@ -27,8 +27,8 @@ void act(replica& r, notes& note, chance& c) {
     }
 }
 
-/// Decodes the slots (docs/internals/formats.md). Checks that each base and each epoch fits the number of its slot, and that the
-/// slots add up to the value.
+/// Decodes the slots (docs/internals/formats.md). Checks that each base and each epoch fits the number of its slot, and
+/// that the slots add up to the value.
 void invariant(replica& r) {
     auto bytes = r.save().member("n", "C");
     dunlin::decoder in(bytes);

@@ -1,7 +1,7 @@
 // Specifications: the value of each type, as a function of the visible operations and their happened-before order.
 //
-// They follow the design and docs/reference/types.md, and use no code from crdt/. An operation is visible at a replica once the
-// replica has seen it. `before(a, b)` is true if the author of b had seen a.
+// They follow the design and docs/reference/types.md, and use no code from crdt/. An operation is visible at a replica
+// once the replica has seen it. `before(a, b)` is true if the author of b had seen a.
 #pragma once
 #include <algorithm>
 #include <cstdint>

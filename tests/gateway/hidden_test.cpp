@@ -1,5 +1,5 @@
-// Two clusters that differ only in hidden objects give a client the same answers and events (docs/reference/gateway.md). The
-// nodes run in the simulator, so the test also sees that no event comes.
+// Two clusters that differ only in hidden objects give a client the same answers and events
+// (docs/reference/gateway.md). The nodes run in the simulator, so the test also sees that no event comes.
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <dunlin/dunlin.hpp>

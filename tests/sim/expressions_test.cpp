@@ -1,5 +1,6 @@
-// Expressions, sums and changes of many objects in C++ (docs/guides/queries.md), and the rules for pairs and for references
-// whose target goes (docs/guides/rules.md). tests/python/test_expressions.py compares random queries with SQLite.
+// Expressions, sums and changes of many objects in C++ (docs/guides/queries.md), and the rules for pairs and for
+// references whose target goes (docs/guides/rules.md). tests/python/test_expressions.py compares random queries with
+// SQLite.
 #include "decision_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <numeric>

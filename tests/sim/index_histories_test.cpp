@@ -529,7 +529,8 @@ private:
         EXPECT_TRUE(q.limit > 20 || std::ranges::equal(a.iterated, right.rows, {}, {}, &dunlin::index_row::key));
     }
 
-    /// 48 KiB hold the patches of only about 60 objects that exist through expiring elements (docs/reference/limits.md).
+    /// 48 KiB hold the patches of only about 60 objects that exist through expiring elements
+    /// (docs/guides/queries.md).
     std::optional<answers> answers_within_memory(std::size_t i, question const& q, std::string const& key) {
         try {
             return c_.run(i, [&](dunlin::node& n) { return ask(n, q, key); });

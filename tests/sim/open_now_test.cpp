@@ -1,4 +1,5 @@
-// open_now(): a cold object inside an atomic (docs/guides/objects.md). index_histories_test.cpp uses it in random histories.
+// open_now(): a cold object inside an atomic (docs/guides/objects.md).
+// index_histories_test.cpp uses it in random histories.
 #include "query_fixture.hpp"
 
 namespace opening_now {

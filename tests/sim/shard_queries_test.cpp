@@ -1,4 +1,5 @@
-// Listings, queries and watches that cover all shards (docs/guides/sharding.md). An ordinary space gives the right answers.
+// Listings, queries and watches that cover all shards (docs/guides/sharding.md).
+// An ordinary space gives the right answers.
 #include "shard_fixture.hpp"
 
 namespace sharded_players {

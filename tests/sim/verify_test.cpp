@@ -1,4 +1,5 @@
-// Nodes compare their objects: in the background, and when `dunlin verify` asks. docs/operating/verify.md has the promises.
+// Nodes compare their objects: in the background, and when `dunlin verify` asks.
+// docs/operating/verify.md has the promises.
 #include "damage.hpp"
 #include "enemy.hpp"
 #include <boost/json/parse.hpp>

@@ -1,4 +1,5 @@
-// A view: a copy of all objects of a type that a program keeps up to date with a watch, as docs/guides/objects.md describes it.
+// A view: a copy of all objects of a type that a program keeps up to date with a watch, as docs/guides/objects.md
+// describes it.
 #pragma once
 #include "cluster_fixture.hpp"
 

@@ -1,7 +1,7 @@
 // Comparison pace: how often a node compares its objects with its peers, and how much time it spends on that.
 //
-// Folder lib/space/core/verify/: how a node checks that its peers have the same objects (docs/operating/verify.md). Read next:
-// comparison.hpp (the protocol) and page_copy.hpp (why writes need not pause).
+// Folder lib/space/core/verify/: how a node checks that its peers have the same objects (docs/operating/verify.md).
+// Read next: comparison.hpp (the protocol) and page_copy.hpp (why writes need not pause).
 #pragma once
 #include <chrono>
 #include <cstddef>
