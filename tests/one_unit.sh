@@ -22,8 +22,8 @@ stays_outside() { # FILE
 headers= inside= outside= number=0
 for file; do
     number=$((number + 1))
-    # The headers of the sanitizers are needed only under ASan, and clang may be installed without them.
-    headers+=$(sed -n "/^#include <sanitizer/d; /^#include/{s|\"|&${file%/*}/|;p;}" "$file")$'\n'
+    # The headers of the sanitizers are needed only under ASan, and clang may be installed without them. Linux lacks those of macOS.
+    headers+=$(sed -n "/^#ifdef __APPLE__/,/^#endif/d; /^#include <sanitizer/d; /^#include/{s|\"|&${file%/*}/|;p;}" "$file")$'\n'
     if ! stays_outside "$file"; then
         inside+="namespace file_$number {"$'\n'"#include \"$file\""$'\n}\n'
     elif grep -q '^int main(' "$file"; then

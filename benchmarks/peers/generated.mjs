@@ -1,5 +1,5 @@
-// Makes editing sessions in the format of the recorded ones, for machines that do not have those (docs/internals/conformance.md).
-// The sessions are the same on every machine.
+// Makes editing sessions in the format of the recorded ones, for machines that do not have those
+// (docs/internals/conformance.md). The sessions are the same on every machine.
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { gzipSync } from "node:zlib"

@@ -58,7 +58,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
             wanted += sorted(linked - seen)
             seen |= linked
             text = with_links_to_pages(text, path)
-        inclusion = InclusionLevel.INCLUDED if path in manual else InclusionLevel.NOT_IN_NAV
+        inclusion = InclusionLevel.UNDEFINED if path in manual else InclusionLevel.NOT_IN_NAV  # mkdocs.yml decides
         site.append(File.generated(config, path + ".md" * is_source(path), content=text, inclusion=inclusion))
     return site
 
