@@ -13,6 +13,7 @@
 """
 
 import contextlib
+import errno
 import fcntl
 import json
 import os
@@ -50,8 +51,11 @@ def process_start() -> float:
 def sync(descriptor: int) -> None:
     os.fsync(descriptor)
     if sys.platform == "darwin":  # there, fsync leaves the data in the drive's cache
-        with contextlib.suppress(OSError):  # some network drives lack this call
+        try:
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
+        except OSError as failure:
+            if failure.errno not in (errno.ENOTSUP, errno.ENOTTY, errno.EINVAL):  # some network drives lack this call
+                raise
 
 
 def sync_folder(path: Path) -> None:
