@@ -5,6 +5,7 @@ It has one line of fixed length for each slot: the time, and the token. It is ne
 
 import contextlib
 import hashlib
+import math
 import os
 import threading
 import weakref
@@ -31,7 +32,7 @@ class Board:
         self._slot = slot
         self._lock = threading.Lock()
         self._done: dict[int, bytes] = {}
-        self._late: dict[int, bytes] = {}  # a request has waited for them in vain
+        self._late: dict[int, tuple[bytes, float]] = {}  # a line, and how long a request has waited for it in vain
         self._without_news = b""
 
     def post(self, space: _native.Space) -> None:
@@ -43,8 +44,8 @@ class Board:
                 os.pwrite(self._file, line, self._slot * _LINE)
                 self._done[self._slot] = line
 
-    def news(self, *, with_late: bool = False) -> list[tuple[int, bytes, str]]:
-        """The slot, the line and the token of each change for which `done` was not called."""
+    def news(self, timeout: float = math.inf) -> list[tuple[int, bytes, str]]:
+        """The slot, the line and the token of each change that is not `done`, unless a wait of this length has failed for it."""
         text = self._read()
         if text == self._without_news:
             return []
@@ -58,14 +59,21 @@ class Board:
                         found.append((slot, line, token))
         if not found:
             self._without_news = text
-        return [one for one in found if with_late or one[1] != self._late.get(one[0])]
+        return [(slot, line, token) for slot, line, token in found if not self._has_waited(slot, line, timeout)]
 
-    def done(self, slot: int, line: bytes, *, is_late: bool = False) -> None:
-        (self._late if is_late else self._done)[slot] = line
+    def done(self, slot: int, line: bytes) -> None:
+        self._done[slot] = line
+
+    def give_up(self, slot: int, line: bytes, timeout: float) -> None:
+        self._late[slot] = line, timeout
+
+    def _has_waited(self, slot: int, line: bytes, timeout: float) -> bool:
+        late, waited = self._late.get(slot, (b"", 0))
+        return line == late and waited >= timeout
 
     def is_late(self) -> bool:
         """True if a wait has timed out for a change that is still on the board."""
-        return bool(self._late) and any(line == self._late.get(slot) for slot, line, _ in self.news(with_late=True))
+        return bool(self._late) and any(self._has_waited(slot, line, 0) for slot, line, _ in self.news())
 
     def _read(self) -> bytes:
         """A read may see half of a write, so it is repeated until two agree."""
@@ -84,7 +92,7 @@ def suffix_of(space: str) -> str:
 
 def missing_after_wait(space: _native.Space, board: Board | None, tokens: set[str], timeout: float) -> Steps[set[str]]:
     """Waits for these changes, and for those on the board. Returns the tokens of those that have not arrived."""
-    news, missing = board.news() if board else [], set()
+    news, missing = board.news(timeout) if board else [], set()
     waits = {token: space.reach(token, timeout) for token in tokens | {token for _, _, token in news}}
     for token, reaching in waits.items():
         yield Lasting(reaching, None)
@@ -100,5 +108,8 @@ def missing_after_wait(space: _native.Space, board: Board | None, tokens: set[st
                 )
     if board:
         for slot, line, token in news:
-            board.done(slot, line, is_late=token in missing)
+            if token in missing:
+                board.give_up(slot, line, timeout)
+            else:
+                board.done(slot, line)
     return missing

@@ -275,7 +275,7 @@ class Space:
         until = steady_time() + seconds(timeout)
         yield from self._get()
         for space, board in self._of.life.boards() if isinstance(self._of, Part) else ():
-            for slot, line, token in board.news(with_late=True):
+            for slot, line, token in board.news():
                 yield space.reach(token, max(until - steady_time(), 0))
                 board.done(slot, line)
 
