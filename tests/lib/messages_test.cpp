@@ -259,7 +259,9 @@ TEST(messages, of_start_go_to_the_caller_alone_if_there_is_a_handler) {
 
 namespace {
 /// Runs two nodes with these key files ("": none) until both have written a line. Returns the lines of each.
-std::pair<words, words> lines_of_two(std::string const& key_a, std::string const& key_b) {
+/// The second node gets the address of the first by `option`, which is "join" or "founders".
+std::pair<words, words> lines_of_two(std::string const& key_a, std::string const& key_b,
+                                     std::string const& option = "join") {
     asio::io_context io;
     words a_wrote, b_wrote;
     dunlin::node a{io.get_executor(), options().listen("127.0.0.1:0").key_file(key_a)};
@@ -267,11 +269,12 @@ std::pair<words, words> lines_of_two(std::string const& key_a, std::string const
     bool ready = false;
     a.start([&](boost::system::error_code) { ready = true; });
     while (!ready) io.run_one();
-    dunlin::node b{io.get_executor(), options().join(a.address()).key_file(key_b)};
+    auto of_b = option == "join" ? options().join(a.address()) : options().founders(a.address());
+    dunlin::node b{io.get_executor(), of_b.key_file(key_b)};
     b.body()->context.alarms.write_line = [&](std::string const& line) { b_wrote.push_back(line); };
     b.start([](boost::system::error_code) {});
     while (a_wrote.empty() || b_wrote.empty()) io.run_one();
-    expect_words(b_wrote[0], {"link " + a.address() + " (from options.join)", "key file"});
+    expect_words(b_wrote[0], {"link " + a.address() + " (from options." + option + ")", "key file"});
     return {a_wrote, b_wrote};
 }
 } // namespace
@@ -285,7 +288,7 @@ TEST(messages, of_keys_that_differ_come_from_both_nodes) {
     std::tie(a, b) = lines_of_two(one, "");
     expect_words(a[0], {"peer_without_key"});
     expect_words(b[0], {"key_missing"});
-    std::tie(a, b) = lines_of_two("", one);
+    std::tie(a, b) = lines_of_two("", one, "founders");
     expect_words(a[0], {"key_missing"});
     expect_words(b[0], {"peer_without_key"});
 }

@@ -73,7 +73,8 @@ link_alarms::link_alarms(node_context& node, mesh& links, std::set<node_id> cons
             ec == net_error::wrong_key || ec == net_error::key_missing || ec == net_error::peer_without_key;
         if ((is_about_keys || ec == net_error::other_cluster) && (was_set || node_at(address)))
             refusing_[address] = is_about_keys ? readiness::wrong_key : readiness::refused;
-        auto a = link_alarm(address, was_set ? setting_name("join", address) : std::string(), ec, text);
+        auto const* const option = std::ranges::count(node_.settings.founders(), address) ? "founders" : "join";
+        auto a = link_alarm(address, was_set ? setting_name(option, address) : std::string(), ec, text);
         // Find the node at this address, so that failures at all its addresses raise only one alarm.
         auto gone = a.patience.count() ? node_at(address) : std::nullopt;
         if (gone) a.cause = hex_of(*gone);
