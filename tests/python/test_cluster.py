@@ -121,6 +121,12 @@ def test_the_server_takes_changes_and_saves_them_on_sigterm(start):
         assert process.wait() == 0
 
 
+def test_the_server_gives_the_inspector_a_label_and_columns(start):
+    Path("types.json").write_text('{"page": {"heading": "string", "body": "string", "visits": "counter"}}')
+    _, url = serve(start, "--types", "types.json", "--show", "page:heading,visits")
+    assert ask("GET", f"{url}/inspector/setup")["views"] == {"page": {"label": "heading", "columns": ["visits"]}}
+
+
 def test_the_server_reads_its_tokens_again_on_sighup_and_goes_on(start):
     def is_accepted(token):
         try:
@@ -155,10 +161,13 @@ def test_the_server_without_types_holds_all_spaces_and_shows_their_objects(start
         (["--types", "wrong.json"], "'visits' of 'page'"),
         (["--types", "missing.json"], "missing.json"),
         (["--token-file", "empty"], "no token"),
+        (["--types", "types.json", "--show", "post:visits"], "'post:visits'"),
+        (["--types", "types.json", "--show", "page:vists"], "'vists' of 'page'"),
     ],
 )
 def test_the_server_refuses_what_is_wrong_or_unsafe(arguments, complaint):
     Path("wrong.json").write_text('{"page": {"visits": "conter"}}')
+    Path("types.json").write_text('{"page": {"visits": "counter"}}')
     Path("empty").touch()
     command = [PROGRAMS / "dunlin", "serve", *arguments]
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
