@@ -198,7 +198,7 @@ class Life:
     def leave(self, timeout: float) -> Steps[None]:
         until = steady_time() + timeout
         if not self.node and self._folder and not _is_testing:
-            self._folder.require_member()
+            self._folder.require_idle_member()
         node = yield from self.started()
         if self._stand_ins:
             yield from self._stand_ins.leave(until)

@@ -145,10 +145,12 @@ class Folder:
         """True if one has become free since `enter`."""
         return any(slot.has_data() and slot.number not in self._passed_over for slot in self.survey()[0])
 
-    def require_member(self) -> None:
-        """Otherwise a leave would make a new member, and report that it has left."""
+    def require_idle_member(self) -> None:
+        """Otherwise a script's leave would make a new member, and report that it has left."""
         if not self._path.is_dir() or not any(slot.has_data() for slot in itertools.chain(*self.survey())):
             raise error("bad_call", f"'{self._path}' has no data of a member; name the folder of the node that leaves")
+        if running := self.other_workers():
+            raise error("bad_call", f"'{self._path}' has running workers ({running}); stop the server, and then leave")
 
     def other_workers(self) -> int:
         """How many run beside this one."""

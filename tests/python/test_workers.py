@@ -327,6 +327,17 @@ def test_a_leave_with_a_wrong_folder_fails_and_adds_no_member(worker):
     assert members(stays) <= {stays.id}
 
 
+def test_a_script_cannot_let_a_machine_leave_while_its_server_runs(worker):
+    stays = worker("a", listen="127.0.0.1:0")
+    server, script = worker(join=stays.address), dunlin.Node(data="state", join=stays.address)
+    with pytest.raises(dunlin.BadCall, match="stop the server"):
+        script.leave(60)
+    assert files() == ["0.db"]
+    server.stop()
+    script.leave(60)
+    eventually(lambda: members(stays) == {stays.id})
+
+
 @pytest.mark.parametrize("workers", [1, 2])
 def test_a_leave_without_the_key_fails_at_once(worker, workers):
     subprocess.run([PROGRAMS / "dunlin", "key", "new", "key"], check=True, capture_output=True)
