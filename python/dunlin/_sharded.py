@@ -183,7 +183,10 @@ class _RemoteMethod:
             described, code, reason = _decoded(_RAISED, outcome)
             raise _raised.rebuild(described, error(code, reason))
         if outcome.startswith(b"s"):
-            raise error(*_decoded(_FAILURE, outcome))
+            code, reason = _decoded(_FAILURE, outcome)
+            if code in _SAYS_NOT_RUN:
+                raise error("call_failed", f"the method has run, but a call inside it has failed with {code}")
+            raise error(code, reason)
         return next(iter(_decoded(self._result, outcome[1:])), None)
 
     def _success(self, result: object) -> bytes:
@@ -205,6 +208,7 @@ def _failure(raised: Exception, *, for_older: bool) -> bytes:
 
 
 _VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD, inspect.Parameter.POSITIONAL_ONLY)
+_SAYS_NOT_RUN = ("no_holder", "shard_busy")  # so the caller would repeat the method
 _FAILURE = [codec_of(str)] * 2  # the code and the text
 _RAISED = [codec_of(bytes), *_FAILURE]  # and before them, an exception of the program
 

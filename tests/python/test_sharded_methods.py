@@ -96,6 +96,29 @@ def test_an_exception_reaches_the_caller(bank):
         asyncio.run(ada.afail())
 
 
+def test_a_method_that_has_run_never_says_that_it_has_not():
+    node = dunlin.Node()
+    meters = node.sharded("meters", shards=4)
+
+    @meters.function
+    def ping(here: dunlin.Space, key: str) -> None:
+        pass
+
+    class Meter(dunlin.Object, sharded=meters):
+        uses: dunlin.Counter
+
+        @dunlin.method
+        def use(self) -> None:
+            self.uses += 1
+            ping.within(0)("other")
+
+    with node:
+        with pytest.raises(dunlin.CallFailed, match="no_holder") as raised:
+            node.create(Meter, "a").use()
+        assert not isinstance(raised.value, dunlin.NoHolder)
+        assert node.get(Meter, "a").uses == 1
+
+
 def test_an_atomic_covers_the_keys_of_its_shard(bank):
     node, purse, is_sharded = bank
 
