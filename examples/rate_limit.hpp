@@ -25,7 +25,7 @@ DUNLIN_OBJECT(quota, left)
 
 /// Only one node calls this, once in each period. For each request, any node calls `client->left.try_spend(1)`.
 inline void refill(dunlin::ref<quota> const& client, std::int64_t limit) {
-    std::int64_t left = client->left.value() - client.stranded(client->left);
+    std::int64_t left = client->left.value();
     if (left < limit) client->left.deposit(limit - left);
 }
 

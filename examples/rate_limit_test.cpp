@@ -103,6 +103,21 @@ TEST(rate_limit, a_quota_is_never_exceeded) {
     c.restart(1);
     int restarted = rush(c, spend_one, 500);
     EXPECT_LE(crashed + restarted, limit);
+}
+
+TEST(heavy_rate_limit, a_quota_holds_when_the_rights_of_a_crashed_run_are_freed) {
+    cluster c(3, dunlin::sim::world::seed_from_env(1));
     refill(c, 0);
-    EXPECT_EQ(rush(c, spend_one, 500), limit) << "what the crash has made useless is replaced";
+    rush(c, spend_one, 30); // so that each node has rights
+    refill(c, 0);
+    c.advance(2s);
+    c.crash(1);
+    c.restart(1);
+    rush(c, spend_one, 500);
+
+    refill(c, 0);
+    int const at_once = rush(c, spend_one, 500);
+    EXPECT_LT(at_once, limit) << "the crash has blocked some rights";
+    c.advance(72h); // the crashed run is closed
+    EXPECT_EQ(at_once + rush(c, spend_one, 500), limit);
 }
