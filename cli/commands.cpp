@@ -68,7 +68,7 @@ std::vector<command> const& commands() {
           {"--decisions", nullptr, "serves claims, sequences and stock"},
           {"--jobs", nullptr, "lets clients push, retry and cancel jobs"}},
          "DUNLIN_DATA, DUNLIN_LISTEN, DUNLIN_JOIN and the other variables set up the node. Without DUNLIN_DATA, it\n"
-         "keeps everything in memory. It holds all spaces of the cluster, and stops on SIGTERM or Ctrl-C."},
+         "keeps everything in memory. It holds all spaces that are not sharded, and stops on SIGTERM or Ctrl-C."},
         {"status", "ADDRESS", "links, spaces, keys and alarms of a node", 1, 1, status,
          {{"--quick", nullptr, "without the digest, which reads all objects; the default on a terminal"},
           {"--digest", nullptr, "with the digest, also on a terminal"}}, "", shows_one_node},

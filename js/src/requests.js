@@ -111,7 +111,8 @@ export class Requests {
         const error = errorOf({...problemIn(text), status: answer.status})
         if (!this.#writes.forget(path, tokens, error)) throw error
         if (isBadToken(error)) return this.#exchange(request, keepalive)
-        const detail = "An earlier change of this client has not reached the node. Later requests do not wait for it."
+        let detail = "An earlier change of this client has not reached the node. Later requests do not wait for it."
+        if (headers.has("Idempotency-Key")) detail += " This change may have been applied, so check before you repeat it."
         throw new GatewayError(detail, {status: error.status, code: "dunlin.client.write_timed_out"}, error)
     }
 

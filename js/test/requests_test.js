@@ -98,6 +98,19 @@ test("the token of a lost node fails one request, and not the next", async (t) =
     assert.deepEqual(requests.map(tokensOf), [null, "A", "A", null])
 })
 
+test("a change whose first response is lost says that it may have been applied", async (t) => {
+    const {gateway, requests, pass} = fakeNetwork(t)
+    gateway.change(home, visit)
+    await requests[0].answer(200, {}, {"Dunlin-Token": "A"})
+    await pass(21_000)
+    const failed = errorOf(gateway.change(home, visit))
+    await requests[1].answer(502, {})
+    await pass(1000)
+    await requests[2].answer(504, timedOut)
+    assert.equal((await failed).code, "dunlin.client.write_timed_out")
+    assert.match((await failed).message, /This change may have been applied/)
+})
+
 test("useToken() works without a browser's storage", (t) => {
     const {gateway, requests} = fakeNetwork(t)
     useToken("secret")

@@ -263,8 +263,9 @@ refusal check_call_path(gateway_options const& o, request const& q, target const
     bool const is_queue = t[1] == queues_family;
     std::string const family(t[1]);
     if (!(is_queue ? o.serves_jobs() : o.serves_decisions()))
-        return {404, "This gateway does not serve " + family +
-                         ". The program allows that with gateway_options::" + (is_queue ? "jobs()." : "decisions().")};
+        return {404, "This gateway does not serve " + family + ". The program allows that with gateway_options::" +
+                         (is_queue ? "jobs(), and `dunlin serve` with --jobs."
+                                   : "decisions(), and `dunlin serve` with --decisions.")};
     auto const* const route = route_of_call(t);
     if (!route) {
         std::string names;

@@ -92,7 +92,8 @@ refusal guard::check_host(std::string_view host) const {
     if (name.starts_with('[') || !is_name(std::string(name) + ":0")) return {};
     if (boost::beast::iequals(name, "localhost")) return {};
     return {421, "This gateway does not serve the host '" + printable(name) +
-                     "'. If that is one of its names, set it with gateway_options::host()."};
+                     "'. If that is one of its names, set it with gateway_options::host(), or --host for "
+                     "`dunlin serve`."};
 }
 
 bool guard::is_known_page(request const& q) const { return any_is(options_.origins(), q.origin); }
@@ -106,12 +107,13 @@ refusal guard::check_page(request const& q) const {
         if (!options_.has_tls() && is_own("http://") && is_past_proxy(q)) return {};
         if (is_known_page(q)) return {};
         return {403, "Pages from '" + printable(q.origin) +
-                         "' may not use this gateway. To allow it, set gateway_options::origin()."};
+                         "' may not use this gateway. To allow it, set gateway_options::origin(), or --origin for "
+                         "`dunlin serve`."};
     }
     if (q.fetch_site.empty() || q.fetch_site == "same-origin" || q.fetch_site == "none") return {};
     if (q.fetch_mode == "navigate" && !is_write(q)) return {}; // a link to a page of the gateway
-    return {403, "Pages from another site may not load this. To allow it, set gateway_options::origin(), and load it "
-                 "with CORS."};
+    return {403, "Pages from another site may not load this. To allow it, set gateway_options::origin(), or --origin "
+                 "for `dunlin serve`, and load it with CORS."};
 }
 
 bool guard::is_among(bool those_that_write, std::string_view secret) const {
@@ -127,7 +129,7 @@ refusal guard::check_token(request const& q, bool is_local) const {
         return {
             403,
             "This gateway has no token, so it serves only clients on its own machine, and none through a proxy. Set "
-            "gateway_options::token()."};
+            "gateway_options::token(), or --token-file for `dunlin serve`."};
     }
     auto secret = secret_in(q);
     if (secret.empty()) return {401, "Send a token: Authorization: Bearer TOKEN."};

@@ -287,3 +287,14 @@ def test_a_node_has_its_own_data_again_after_a_test(monkeypatch):
     monkeypatch.delenv("DUNLIN_LISTEN")
     assert node.open(Line, "one").count == 1
     node.stop()
+
+
+def test_a_condition_through_a_set_of_references_names_the_index_that_it_needs():
+    class Editor(dunlin.Object):
+        name: dunlin.Indexed[str]
+
+    class Book(dunlin.Object):
+        editors: dunlin.Set[dunlin.Ref[Editor]]
+
+    with dunlin.Node() as node, pytest.raises(dunlin.BadCall, match="'editors' as indexed"):
+        node.all(Book).where(editors__name="ada").count()

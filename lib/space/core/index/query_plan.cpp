@@ -214,7 +214,8 @@ query_plan plan_examination(struct_ops const& type, query_wish wish) {
 
 /// Empty if only the form of the condition is in the way.
 std::string field_without_index(struct_ops const& type, query_expression const& e) {
-    if (e.is <= query_expression::form::prefix && !e.field.is_indexed) return type.at_offset(e.field.offset).name;
+    bool const could_use_index = e.is <= query_expression::form::prefix || e.is == query_expression::form::target;
+    if (could_use_index && !e.field.is_indexed) return type.at_offset(e.field.offset).name;
     for (auto const& part : e.parts)
         if (auto name = field_without_index(e.other ? *e.other : type, part);
             !name.empty() && e.is != query_expression::form::none)
