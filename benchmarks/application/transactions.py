@@ -81,9 +81,9 @@ def one_round(cpp: Side, python: Side, postgres: Side, accounts: int, seconds: i
 
     return {
         "CPU µs of a transfer from Python, 24 callers": (cpu(python), cpu(postgres)),
-        "µs for one caller in C++; beside it, a claim of dunlin": (latency(f"transfers {accounts}"), latency("claims")),
-        "a second: C++ with 1,000 callers; pgbench at its best": (rate(cpp, accounts, 333), max(pgbench(accounts, n) for n in (16, 32, 64))),
-        "a second on one object, 24 callers: C++; pgbench": (rate(cpp, 1, 8), pgbench(1, 24)),
+        "latency in µs, one caller in C++; compared with a claim of dunlin, not with PostgreSQL": (latency(f"transfers {accounts}"), latency("claims")),
+        "transfers a second: C++ with 1,000 callers, or pgbench at its best": (rate(cpp, accounts, 333), max(pgbench(accounts, n) for n in (16, 32, 64))),
+        "transfers a second on one object, 24 callers: C++, or pgbench": (rate(cpp, 1, 8), pgbench(1, 24)),
         "the same from Python": (rate(python, 1, 8), rate(postgres, 1, 8)),
     }
 
@@ -95,7 +95,7 @@ def show_remains(cpp: Side, commits: int) -> None:
             made += sum(one[0] for one in ask(cpp.servers, "transfers 10000 - 100 2")) * 2
         time.sleep(15)  # the decisions keep a commit for 10 s
         rows.append([made, Path(cpp.folder, "0").stat().st_size / 1e6])
-    print_table(["further commits", "MB of a data file"], rows)
+    print_table(["Further commits", "MB of a data file"], rows)
 
 
 def main() -> int:
@@ -118,7 +118,7 @@ def main() -> int:
             start_replicated_postgres(postgres, accounts)
             rounds = [one_round(cpp, python, postgres, accounts, options.seconds) for _ in range(options.rounds)]
             medians = {row: [statistics.median(one[row][k] for one in rounds) for k in (0, 1)] for row in rounds[0]}
-            print_table(["", "dunlin", "PostgreSQL", "ratio"], [[row, *of, of[0] / of[1]] for row, of in medians.items()])
+            print_table(["Transfers", "dunlin", "PostgreSQL", "Ratio"], [[row, *of, of[0] / of[1]] for row, of in medians.items()])
             if options.commits:
                 show_remains(cpp, options.commits)
 

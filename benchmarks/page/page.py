@@ -22,9 +22,11 @@ TOP = Path(__file__).resolve().parents[2]
 OUTPUT = TOP / "build" / "page"
 DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
-WHOLE_SECONDS = 1780
-# In order; the last part gets the rest.
-PART_SECONDS = {"request": 240, "stack": 240, "cluster": 480, "decisions": 480, "peers": 270, "dunlin": WHOLE_SECONDS}
+# The parts in the order of their measurement, and the limit of each. Only `peers` uses all of its time.
+PART_SECONDS = {"request": 600, "stack": 480, "cluster": 720, "decisions": 720, "peers": 270, "dunlin": 1200,
+                "python": 300, "calls": 900, "blog": 900, "workers": 600, "transactions": 900, "queries": 1800,
+                "rankings": 300, "idle": 900}
+APPLICATION_PYTHON = TOP / "build/wheel/pip/bin/python"  # it has benchmarks/application/requirements.txt
 QUICK_SECONDS = 45  # for one run of a benchmark that is not long
 STACK_PACKAGES = {"python3-fastapi": "FastAPI", "python3-uvicorn": "uvicorn", "postgresql": "PostgreSQL",
                   "redis-tools": "Redis", "libhiredis-dev": "hiredis", "wrk": "wrk"}
@@ -133,6 +135,46 @@ class Run:
                 self.complain(str(problem))
         return table.read_text()
 
+    def python(self, deadline: float) -> str:
+        rounds = 1 if self.is_short else 5
+        printed = execute("python", [sys.executable, "-B", TOP / "benchmarks/python/bench.py", f"--rounds={rounds}"], deadline)
+        return f"{printed.strip()}\n\nRounds: {rounds}."
+
+    def queries(self, deadline: float) -> str:
+        sizes = ["--objects=10000", "--tasks=10000", "--rounds=1"] if self.is_short else []
+        return execute("queries", [sys.executable, "-B", TOP / "benchmarks/python/queries.py", *sizes], deadline).strip()
+
+    def application(self, program: str, arguments: list[str], deadline: float) -> str:
+        rounds = 1 if self.is_short else 3
+        printed = execute(f"{program} {arguments[-1]}", [APPLICATION_PYTHON, "-B", TOP / f"benchmarks/application/{program}.py",
+                                                         f"--rounds={rounds}", *["--seconds=1"] * self.is_short, *arguments], deadline)
+        return f"{printed.strip()}\n\nRounds: {rounds}."
+
+    def calls(self, deadline: float) -> str:
+        return self.application("application", ["--only", "calls", "sizes", "pauses"], deadline)
+
+    def blog(self, deadline: float) -> str:
+        return self.application("application", ["--only", "blog"], deadline)
+
+    def workers(self, deadline: float) -> str:
+        return self.application("application", ["--only", "workers"], deadline)
+
+    def transactions(self, deadline: float) -> str:
+        commits = 0 if self.is_short else 400_000
+        return self.application("transactions", [f"--program={self.programs / 'decisions_node'}", f"--commits={commits}"], deadline)
+
+    def rankings(self, deadline: float) -> str:
+        rounds = 1 if self.is_short else 5
+        printed = execute("rankings", [sys.executable, "-B", TOP / "benchmarks/cluster/cluster.py", "rankings", f"--rounds={rounds}",
+                                       f"--shards-node={self.programs / 'shards_node'}", f"--folder={DATA}"], deadline)
+        return f"{printed.strip()}\n\nRounds: {rounds}."
+
+    def idle(self, deadline: float) -> str:
+        sizes = ["--nodes=3", "--spaces=10", "--wait=1", "--window=1"] if self.is_short else []
+        return execute("idle", [sys.executable, "-B", TOP / "benchmarks/cluster/cluster.py", "idle", "spaces", *sizes,
+                                f"--service={self.programs / 'stack_service'}",
+                                f"--spaces-node={self.programs / 'spaces_node'}", f"--folder={DATA}"], deadline).strip()
+
     def benchmark(self, row: Row, deadline: float) -> Counters:
         seconds = 0.01 if self.is_short else 0.2
         printed = execute(row.benchmark, [self.programs / row.program, f"--benchmark_filter=^{row.benchmark}(/|$)",
@@ -226,7 +268,6 @@ def main() -> int:
         sys.exit(f"The machine is not idle: other programs use {busy:.0%} of a core, and {IDLE_CORES:.0%} is allowed. "
                  "Stop them, or add --busy to measure anyway.")
 
-    end = time.monotonic() + WHOLE_SECONDS
     DATA.mkdir(parents=True, exist_ok=True)
     page = Path(shutil.copy(wanted.page, OUTPUT / "short.md")) if wanted.short else wanted.page
     run = Run(wanted.programs.resolve(), wanted.short)
@@ -238,10 +279,10 @@ def main() -> int:
     for name, seconds in PART_SECONDS.items():
         if wanted.only and name not in wanted.only:
             continue
-        say(f"== {name}, for at most {min(seconds, end - time.monotonic()):.0f} s")
+        say(f"== {name}, for at most {seconds} s")
         begun = time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime())
         try:
-            markdown = getattr(run, name)(min(end, time.monotonic() + seconds))
+            markdown = getattr(run, name)(time.monotonic() + seconds)
         except (Failed, OSError, ValueError) as problem:
             run.complain(f"The part {name} failed: {problem}")
             write(page, name, "This part failed in the last run.")

@@ -44,14 +44,15 @@ def measure_additions(side: servers.Side, rounds: int) -> None:
 
         pairs = [(cost(add, 1_000_000), cost(add_in_redis, 10_000, side.servers[0].cpu)) for _ in range(rounds)]
         ours, theirs = (statistics.median(column) for column in zip(*pairs, strict=True))
-        print(f"+=: {ours:.2f} µs; redis-py: {theirs:.0f} µs; {theirs / ours:.0f} times as fast")
+        print(f"| `page.visits += 1`, with a file | {ours:.2f} µs |")
+        print(f"| `INCR` with redis-py on loopback | {theirs:.0f} µs, or {theirs / ours:.0f} times as much |")
         del page.visits
         threads = [threading.Thread(target=add, args=(100_000,)) for _ in range(8)]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
-        print(f"additions lost by eight threads, of 800,000: {800_000 - page.visits}")
+        print(f"| additions that eight threads lose, of 800,000 | {800_000 - page.visits} |")
 
 
 def request_cost(side: servers.Side, kind: str) -> float:
@@ -66,9 +67,9 @@ def request_cost(side: servers.Side, kind: str) -> float:
 def measure_requests(side: servers.Side, rounds: int) -> None:
     servers.start_uvicorn(side, "FastAPI", "app:app", {"DUNLIN_DATA": f"{side.folder}/requests"}, 1, HERE)
     costs = [{kind: request_cost(side, kind) for kind in ("constant", "read", "write")} for _ in range(2 * rounds + 1)]
-    print(f"a constant answer of FastAPI: {statistics.median(one['constant'] for one in costs):.0f} µs")
+    print(f"| a request to FastAPI with a constant response | {statistics.median(one['constant'] for one in costs):.0f} µs |")
     for kind in ("read", "write"):
-        print(f"a {kind}: {statistics.median(one[kind] / one['constant'] for one in costs):.2f} times as much")
+        print(f"| a request that {kind}s a counter | {statistics.median(one[kind] / one['constant'] for one in costs):.2f} times as much |")
 
 
 def main() -> int:
@@ -78,6 +79,7 @@ def main() -> int:
 
     def run(folder: str) -> None:
         side = servers.Side("python", folder)
+        print("| From Python | Figure |\n|---|---|")
         try:
             measure_additions(side, rounds)
             measure_requests(side, rounds)

@@ -20,6 +20,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
+from benchmarks.stack.servers import figure
+
 CITIES = 1000
 SAVED_EVERY = 1000
 WARM_OBJECTS = 10_000
@@ -195,7 +198,7 @@ def write_all(db: Side, keys: list[str]) -> None:
 
 
 def prepare(db: Side, count: int, timed: Timed) -> None:
-    timed("write all objects", lambda: db.fill(count))
+    timed("create all objects, one by one", lambda: db.fill(count))
     timed("build two indexes and the count", db.index)
 
 
@@ -207,7 +210,7 @@ def first_queries(db: Side, _: int, timed: Timed) -> None:
     db.read(key_of(0))
     rest()
     timed("first count", db.count)
-    timed("first where", lambda: db.where("city7"))
+    timed("first `where`, 100 rows; only dunlin also counts all that match", lambda: db.where("city7"))
     timed("first top ten", db.top)
 
 
@@ -235,7 +238,7 @@ def warm(db: Side, count: int, timed: Timed) -> None:
     db.top()
     rest()
     chosen = draw.choices(keys, k=WARM_WRITES)
-    timed(f"{WARM_WRITES:,} warm writes, and the stop", lambda: write_and_stop(db, chosen))
+    timed(f"{WARM_WRITES:,} writes to {WARM_OBJECTS:,} warm objects, saved every {SAVED_EVERY:,}, and the stop", lambda: write_and_stop(db, chosen))
 
 
 def killed(db: Side, count: int, _: Timed) -> None:
@@ -245,15 +248,15 @@ def killed(db: Side, count: int, _: Timed) -> None:
 
 
 def after_kill(db: Side, _: int, timed: Timed) -> None:
-    timed("the same after kill -9", db.top)
+    timed("the same after `kill -9`, with up to 49,000 changed objects", db.top)
 
 
 def expressions(db: Side, count: int, timed: Timed) -> None:
     db.add_tasks(count)
     questions: dict[str, Callable[[], object]] = {
-        "1,000 times: filter one owner's objects": lambda: [db.open_tasks(k % 50) for k in range(1000)],
-        "1,000 times: 20 titles by two words": lambda: [db.search(f"check item{k % 50}") for k in range(1000)],
-        "50 times: sum 10,000 objects by group": lambda: [db.hours_by_state(0) for _ in range(50)],
+        "1,000 times: one owner's 100 tasks, with a condition that has no index": lambda: [db.open_tasks(k % 50) for k in range(1000)],
+        "1,000 times: 20 titles by a rare and a common word": lambda: [db.search(f"check item{k % 50}") for k in range(1000)],
+        "50 times: a sum by group over 10,000 tasks": lambda: [db.hours_by_state(0) for _ in range(50)],
     }
     for ask in questions.values():
         ask()
@@ -288,8 +291,7 @@ def run(side: str, group: str, folder: str, count: int) -> list[Any]:
 
 
 def compare(count: int, rounds: int, groups: list[str]) -> None:
-    print(f"{count:,} objects. CPU time in ms, and peak memory in MB. Medians of {rounds} for what changes nothing.")
-    print(f"{'':42}{'dunlin':>11}{'SQLite':>11}{'ratio':>8}{'memory':>12}")
+    print(f"| CPU time with {count:,} objects, ms | dunlin | SQLite | Ratio | Peak memory, MB |\n|---|---|---|---|---|")
     with tempfile.TemporaryDirectory() as folder:
         for group in groups:
             repeats = rounds if group in ("first_answer", "first_queries", "read_all") else 1
@@ -299,22 +301,27 @@ def compare(count: int, rounds: int, groups: list[str]) -> None:
                     sys.exit(f"{label}: the two sides have different answers")
                 ours, theirs = (statistics.median(pair[side][at][1] for pair in pairs) for side in (0, 1))
                 memory = f"{ours_mb} / {pairs[0][1][at][2]}"
-                print(f"{label:42}{ours:11.2f}{theirs:11.2f}{ours / theirs:8.2f}{memory:>12}", flush=True)
+                print(f"| {label} | {figure(ours)} | {figure(theirs)} | {figure(ours / theirs)} | {memory} |", flush=True)
+    print()
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./run bench queries", description=__doc__)
     parser.add_argument("--objects", type=int, default=1_000_000, help="at least 10,000")
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--tasks", type=int, default=200_000, help="the objects of the group expressions; at least 10,000")
+    parser.add_argument("--rounds", type=int, default=3, help="of the groups that change nothing")
     parser.add_argument("--only", nargs="+", choices=list(GROUPS)[1:], default=list(GROUPS)[1:], metavar="GROUP")
     parser.add_argument("--child", nargs=3, help=argparse.SUPPRESS)
     wanted = parser.parse_args()
-    if wanted.objects < WARM_OBJECTS or wanted.rounds < 1:
+    if min(wanted.objects, wanted.tasks) < WARM_OBJECTS or wanted.rounds < 1:
         parser.error("it needs at least 10,000 objects and one round")
     if wanted.child:
         child(wanted.child[0], wanted.child[1], Path(wanted.child[2]), wanted.objects)
-    else:
-        compare(wanted.objects, wanted.rounds, ["prepare"] * (wanted.only != ["expressions"]) + wanted.only)
+        return
+    if of_players := [group for group in wanted.only if group != "expressions"]:
+        compare(wanted.objects, wanted.rounds, ["prepare", *of_players])
+    if "expressions" in wanted.only:
+        compare(wanted.tasks, wanted.rounds, ["expressions"])
 
 
 if __name__ == "__main__":
