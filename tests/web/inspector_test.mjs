@@ -240,6 +240,22 @@ as("write", "an object is created with a value of each type", "objects/main/Spec
     await user.reads("Jan 1, 2200, 10:00:00")
 })
 
+as("write", "a form marks missing values, and gives a label one line", "add/main/Specimen", async (user) => {
+    await user.press("Save")
+    await user.sees(".row .error:not(:empty)", "This needs a value.")
+    await user.page.shows("document.querySelector('.row[data-key=heading] textarea')", null)
+    await user.go("add/main/Critique")
+    await user.reads("Essay · required")
+    await user.press("Save")
+    await user.sees(".row[data-key=on] .error", "This needs a value.")
+})
+
+as("write", "a time that was never written shows what the program reads", "add/main/Strongbox", async (user) => {
+    await user.fill({notes: "new"})
+    await user.press("Save")
+    await user.reads("Dec 31, 1969, 4:00:00")
+})
+
 as("write", "a class gets its first object", "objects/main/Essay", async (user) => {
     for (const text of ["Unwritten", "Add Unwritten", "Save"]) await user.press(text)
     await user.seesValue("text", "first")

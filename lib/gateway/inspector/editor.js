@@ -80,7 +80,8 @@ function inputsOf({model, field, present}, {op, steps, takes, noun = "", startsE
         valueInput(model, isScalar(type) ? type : {name: "string"}, undefined, {isOneLine: true})
     const asked = steps.map((step) => step.ask && stepInput(step.type))
     const isFilled = op === "set" && !steps.length && !startsEmpty && !isHidden
-    const value = takes && valueInput(model, takes, isFilled ? present : undefined, {isSecret: isHidden})
+    const options = {isSecret: isHidden, isOneLine: field === model.label}
+    const value = takes && valueInput(model, takes, isFilled ? present : undefined, options)
     function operation() {
         const all = [...asked, value].filter(Boolean)
         if (all.length && !all.some((input) => input.isChanged())) return null

@@ -61,10 +61,12 @@ function fieldRow(model, field, {value, note, isNew, isPreset}) {
     const isLeftEmpty = isSecret(field) || (isNew && !isPreset && (has("factory") || has("required")))
     const type = isSet(field) ? {name: "vector", inside: [field.value]}
         : field.kind[0] === "E" ? {...field.value, isOptional: true} : field.value
-    const options = {isSecret: isSecret(field), isOneLine: has("unique")}
+    const options = {isSecret: isSecret(field), isOneLine: has("unique") || field === model.label}
+    const needsValue = ["required", "unique", "cascade"].some(has) && !has("factory") &&
+        !field.value.isOptional && field.default === undefined
     const input = valueInput(model, type, isLeftEmpty ? undefined : value, options)
     const element = rowElement(field.name, input, [
-        typeText(field), has("required") && "required", has("unique") && "unique",
+        typeText(field), (needsValue || has("required")) && "required", has("unique") && "unique",
         !isLeftEmpty && field.default !== undefined && `default: ${valueText(model, field, field.default)}`,
         isSecret(field) && (isNew ? "secret" : "secret: leave it empty to keep its value"),
         isNew && has("factory") &&
@@ -73,6 +75,7 @@ function fieldRow(model, field, {value, note, isNew, isPreset}) {
     function operations() {
         setText(problem, "")
         try {
+            if (isNew && needsValue && !input.text()) throw new Error("This needs a value.")
             if (!input.isChanged() && !isPreset) return []
             return operationsFor(field, isNew || note ? null : value, input.read())
         } catch (error) {

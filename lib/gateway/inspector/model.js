@@ -14,7 +14,7 @@ import {shortKey, valueText} from "./values.js"
 
 export const readUnaskedMost = 10_000 // objects
 const usualLabels = ["name", "title", "label", "username", "subject", "email", "slug"]
-const zeros = {int: 0, unsigned: 0, double: 0, float: 0, duration: 0, decimal: "0", bool: false}
+const zeros = {int: 0, unsigned: 0, double: 0, float: 0, duration: 0, time: 0, date: 0, decimal: "0", bool: false}
 
 /** @param {Field} field JSON has null both for "no value" and for "never written", which reads as the default. */
 const isAmbiguous = (field) => field.value.isOptional && (field.default ?? null) !== null && !isSecret(field)

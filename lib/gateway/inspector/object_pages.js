@@ -185,7 +185,7 @@ export class ObjectPages {
         const {before} = this.#trail[this.#trail.length - 1]
         const range = `Objects ${numberText(before + 1)} to ${numberText(before + this.#shown)}`
         const {text, filter, scans, isPartial} = this.#search, isFiltered = text || this.#selection.conditions.length
-        const count = isFiltered ? this.#matches : this.#totals.count
+        const count = isFiltered || !this.#following ? this.#matches : this.#totals.count // that is read less often
         const total = Number.isFinite(count) && count >= before + this.#shown ? ` of ${numberText(count)}` : ""
         const [which, none] = isFiltered ? [`${total} that match`, "No object matches."] : [total, ""]
         setText(this.#reach, text && !scans ? `Only keys ${filter ? "and indexes " : ""}were searched.` : "")
