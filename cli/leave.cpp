@@ -16,7 +16,7 @@ int leave(call const& c) {
         throw std::runtime_error("the release of this node cannot leave; drain it, stop it, and use `dunlin remove`");
     if (begun.failed) return print(begun, node.address());
     auto report = boost::json::parse(begun.text);
-    if (!cancels)
+    if (!cancels && report.at("stage") == "leaving")
         std::cerr << "The node goes on leaving if you end this command. `dunlin leave --cancel` stops that.\n";
     for (std::string shown; report.at("stage") == "leaving"; report = node.json({"leave"})) {
         auto const obstacle = plain_text(report.at("waits_for"));

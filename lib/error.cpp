@@ -31,8 +31,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
     {node_errc::rights_elsewhere, "dunlin.node.rights_elsewhere: nothing was erased, because other nodes may still "
                                   "spend from a bounded counter of the object; first spend what is left, with spend()"},
     {node_errc::removed,
-     "dunlin.node.removed: this node was removed from its cluster for good, so no other node accepts its changes. "
-     "Restart it: it keeps its old file beside the new one, and joins as a new node"},
+     "dunlin.node.removed: this node has left its cluster or was removed from it, so no other node accepts its "
+     "changes. Stop it. If it starts again, it keeps its old file beside the new one, and joins as a new node"},
     {node_errc::bad_member,
      "dunlin.node.bad_member: this member cannot be removed; `dunlin status` lists the members with their ids"},
     {node_errc::outdated,

@@ -30,9 +30,12 @@ struct_ops::struct_ops(std::string name, std::size_t size, void (*maker)(void*),
     : type_ops("{" + name + "}", size), name_(std::move(name)), make_(maker), destroy_(destroyer),
       members_(std::move(members)), keys_(std::move(keys)), checks_new_objects_(keys_ != nullptr) {
     std::sort(members_.begin(), members_.end(), [](auto& a, auto& b) { return a.id < b.id; });
-    for (std::size_t k = 1; k < members_.size(); ++k)
-        if (members_[k - 1].id == members_[k].id)
-            throw_bad_struct("the field " + members_[k].name + " of " + name_ + " has the id of another; rename it");
+    for (std::size_t k = 1; k < members_.size(); ++k) {
+        if (members_[k - 1].id != members_[k].id) continue;
+        if (members_[k].name == erase_wins::name())
+            throw_bad_struct(name_ + " has erase_wins twice; transactional includes it, so keep only one such member");
+        throw_bad_struct("the field " + members_[k].name + " of " + name_ + " has the id of another; rename it");
+    }
     // may_end_ covers only the declared members. An undeclared field may be a deadline too, so deadline_ms(), shows()
     // and flush() also check whether the value has undeclared fields.
     may_end_ = false;

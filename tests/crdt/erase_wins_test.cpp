@@ -157,5 +157,20 @@ TEST(erase_wins, any_order_of_deltas_and_states_gives_the_same_bytes) {
     EXPECT_GT(with_hidden, 50U);
 }
 
+struct booking {
+    dunlin::erase_wins life;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(booking, life, rule)
+
+TEST(erase_wins, beside_transactional_is_refused_with_advice) {
+    try {
+        dunlin::struct_of<booking>();
+        ADD_FAILURE() << "the struct was accepted";
+    } catch (std::exception const& e) {
+        EXPECT_NE(std::string(e.what()).find("transactional includes it"), std::string::npos) << e.what();
+    }
+}
+
 } // namespace
 } // namespace lives
