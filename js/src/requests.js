@@ -112,7 +112,8 @@ export class Requests {
         if (!this.#writes.forget(path, tokens, error)) throw error
         if (isBadToken(error)) return this.#exchange(request, keepalive)
         let detail = "An earlier change of this client has not reached the node. Later requests do not wait for it."
-        if (headers.has("Idempotency-Key")) detail += " This change may have been applied, so check before you repeat it."
+        if (headers.has("Idempotency-Key"))
+            detail += " This change may have been applied, so check before you repeat it."
         throw new GatewayError(detail, {status: error.status, code: "dunlin.client.write_timed_out"}, error)
     }
 
