@@ -80,9 +80,9 @@ headers() {
     for header in lib/{node,object,store/store.hpp,store.hpp} net/gossip; do
         [ ! -e "$include/$header" ] || die "$header is internal, but installed"
     done
-    # The public headers need these five.
+    # The public headers need these seven.
     header=$(find "$include/lib/space" -type f ! -name watches.hpp ! -name change_log.hpp ! -name index_page.hpp ! -name comparison_pace.hpp \
-        ! -name query_plan.hpp)
+        ! -name query_plan.hpp ! -name expression.hpp ! -name field_terms.hpp)
     [ -z "$header" ] || die "$header is internal, but installed"
     find "$include" -name '*.hpp' -printf '#include <dunlin/%P>\n' | sort >all.cpp
     "${compile[@]}" -fsyntax-only all.cpp
