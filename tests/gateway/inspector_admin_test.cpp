@@ -171,7 +171,7 @@ TEST_F(heavy_inspector_admin, labels_searches_forms_and_erases_obey_the_program)
     b.until(has_texts(".objects a", "<i>a,<i>ada,<i>b,<i>ada"));
     b.click("Add post");
     b.until(has_texts(".row > label", "title,by,Key"));
-    b.evaluate("document.querySelector('textarea').value = 'new'");
+    b.evaluate("document.querySelector('.row input').value = 'new'");
     b.click("Save");
     b.until(has_texts("h1", "new"));
     b.click("main / post");
