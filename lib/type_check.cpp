@@ -9,17 +9,32 @@
 #include "space/core/schema/schema.hpp"
 #include "space/core/schema/shapes.hpp"
 #include <boost/json/object.hpp>
-#include <set>
+#include <map>
 
 namespace dunlin {
 
 namespace {
-using kinds_by_field = std::map<std::string, std::set<std::string>>;
+/// Each kind has its unit, which is empty if it is not known.
+using kinds_by_field = std::map<std::string, std::map<std::string, std::string>>;
 using fields_by_type = std::map<std::string, kinds_by_field>;
 
 boost::json::object const& members_of(boost::json::value const& v) {
     if (!v.is_object()) throw_bad_call(R"(the stored fields must be JSON like {"user": {"name": {"Rs": ""}}})");
     return v.get_object();
+}
+
+/// Numbers, times and durations are stored alike, so only the unit tells them apart. A date counts as a time.
+std::string unit_of(struct_ops::member const& m) {
+    auto const& kind = m.type->kind();
+    if (!m.description) return kind.ends_with('i') ? "number" : "";
+    auto const& value = m.description->value.without_optional();
+    if (value.kind != 'i') return {};
+    return value.has_times() ? "time" : value.name == "duration" ? "duration" : "number";
+}
+
+/// `dunlin schema` has the id of a node in this place.
+std::string unit_in(boost::json::value const& v) {
+    return v == "number" || v == "time" || v == "duration" ? v.get_string().c_str() : "";
 }
 
 fields_by_type read_stored(std::string_view text) {
@@ -30,7 +45,7 @@ fields_by_type read_stored(std::string_view text) {
         for (auto const& field : members_of(type.value()))
             for (auto const& kind : members_of(field.value()))
                 if (!type.key().starts_with("dunlin") && !is_own_field(field.key()))
-                    all[type.key()][field.key()].emplace(kind.key());
+                    all[type.key()][field.key()].emplace(kind.key(), unit_in(kind.value()));
     return all;
 }
 
@@ -39,9 +54,9 @@ void add_declared(struct_ops const& type, bool with_earlier, fields_by_type& to,
     for (auto const& m : type.members()) {
         if (!m.id) continue;
         auto& kinds = to[json_name(type.name())][json_name(m.name)];
-        bool const is_new = kinds.insert(json_name(m.type->kind())).second;
+        bool const is_new = kinds.emplace(json_name(m.type->kind()), unit_of(m)).second;
         if (m.rules && with_earlier)
-            for (auto const& was : m.rules->earlier) kinds.insert({'R', was.kind});
+            for (auto const& was : m.rules->earlier) kinds[{'R', was.kind}];
         if (is_new && m.type->nested() && depth < depth_max)
             add_declared(*m.type->nested(), with_earlier, to, depth + 1);
     }
@@ -68,7 +83,7 @@ hidden_field missing_type(std::string const& name, fields_by_type const& stored,
 hidden_field missing_field(hidden_field found, kinds_by_field const& stored, kinds_by_field const& declared) {
     auto const name = found.type + "." + found.field;
     if (auto const same = declared.find(found.field); same != declared.end()) {
-        auto const& now = *same->second.begin();
+        auto const& now = same->second.begin()->first;
         found.successor = found.field;
         found.advice = name + " was stored as " + kind_name(found.kind) + ", and is " + kind_name(now) + " now. " +
                        advice_for_kinds(found.kind, now);
@@ -81,6 +96,14 @@ hidden_field missing_field(hidden_field found, kinds_by_field const& stored, kin
         found.advice +=
             ". If it is " + found.successor + " now, list it as dunlin::named(\"" + found.field + "\", ...)";
     return found;
+}
+
+/// The earlier unit stands in place of the kind, which has not changed.
+hidden_field misread_field(std::string const& type, std::string const& field, std::string const& before,
+                           std::string const& now) {
+    return {type, field, before, field,
+            type + "." + field + " held a " + before + ", and holds a " + now +
+                " now. Both are stored alike, so the old values would be misread; give the new field another name"};
 }
 
 /// Looks through the JSON of a field whose values lie in collections.
@@ -173,10 +196,14 @@ std::vector<hidden_field> hidden_fields(std::string_view stored, type_list const
             continue;
         }
         for (auto const& [field, kinds] : fields)
-            for (auto const& kind : kinds)
-                if (auto const now = shown.at(type).find(field);
-                    now == shown.at(type).end() || !now->second.contains(kind))
+            for (auto const& [kind, unit] : kinds) {
+                auto const now = shown.at(type).find(field);
+                if (now == shown.at(type).end() || !now->second.contains(kind))
                     all.push_back(missing_field({type, field, kind, {}, {}}, fields, declared.at(type)));
+                else if (auto const& present = now->second.at(kind);
+                         !unit.empty() && !present.empty() && unit != present)
+                    all.push_back(misread_field(type, field, unit, present));
+            }
     }
     return all;
 }
@@ -186,7 +213,7 @@ std::string fields_json(type_list const& types, std::string_view stored) {
     for (auto const& some : {read_stored(stored), declared_fields(types, false)})
         for (auto const& [type, fields] : some)
             for (auto const& [field, kinds] : fields)
-                for (auto const& kind : kinds) all[{type, field}][kind];
+                for (auto const& [kind, unit] : kinds) all[{type, field}][kind] = unit;
     boost::json::object out;
     kinds_json(all, out);
     return json_text(out);

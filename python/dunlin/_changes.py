@@ -11,7 +11,7 @@ from . import _native
 from ._caller import warn
 from ._dispatcher import log
 from ._errors import BadType, error
-from ._forms import CounterForm, TextForm
+from ._forms import CounterForm, Form, TextForm
 from ._life import Part
 from ._object import Object, classes, declare_followers, type_of
 from ._stored import StoredValues
@@ -22,6 +22,7 @@ _SPACE = "dunlin.space"  # in the file of check_classes(), it stands among the f
 _VALUES = {"s": "str", "i": "int", "u": "UInt", "d": "float", "b": "bool", "n": "Decimal", "y": "bytes"}
 _COMPOUNDS = {"a": "T | None", "v": "a dataclass"}
 _FIELDS = {"C": "Counter", "B": "BoundedCounter", "F": "Flag", "A": "Text", "E": "Expiry"}
+_UNITS = ("number", "time", "duration")  # one stands in place of the kind if only the unit has changed
 _HOLDERS = {"S": "Set", "X": "Maximum", "N": "Minimum", "L": "List"}
 
 
@@ -37,6 +38,11 @@ def _annotation(kind: str) -> str:
     if letter in _HOLDERS:
         return f"{_HOLDERS[letter]}[{_annotation(rest)}]"
     return (_VALUES | _COMPOUNDS | _FIELDS).get(letter, kind)
+
+
+def _reads_earlier_types(form: Form) -> bool:
+    view = form.name.removeprefix("indexed<").rstrip(">").partition("<")[0]
+    return isinstance(form, TextForm | CounterForm) or (form.is_value and view not in ("flag", "maximum", "minimum"))
 
 
 class _Hidden(NamedTuple):
@@ -59,6 +65,11 @@ class _Hidden(NamedTuple):
         if self.successor != self.field:
             advice = f'. If it is {self.successor} now, give that: = dunlin.field(stored_as="{self.field}")'
             return f"{where} is gone, so its values are hidden" + (advice if self.successor else "")
+        if self.kind in _UNITS:
+            return (
+                f"{where} reads wrong values: it held a {self.kind}, which is stored like its present type, "
+                "but means something else. Give the new field another name"
+            )
         was = _annotation(self.kind)
         return f"{where} was stored as {was}, and these values are hidden. {self._advice(cls, was)}"
 
@@ -66,7 +77,7 @@ class _Hidden(NamedTuple):
         forms = cls._forms.items() if cls else []
         stored = ((n, f) for n, f in forms if cls and (cls._dunlin_declared[n].stored_as or n) == self.field)
         name, form = next(stored, ("", None))
-        if not (form and self.kind[0] == "R" and (form.is_value or isinstance(form, TextForm | CounterForm))):
+        if not (form and self.kind[0] == "R" and _reads_earlier_types(form)):
             return f"If this program is the newer one, declare it as {was} again, and give the new field another name"
         was = "<its earlier annotation>" if self.kind[1] in _COMPOUNDS else was
         return f"If this program is the newer one, give '{name}': = dunlin.field(was={was})"
@@ -216,7 +227,8 @@ def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: 
     if lines and not accept:
         raise error("bad_struct", "\n".join([*lines, "If these values may be hidden, call this once with accept=True"]))
     for one in hidden:
-        del (fields[one.of][one.field] if one.field else fields)[one.kind or one.of]
+        if one.kind not in _UNITS:  # the file has the present unit already
+            del (fields[one.of][one.field] if one.field else fields)[one.kind or one.of]
     kept = {name: {field: kinds for field, kinds in members.items() if kinds} for name, members in fields.items()}
     if (after := json.dumps(kept, indent=1, sort_keys=True) + "\n") != before:
         file.write_text(after)

@@ -2,6 +2,7 @@
 
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
+from pathlib import Path
 from uuid import UUID
 
 import dunlin
@@ -51,6 +52,42 @@ def test_the_check_fails_exactly_if_a_value_would_be_wrong(old, stored, new, mea
     else:
         with pytest.raises(dunlin.BadType, match="'Changing.f' reads wrong values"):
             dunlin.check_classes("fields.json", after)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (int, timedelta),
+        (int, datetime),
+        (timedelta, int),
+        (date, timedelta),
+        (int | None, timedelta | None),
+        (dunlin.Set[int], dunlin.Set[datetime]),
+        (dunlin.Map[str, int], dunlin.Map[str, timedelta]),
+    ],
+)
+def test_the_check_tells_numbers_from_times_and_durations(old, new):
+    dunlin.check_classes("fields.json", with_field(old))
+    with pytest.raises(dunlin.BadType, match="'Changing.f' reads wrong values.*another name"):
+        dunlin.check_classes("fields.json", with_field(new))
+    dunlin.check_classes("fields.json", with_field(new), accept=True)
+    dunlin.check_classes("fields.json", with_field(new))
+    with pytest.raises(dunlin.BadType):
+        dunlin.check_classes("fields.json", with_field(old))
+
+
+def test_a_file_of_fields_without_units_gets_them():
+    Path("fields.json").write_text('{"Changing": {"f": {"Ri": ""}}}')
+    dunlin.check_classes("fields.json", with_field(timedelta))
+    with pytest.raises(dunlin.BadType, match="held a duration"):
+        dunlin.check_classes("fields.json", with_field(int))
+
+
+@pytest.mark.parametrize(("old", "new"), [(bool, dunlin.Flag), (int, dunlin.Maximum[int]), (int, dunlin.Minimum[int])])
+def test_the_check_does_not_advise_a_conversion_that_would_have_no_effect(old, new):
+    dunlin.check_classes("fields.json", with_field(old))
+    with pytest.raises(dunlin.BadType, match="give the new field another name"):
+        dunlin.check_classes("fields.json", with_field(new, was=old))
 
 
 def test_a_scan_refuses_a_field_that_python_converts(node):

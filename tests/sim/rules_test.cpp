@@ -408,6 +408,24 @@ TEST(changed_from, the_check_names_what_would_be_hidden) {
     EXPECT_EQ(dunlin::check_types<comment>(before), "the type item is gone, so its objects are hidden\n");
 }
 
+struct counted_wait {
+    dunlin::latest<std::int64_t> length;
+};
+DUNLIN_OBJECT_AS("wait", counted_wait, length)
+
+struct timed_wait {
+    dunlin::latest<std::chrono::seconds> length;
+};
+DUNLIN_OBJECT_AS("wait", timed_wait, length)
+
+TEST(changed_from, the_check_tells_a_number_from_a_duration) {
+    auto const before = dunlin::fields_json({&dunlin::struct_of<counted_wait>()});
+    EXPECT_EQ(dunlin::check_types<counted_wait>(before), "");
+    auto const said = dunlin::check_types<timed_wait>(before);
+    EXPECT_TRUE(said.starts_with("wait.length held a number, and holds a duration now")) << said;
+    EXPECT_EQ(dunlin::check_types<timed_wait>(R"({"wait": {"length": {"Ri": "0123456789abcdef"}}})"), "");
+}
+
 // ---- the examples of the manual
 
 namespace manual {
