@@ -218,6 +218,11 @@ def test_equal_decimals_are_one_element(node):
     assert list(map(str, prices)) == ["1.00"] and 1 in prices and Decimal("0.125") not in prices
 
 
+def test_too_many_places_break_a_rule_like_any_other(node):
+    with pytest.raises(dunlin.BadValue, match="more than 2 places"):
+        node.open(row_class(Price), "one").value = Decimal("0.125")
+
+
 @settings(suppress_health_check=list(HealthCheck), deadline=None, derandomize=True, database=None)
 @given(numbers=strategies.lists(strategies.decimals(-(10**30), 10**30, places=12), min_size=1, max_size=6))
 def test_decimals_compare_as_in_python(node, numbers):
