@@ -212,6 +212,16 @@ awaitable<void> require_no_heritage(space in, std::string type, std::string key)
     }
 }
 
+void warn_of_missing_cascade(space const& here, struct_ops::member const& reference) {
+    auto const field = printable(reference.name), target = printable(reference.rules->cascade_from);
+    node_alarm warning("an object in a named space refers to a sharded " + target + " in its field " + field +
+                           ". Erasing that target will not erase or change the object; create such objects in `main`, "
+                           "or in a sharded space",
+                       severity::warning, "missing cascade of " + target + "." + field, std::chrono::seconds(60));
+    warning.kind = alarm_kind::setting;
+    here.body()->context().setup.alarm(warning);
+}
+
 void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target) {
     auto* const field = o.made_by->own_field(o.value(), schema, binding_name(m), "Rs");

@@ -172,6 +172,7 @@ awaitable<void> writing::find_target(guarded_value wanted) {
     auto const key = target_key(*wanted.member, wanted.value);
     auto found = co_await find_parent(in_, type, key);
     if (!key.empty() && !found.life && !what_.is_import) throw_not_found(type, key);
+    if (found.life && found.in.shards() && is_named(in_)) warn_of_missing_cascade(in_, *wanted.member);
     targets_.push_back({wanted.member, std::move(found.in), std::move(found.life)});
 }
 

@@ -106,9 +106,12 @@ awaitable<void> attempt::bind_to_parent(copy& child, struct_ops::member const& f
         }
     }
     if (!key.empty() && !life && !child.is_import) throw_not_found(type, key);
-    if (field.rules->with_target == on_erase::protect && life && rules::is_named(home) && place != home.name())
-        throw_bad_call("an object of the space '" + printable(home.name()) + "' cannot protect one of '" +
-                       printable(place) + "'; create it in `main`, or in a sharded space");
+    if (life && rules::is_named(home) && place != home.name()) {
+        if (field.rules->with_target == on_erase::protect)
+            throw_bad_call("an object of the space '" + printable(home.name()) + "' cannot protect one of '" +
+                           printable(place) + "'; create it in `main`, or in a sharded space");
+        rules::warn_of_missing_cascade(main_, field);
+    }
     rules::bind_to_life(child->kinds(), child->get(), field, place, life);
 }
 

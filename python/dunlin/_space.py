@@ -254,10 +254,11 @@ class Space:
             raise TypeError("watch() takes a class or an object; to watch a query, call its own watch()")
         if isinstance(what, Object):
             return Watch(_native.watch_object(what._field, saved), Change._make)
-        if type_of(what) and self._is_elsewhere(what) and not saved:
+        if type_of(what) and self._is_elsewhere(what):
+            if saved:
+                raise error("bad_call", f"'{what.__name__}' is sharded, so its watch cannot have saved=True; leave that out")
             changes: Watch[Change] = what._dunlin_sharded.watch(what)
             return changes
-        self._refuse_sharded(what)
         return Watch(self._now().watch(type_of(what), saved), Change._make)
 
     def _reach(self, token: str | None, timeout: Duration = 5) -> Steps[None]:

@@ -162,6 +162,26 @@ def test_a_named_space_cascades_although_a_shard_has_the_same_key(nodes):
     assert node.all(reply).count() == 1
 
 
+@pytest.mark.parametrize("transactional", [False, True])
+def test_a_child_that_no_cascade_can_reach_is_reported(nodes, caplog, transactional):
+    [node] = nodes(1)
+    shards = node.sharded("threads", shards=2)
+    thread = declared("Thread", {"title": str}, erase_wins=True, sharded=shards)
+    reply = declared("Reply", {"to": Ref[thread]}, {"to": dunlin.field(cascade=True)}, transactional=transactional)
+    target = node.create(thread, "a")
+    node.create(reply, to=target)
+    assert "named space" not in caplog.text
+    node.space("tenant").create(reply, to=target)
+    eventually(lambda: "named space refers to a sharded Thread" in caplog.text)
+
+
+def test_a_watch_of_a_sharded_class_names_the_option_that_it_refuses(nodes):
+    [node] = nodes(1)
+    thread = declared("Thread", {"title": str}, sharded=node.sharded("threads", shards=2))
+    with pytest.raises(dunlin.BadCall, match="saved=True"):
+        node.watch(thread, saved=True)
+
+
 def test_get_does_not_deny_an_object_of_a_space_that_it_has_never_received(nodes):
     a, b = nodes(2)
     setting = declared("Setting", {"value": int})
