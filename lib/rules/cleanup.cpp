@@ -224,9 +224,9 @@ awaitable<void> report_duplicates(space in, struct_ops const& type, struct_ops::
             list += (list.empty() ? "" : ", ") + name_text(type, m, value) + " (" + std::to_string(count_in(row)) +
                     " objects)";
     if (list.empty()) co_return;
-    context.setup.alarm({alarm_kind::setting, printable(type.name() + "." + m.name) +
-                                                  " is unique now, but has duplicates: " + list +
-                                                  ". Change or erase these objects; count_by() finds all of them"});
+    context.setup.alarm(
+        {alarm_kind::setting, printable(type.name() + "." + m.name) + " is unique now, but has duplicates: " + list +
+                                  ". Change or erase these objects; `dunlin verify` finds all of them"});
 }
 
 /// After a failure, the sweeper names them again.
@@ -264,8 +264,18 @@ awaitable<void> do_work(space in, cleanups::work work, bool gathers) {
     if (!is_complete) in.body()->features().cleanups.finish_later();
 }
 
+/// A lone node finishes its notes at once. But after a start, only the roster tells whether it is alone.
+awaitable<void> await_roster(space in) {
+    auto const& context = in.body()->context();
+    try {
+        for (int tries = 0; tries < 300 && context.setup.alone && !context.cluster.is_known; ++tries)
+            co_await pause(in, 10ms);
+    } catch (boost::system::system_error const&) {} // the space has stopped, which the work notices
+}
+
 awaitable<void> clean_up(space in) {
     auto& body = *in.body();
+    co_await await_roster(in);
     for (int rounds = 0; auto work = body.features().cleanups.take(); rounds = std::min(rounds + 1, 3)) try {
             co_await do_work(in, std::move(*work), rounds == 3);
         } catch (std::exception const& e) {

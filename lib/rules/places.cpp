@@ -325,7 +325,7 @@ awaitable<bool> catch_up(space in) {
 awaitable<bool> catch_up_with_all(space in, std::vector<std::string> away) {
     auto const& context = in.body()->context();
     auto const& cluster = context.cluster;
-    if (!cluster.is_known && !context.has_links) co_return context.setup.alone;
+    if (!cluster.is_known && !context.has_links && !context.setup.alone) co_return false;
     auto const is_needed = [&](node_id const& n) {
         return n != context.setup.node && !std::ranges::count(away, hex_of(n));
     };
@@ -347,7 +347,7 @@ awaitable<bool> level_with_all(space in, std::chrono::seconds patience) {
     auto& body = *in.body();
     auto const& context = body.context();
     if (!context.cluster.absent.empty()) co_return false;
-    if (!context.has_links) co_return context.setup.alone || has_all_nodes(context, {});
+    if (!context.has_links) co_return context.cluster.is_known && (context.setup.alone || has_all_nodes(context, {}));
     body.turns().try_seal();
     auto const level = co_await poll_until_had(in, named_entries(body.known(), body.known().applied()), true, patience);
     co_return level&& has_all_nodes(context, *level);

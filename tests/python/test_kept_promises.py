@@ -305,3 +305,28 @@ def test_reading_the_data_file_lets_no_viewer_in():
         Path("state/0.db").read_bytes()
         assert b"locked" in subprocess.run([sys.executable, "-c", viewer], capture_output=True, check=False).stderr
     subprocess.run([sys.executable, "-c", viewer], check=True)
+
+
+def test_a_first_node_that_restarts_alone_keeps_a_cascade_for_its_absent_member(nodes):
+    a, b = nodes(2)  # a has no `join`
+    thread = declared("Thread", {"title": str}, erase_wins=True)
+    reply = declared("Reply", {"to": Ref[thread]}, {"to": dunlin.field(cascade=True)})
+    for node in a, b:
+        node.declare(thread)
+        node.declare(reply)
+    a.start()
+    b.create(thread, "t")
+    b.receipt().copies(1)
+    b.next_number("joined")
+    b.stop()
+    a.erase(a.get(thread, "t"))
+    a.stop()
+    a.start()
+    for _ in range(20):  # these give its cleanup time to run
+        a.create(thread)
+        a.receipt().saved()
+    a.stop()
+    b.start()
+    b.create(reply, "late", to="t")
+    a.start()
+    eventually(lambda: not b.load(reply, ["late"]))

@@ -99,10 +99,10 @@ void cleanups::erase_child(object& o, node_names const& away, bool is_leaf) {
 
 bool cleanups::is_alone() const {
     auto const& context = space_.context;
-    if (!context.has_links) return context.setup.alone;
     auto const is_self = [&](node_id const& n) { return n == context.setup.node; };
-    return context.cluster.is_known && std::ranges::all_of(context.cluster.members, is_self) &&
-           std::ranges::all_of(context.cluster.others, is_self);
+    // A node without `join` may have members too. Only the roster tells, and it is read after the start.
+    if (!context.cluster.is_known || !std::ranges::all_of(context.cluster.members, is_self)) return false;
+    return context.has_links ? std::ranges::all_of(context.cluster.others, is_self) : context.setup.alone;
 }
 
 // ---- when there is work
