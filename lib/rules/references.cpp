@@ -217,7 +217,7 @@ void warn_of_missing_cascade(space const& here, struct_ops::member const& refere
     node_alarm warning("an object in a named space refers to a sharded " + target + " in its field " + field +
                            ". Erasing that target will not erase or change the object; create such objects in `main`, "
                            "or in a sharded space",
-                       severity::warning, "missing cascade of " + target + "." + field, std::chrono::seconds(60));
+                       severity::warning, "missing cascade of " + target + "." + field);
     warning.kind = alarm_kind::setting;
     here.body()->context().setup.alarm(warning);
 }

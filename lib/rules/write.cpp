@@ -409,7 +409,7 @@ void warn_of_first_counts(space_body& in, object const& o) {
         node_alarm warning("create() gives the counter " + printable(o.type->name + "." + m.name) +
                                " a first value. If two nodes create the same key at once, their values add up; give "
                                "the struct erase_wins, let create() choose the key, or claim the key first",
-                           severity::warning, "first counts of " + o.type->name, std::chrono::seconds(60));
+                           severity::warning, "first counts of " + o.type->name);
         warning.kind = alarm_kind::setting;
         return in.context().setup.alarm(warning);
     }
