@@ -3,6 +3,7 @@
 #include "../crdt/json/parse_json.hpp"
 #include "../crdt/type/description.hpp"
 #include "../crdt/type/register_ops.hpp"
+#include "../crdt/type/type_words.hpp"
 #include "error.hpp"
 #include "node/node_body.hpp"
 #include "sharded.hpp"
@@ -23,18 +24,27 @@ boost::json::object const& members_of(boost::json::value const& v) {
     return v.get_object();
 }
 
-/// Numbers, times and durations are stored alike, so only the unit tells them apart. A date counts as a time.
+/// A date counts as a time.
+std::string unit_of(logical_type const& of) {
+    if (of.kind == 'a' || of.name == "vector") {
+        auto const inner = of.inside.empty() ? "" : unit_of(of.inside[0]);
+        return inner.empty() ? inner : (of.kind == 'a' ? "optional " : "vector of ") + inner;
+    }
+    if (of.kind != 'i') return word_of_kind(of.kind);
+    return of.has_times() ? "time" : of.name == "duration" ? "duration" : "number";
+}
+
+/// Tells types apart that have the same kind: numbers, times and durations, all optionals, and all vectors.
 std::string unit_of(struct_ops::member const& m) {
-    auto const& kind = m.type->kind();
-    if (!m.description) return kind.ends_with('i') ? "number" : "";
-    auto const& value = m.description->value.without_optional();
-    if (value.kind != 'i') return {};
-    return value.has_times() ? "time" : value.name == "duration" ? "duration" : "number";
+    if (!m.description) return m.type->kind().ends_with('i') ? "number" : "";
+    auto const& value = m.description->value;
+    return value.kind == 'i' || value.kind == 'a' || value.name == "vector" ? unit_of(value) : "";
 }
 
 /// `dunlin schema` has the id of a node in this place.
 std::string unit_in(boost::json::value const& v) {
-    return v == "number" || v == "time" || v == "duration" ? v.get_string().c_str() : "";
+    std::string const text = v.is_string() ? v.get_string().c_str() : "";
+    return text.find_first_not_of("0123456789abcdef") == text.npos ? "" : text;
 }
 
 fields_by_type read_stored(std::string_view text) {
@@ -102,8 +112,8 @@ hidden_field missing_field(hidden_field found, kinds_by_field const& stored, kin
 hidden_field misread_field(std::string const& type, std::string const& field, std::string const& before,
                            std::string const& now) {
     return {type, field, before, field,
-            type + "." + field + " held a " + before + ", and holds a " + now +
-                " now. Both are stored alike, so the old values would be misread; give the new field another name"};
+            type + "." + field + " held the type '" + before + "', and holds '" + now +
+                "' now. Both are stored alike, so the old values would be misread; give the new field another name"};
 }
 
 /// Looks through the JSON of a field whose values lie in collections.

@@ -22,7 +22,6 @@ _SPACE = "dunlin.space"  # in the file of check_classes(), it stands among the f
 _VALUES = {"s": "str", "i": "int", "u": "UInt", "d": "float", "b": "bool", "n": "Decimal", "y": "bytes"}
 _COMPOUNDS = {"a": "T | None", "v": "a dataclass"}
 _FIELDS = {"C": "Counter", "B": "BoundedCounter", "F": "Flag", "A": "Text", "E": "Expiry"}
-_UNITS = ("number", "time", "duration")  # one stands in place of the kind if only the unit has changed
 _HOLDERS = {"S": "Set", "X": "Maximum", "N": "Minimum", "L": "List"}
 
 
@@ -53,6 +52,10 @@ class _Hidden(NamedTuple):
     kind: str
     successor: str
 
+    def is_misread(self) -> bool:
+        """`kind` then has the words for the earlier type, because the kind itself is the same."""
+        return self.kind[:1].islower()
+
     def text(self, known: dict[str, type[Object]]) -> str:
         if not self.field:
             gone = f"the class '{self.of}' is gone, so its objects are hidden"
@@ -65,9 +68,9 @@ class _Hidden(NamedTuple):
         if self.successor != self.field:
             advice = f'. If it is {self.successor} now, give that: = dunlin.field(stored_as="{self.field}")'
             return f"{where} is gone, so its values are hidden" + (advice if self.successor else "")
-        if self.kind in _UNITS:
+        if self.is_misread():
             return (
-                f"{where} reads wrong values: it held a {self.kind}, which is stored like its present type, "
+                f"{where} reads wrong values: it held the type '{self.kind}', which is stored like its present type, "
                 "but means something else. Give the new field another name"
             )
         was = _annotation(self.kind)
@@ -227,7 +230,7 @@ def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: 
     if lines and not accept:
         raise error("bad_struct", "\n".join([*lines, "If these values may be hidden, call this once with accept=True"]))
     for one in hidden:
-        if one.kind not in _UNITS:  # the file has the present unit already
+        if not one.is_misread():  # otherwise the file has the present type already
             del (fields[one.of][one.field] if one.field else fields)[one.kind or one.of]
     kept = {name: {field: kinds for field, kinds in members.items() if kinds} for name, members in fields.items()}
     if (after := json.dumps(kept, indent=1, sort_keys=True) + "\n") != before:

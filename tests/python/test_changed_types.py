@@ -62,11 +62,13 @@ def test_the_check_fails_exactly_if_a_value_would_be_wrong(old, stored, new, mea
         (timedelta, int),
         (date, timedelta),
         (int | None, timedelta | None),
+        (int | None, str | None),
+        (tuple[int, ...], tuple[str, ...]),
         (dunlin.Set[int], dunlin.Set[datetime]),
         (dunlin.Map[str, int], dunlin.Map[str, timedelta]),
     ],
 )
-def test_the_check_tells_numbers_from_times_and_durations(old, new):
+def test_the_check_tells_types_apart_that_are_stored_alike(old, new):
     dunlin.check_classes("fields.json", with_field(old))
     with pytest.raises(dunlin.BadType, match="'Changing.f' reads wrong values.*another name"):
         dunlin.check_classes("fields.json", with_field(new))
@@ -79,7 +81,7 @@ def test_the_check_tells_numbers_from_times_and_durations(old, new):
 def test_a_file_of_fields_without_units_gets_them():
     Path("fields.json").write_text('{"Changing": {"f": {"Ri": ""}}}')
     dunlin.check_classes("fields.json", with_field(timedelta))
-    with pytest.raises(dunlin.BadType, match="held a duration"):
+    with pytest.raises(dunlin.BadType, match="held the type 'duration'"):
         dunlin.check_classes("fields.json", with_field(int))
 
 

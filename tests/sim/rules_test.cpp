@@ -422,7 +422,7 @@ TEST(changed_from, the_check_tells_a_number_from_a_duration) {
     auto const before = dunlin::fields_json({&dunlin::struct_of<counted_wait>()});
     EXPECT_EQ(dunlin::check_types<counted_wait>(before), "");
     auto const said = dunlin::check_types<timed_wait>(before);
-    EXPECT_TRUE(said.starts_with("wait.length held a number, and holds a duration now")) << said;
+    EXPECT_TRUE(said.starts_with("wait.length held the type 'number', and holds 'duration' now")) << said;
     EXPECT_EQ(dunlin::check_types<timed_wait>(R"({"wait": {"length": {"Ri": "0123456789abcdef"}}})"), "");
 }
 
