@@ -134,6 +134,8 @@ void sql_export::add_part(table& to, part one) {
         made.if_empty = nullptr;
     else if (boost::system::error_code no_json; !one.said.default_json.empty())
         made.if_empty = dunlin::parse_json(one.said.default_json, no_json);
+    else if (kind == 'y' && made.type.name == "vector")
+        made.if_empty.emplace_array();
     else if (kind >= 'a' && kind <= 'z')
         dunlin::value_to_json(kind, dunlin::raw_register(kind).empty_value(), made.if_empty);
     if (!to.insert.empty()) {

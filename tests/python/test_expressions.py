@@ -376,3 +376,13 @@ def test_conditions_through_one_reference_hold_for_one_object(served):
     for query in (of.all.where(loan__rank=5, loan__done=True), of.all.where(Q(loan__rank=5) | Q(loan__rank=7), Q(loan__done=True))):
         assert [row.key for row in query] == ["together"]
     assert of.all.where(loan__rank=5).where(loan__done=True).count() == 2
+
+
+def test_a_tuple_that_was_never_written_is_exported_as_an_empty_one(served):
+    class Route(dunlin.Object):
+        name: str
+        stops: tuple[int, ...]
+
+    served.create(Route, "a", name="unwritten")
+    served.create(Route, "b", stops=())
+    assert exported(served).execute("SELECT stops FROM Route").fetchall() == [("[]",), ("[]",)]
