@@ -1,4 +1,5 @@
 // Verify rules: asks a node for duplicates, orphans and unique values without an object (lib/rules/audit.hpp).
+#include "terminal.hpp"
 #include "verify.hpp"
 #include <boost/json.hpp>
 #include <iostream>

@@ -2,6 +2,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../node/node_body.hpp"
 #include "../purge/node_purge.hpp"
+#include <boost/json/object.hpp>
 
 namespace dunlin {
 

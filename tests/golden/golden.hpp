@@ -10,7 +10,7 @@
 #pragma once
 #include "../source_dir.hpp"
 #include <cstdlib>
-#include <dunlin/crdt/codec.hpp>
+#include <dunlin/crdt/bytes/codec.hpp>
 #include <fstream>
 #include <gtest/gtest.h>
 #include <map>

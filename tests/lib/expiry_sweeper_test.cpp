@@ -1,5 +1,6 @@
 // When an expired object is erased, and by which node.
 #include "real_space.hpp"
+#include <dunlin/crdt/expiry.hpp>
 #include <gtest/gtest.h>
 
 namespace expiry_sweeper_tests {

@@ -2,6 +2,7 @@
 #include "../../../../crdt/bytes/value.hpp"
 #include "../../../../crdt/json/json_text.hpp"
 #include "../../../../crdt/type/description.hpp"
+#include "../../../../crdt/type/operation.hpp"
 #include "../../../../crdt/type/register_ops.hpp"
 #include <algorithm>
 #include <boost/json/array.hpp>
