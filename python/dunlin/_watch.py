@@ -20,7 +20,7 @@ class Change(NamedTuple):
     fields: list[str]
     """Those that may have changed. Empty in a sharded space."""
     erased: bool
-    """True if the object does not exist now."""
+    """True if these changes have erased the object."""
     remote: bool
     """True if another node has made some of these changes."""
 
