@@ -247,7 +247,7 @@ class _Decimal(Codec):
     def to_native(self, value: object) -> str:
         native = self.sought(value)
         if self._places is not None and len(native.partition(".")[2]) > self._places:
-            raise error("invalid_value", f"{native} has more than {self._places} places; round it with quantize()")
+            raise ValueError(f"{native} has more than {self._places} places; round it with quantize()")
         return native
 
     def sought(self, value: object) -> str:

@@ -218,9 +218,13 @@ def test_equal_decimals_are_one_element(node):
     assert list(map(str, prices)) == ["1.00"] and 1 in prices and Decimal("0.125") not in prices
 
 
-def test_too_many_places_break_a_rule_like_any_other(node):
-    with pytest.raises(dunlin.BadValue, match="more than 2 places"):
-        node.open(row_class(Price), "one").value = Decimal("0.125")
+def test_the_error_for_too_many_places_names_the_field_and_keeps_a_secret(node):
+    class Wage(dunlin.Object):
+        amount: Price = dunlin.field(secret=True)
+
+    with pytest.raises(ValueError, match=r"Wage\.amount") as raised:
+        node.create(Wage, amount=Decimal("0.125"))
+    assert "0.125" not in str(raised.value)
 
 
 @settings(suppress_health_check=list(HealthCheck), deadline=None, derandomize=True, database=None)
