@@ -9,6 +9,7 @@
 #include "../node/node_body.hpp"
 #include "../service/in_space.hpp"
 #include "../shards/sharded_spaces.hpp"
+#include "../space/features/cleanups.hpp"
 #include "../space/heads_poll.hpp"
 
 namespace dunlin::rules {
@@ -347,7 +348,7 @@ awaitable<bool> level_with_all(space in, std::chrono::seconds patience) {
     auto& body = *in.body();
     auto const& context = body.context();
     if (!context.cluster.absent.empty()) co_return false;
-    if (!context.has_links) co_return context.cluster.is_known && (context.setup.alone || has_all_nodes(context, {}));
+    if (!context.has_links) co_return body.features().cleanups.is_alone() || has_all_nodes(context, {});
     body.turns().try_seal();
     auto const level = co_await poll_until_had(in, named_entries(body.known(), body.known().applied()), true, patience);
     co_return level&& has_all_nodes(context, *level);
