@@ -41,6 +41,13 @@ std::string unit_of(struct_ops::member const& m) {
     return value.kind == 'i' || value.kind == 'a' || value.name == "vector" ? unit_of(value) : "";
 }
 
+/// A field that has become optional reads its earlier integers in its present unit.
+std::string unit_as_read(struct_ops::member const& m, earlier_type const& was) {
+    if (!m.description || was.kind != 'i' || !was.is_usual) return {};
+    auto const& inner = m.description->value.without_optional();
+    return inner.kind == 'i' ? unit_of(inner) : "";
+}
+
 /// `dunlin schema` has the id of a node in this place.
 std::string unit_in(boost::json::value const& v) {
     std::string const text = v.is_string() ? v.get_string().c_str() : "";
@@ -66,7 +73,7 @@ void add_declared(struct_ops const& type, bool with_earlier, fields_by_type& to,
         auto& kinds = to[json_name(type.name())][json_name(m.name)];
         bool const is_new = kinds.emplace(json_name(m.type->kind()), unit_of(m)).second;
         if (m.rules && with_earlier)
-            for (auto const& was : m.rules->earlier) kinds[{'R', was.kind}];
+            for (auto const& was : m.rules->earlier) kinds.emplace(std::string{'R', was.kind}, unit_as_read(m, was));
         if (is_new && m.type->nested() && depth < depth_max)
             add_declared(*m.type->nested(), with_earlier, to, depth + 1);
     }

@@ -196,6 +196,10 @@ def _has_objects(path: Path) -> bool:
         return file.read(14) in (b"dunlin-backup-", b"SQLite format ")
 
 
+def _kinds_in(types: dict[str, dict[str, dict[str, str]]]) -> set[tuple[str, str, str]]:
+    return {(name, field, kind) for name, fields in types.items() for field, kinds in fields.items() for kind in kinds}
+
+
 def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: bool = False) -> None:
     """For a test. Raises BadType if the classes would hide or misread values of the fields in this file.
 
@@ -234,4 +238,8 @@ def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: 
             del (fields[one.of][one.field] if one.field else fields)[one.kind or one.of]
     kept = {name: {field: kinds for field, kinds in members.items() if kinds} for name, members in fields.items()}
     if (after := json.dumps(kept, indent=1, sort_keys=True) + "\n") != before:
-        file.write_text(after)
+        try:
+            file.write_text(after)
+        except OSError:
+            if _kinds_in(kept) != _kinds_in(noted):  # a file of 0.4 only lacks the units, and may be read-only
+                raise

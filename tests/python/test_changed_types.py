@@ -3,6 +3,7 @@
 from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
+from unittest.mock import Mock
 from uuid import UUID
 
 import dunlin
@@ -76,6 +77,21 @@ def test_the_check_tells_types_apart_that_are_stored_alike(old, new):
     dunlin.check_classes("fields.json", with_field(new))
     with pytest.raises(dunlin.BadType):
         dunlin.check_classes("fields.json", with_field(old))
+
+
+def test_a_field_that_becomes_optional_must_keep_its_unit():
+    dunlin.check_classes("fields.json", with_field(int))
+    with pytest.raises(dunlin.BadType, match="held the type 'number'"):
+        dunlin.check_classes("fields.json", with_field(timedelta | None))
+    dunlin.check_classes("fields.json", with_field(int | None))
+
+
+def test_an_earlier_file_of_fields_may_be_read_only(monkeypatch):
+    Path("fields.json").write_text('{"Changing": {"f": {"Ri": ""}}}')
+    monkeypatch.setattr(Path, "write_text", Mock(side_effect=PermissionError))  # root ignores the mode of a file
+    dunlin.check_classes("fields.json", with_field(int))
+    with pytest.raises(PermissionError):
+        dunlin.check_classes("fields.json", with_field(str, was=int))
 
 
 def test_a_file_of_fields_without_units_gets_them():
