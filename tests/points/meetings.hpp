@@ -5,6 +5,8 @@
 #include <boost/asio/io_context.hpp>
 #include <dunlin/net/link/link.hpp>
 #include <dunlin/net/link/tcp.hpp>
+#include <filesystem>
+#include <unistd.h>
 
 namespace dunlin::points {
 
@@ -238,7 +240,17 @@ private:
     }
 
 public:
-    ~sockets() { door_.reset(), io_.reset(); }
+    /// With a folder, the acceptor also waits on a Unix socket there.
+    explicit sockets(bool has_folder) {
+        if (!has_folder) return;
+        transport_.folder = std::filesystem::temp_directory_path() / ("dunlin-points-" + std::to_string(::getpid()));
+        std::filesystem::create_directories(transport_.folder);
+    }
+    ~sockets() {
+        door_.reset(), io_.reset();
+        if (std::error_code ignored; !transport_.folder.empty())
+            std::filesystem::remove_all(transport_.folder, ignored);
+    }
     void live() {
         once();
         if (!failure.empty()) return;

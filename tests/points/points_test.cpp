@@ -56,9 +56,9 @@ seen_waits const& of_meetings(ending how) {
     note_waits(m, it->second);
     return it->second;
 }
-std::set<std::string> of_sockets() {
+std::set<std::string> of_sockets(bool has_folder) {
     registry::now().begin(0, blow::none);
-    sockets s;
+    sockets s(has_folder);
     s.live();
     EXPECT_EQ(s.failure, "");
     std::set<std::string> lines;
@@ -119,15 +119,16 @@ void strike_meetings(blow how) {
     std::cout << struck << " waits struck\n";
 }
 void strike_sockets(blow how) {
-    for (auto& line : of_sockets()) {
-        auto& r = registry::now();
-        r.begin(0, how);
-        r.target_line = line;
-        sockets s;
-        s.live();
-        EXPECT_TRUE(r.struck) << line;
-        EXPECT_EQ(s.failure, "") << line;
-    }
+    for (bool const has_folder : {false, true})
+        for (auto& line : of_sockets(has_folder)) {
+            auto& r = registry::now();
+            r.begin(0, how);
+            r.target_line = line;
+            sockets s(has_folder);
+            s.live();
+            EXPECT_TRUE(r.struck) << line;
+            EXPECT_EQ(s.failure, "") << line;
+        }
 }
 
 /// Returns the places of all co_awaits in net/ and lib/. It ignores comments, and this_coro, which never suspends.
@@ -182,14 +183,17 @@ TEST(points, are_all_co_awaits_of_the_library_and_each_is_suspended_in_some_run)
             "lib/space/own_objects.", "lib/leave/"};
         if (std::ranges::any_of(procedures, [&](auto const* path) { return line.starts_with(path); })) continue;
         // tests/sim/rules_test.cpp cancels these at each step, and stops, destroys and kills their node.
-        if (line.starts_with("lib/rules")) continue;
+        auto const struck = {"lib/rules", "lib/write/", "lib/transact", "lib/query"};
+        if (std::ranges::any_of(struck, [&](auto const* path) { return line.starts_with(path); })) continue;
         // These only pass on the answers of other calls.
-        auto const wrappers = {"lib/dynamic.cpp", "lib/space.", "lib/call/prompt_call."};
+        auto const wrappers = {"lib/dynamic.cpp", "lib/space.", "lib/call/prompt_call.", "lib/call/with_token.",
+                               "lib/threaded_node."};
         if (std::ranges::any_of(wrappers, [&](auto const* path) { return line.starts_with(path); })) continue;
         EXPECT_TRUE(found.contains(line) || drives_the_simulator || is_of_another_library || awaits_one_call)
             << line << " is not compiled with a point";
     }
-    auto suspended = of_sockets();
+    auto suspended = of_sockets(false);
+    suspended.merge(of_sockets(true));
     for (auto& w : of_nodes())
         if (w.suspended) suspended.insert(w.where);
     for (auto e : endings)

@@ -82,9 +82,11 @@ struct blog : cluster {
     }
 
     outcome begin(std::size_t i, text const& what, text const& key, text const& value = "") {
-        auto result = std::make_shared<std::optional<error_code>>();
         bool const travels = is_sharded && what != "comment";
-        auto work = travels ? shards.at(i).second(key, what, value) : act(node(i).space("main"), key, what, value);
+        return begin(i, travels ? shards.at(i).second(key, what, value) : act(node(i).space("main"), key, what, value));
+    }
+    outcome begin(std::size_t i, awaitable<void> work) {
+        auto result = std::make_shared<std::optional<error_code>>();
         last_call = std::make_shared<boost::asio::cancellation_signal>();
         auto const ended = [kept = last_call](std::exception_ptr const& e) { EXPECT_FALSE(e); };
         boost::asio::co_spawn(node(i).executor(), report(std::move(work), result),
@@ -238,6 +240,121 @@ TEST(rules, a_call_that_is_struck_at_any_step_neither_keeps_nor_doubles_its_name
     for (auto const how : {strike::pause, strike::cut}) EXPECT_TRUE(strike_at(at_its_write, "create", how, false));
     expect_paths_reached("names:");
     expect_paths_reached("cleanup:");
+}
+
+struct jar {
+    dunlin::latest<std::int64_t> coins;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(jar, coins, rule)
+
+struct lamp {
+    dunlin::latest<std::int64_t> level;
+};
+DUNLIN_OBJECT(lamp, level)
+
+/// Adds a coin to the jars a and b, and tells what they have then.
+awaitable<void> add_to_jars(dunlin::transaction t, std::vector<std::int64_t>& seen) {
+    seen.clear();
+    auto const all = t.all<jar>().keys();
+    co_await all.count();
+    auto const as_it_is = [](jar&) {};
+    for (char const* const key : {"a", "b"}) {
+        auto one = co_await t.find<jar>(key);
+        if (!one) one = co_await t.create<jar>(key, as_it_is);
+        one->coins = one->coins.value() + 1;
+        seen.push_back(one->coins.value());
+    }
+}
+
+awaitable<void> fill_jars(blog& c, std::size_t i, std::vector<std::int64_t>& seen) {
+    auto const add = [&c, i, &seen](dunlin::transaction const& t) {
+        return add_to_jars(c.is_sharded ? t.in(c.shards.at(i).first) : t, seen);
+    };
+    return c.node(i).transact(add);
+}
+
+/// Returns false if the transaction has ended before the strike.
+bool strike_transaction(int steps, strike how, bool is_sharded) {
+    std::vector<std::int64_t> seen, struck;
+    blog c(seed(22), is_sharded);
+    auto const declare = [&](std::size_t i) {
+        is_sharded ? c.shards.at(i).first.declare<jar>() : c.node(i).declare<jar>();
+    };
+    for (std::size_t i = 0; i < 3; ++i) declare(i);
+    c.advance(2s);
+    EXPECT_EQ(c.end_of(c.begin(0, fill_jars(c, 0, seen))), works);
+    auto const first = c.begin(2, fill_jars(c, 2, struck));
+    c.advance(steps * 700us);
+    if (first->has_value()) return false;
+    strike_node_2(c, how);
+    c.advance(12s);
+    EXPECT_TRUE(first->has_value()) << "no answer";
+    mend_node_2(c, how);
+    declare(2);
+    c.advance(20s);
+    EXPECT_EQ(c.end_of(c.begin(2, fill_jars(c, 2, seen))), works);
+    bool const has_counted = seen == std::vector<std::int64_t>{3, 3};
+    EXPECT_TRUE(has_counted || (*first != works && seen == std::vector<std::int64_t>{2, 2}))
+        << testing::PrintToString(seen);
+    return true;
+}
+
+TEST(rules, a_transaction_that_is_struck_at_any_step_is_applied_whole_or_not_at_all) {
+    for (auto const how : {strike::cancel, strike::stop, strike::destroy})
+        for (bool const is_sharded : {false, true}) {
+            int steps = 0;
+            for (; !HasFailure(); ++steps) {
+                SCOPED_TRACE(testing::Message() << int(how) << (is_sharded ? " sharded " : " ") << steps);
+                if (!strike_transaction(steps, how, is_sharded)) break;
+            }
+            EXPECT_GT(steps, 2);
+        }
+}
+
+/// Turns on the lamps that are off, and reads all of them in three ways.
+awaitable<void> light_lamps(dunlin::objects_of<lamp> all, std::size_t count) {
+    auto const turn_on = [](lamp& l) { l.level = l.level.value() + 1; };
+    auto const off = all.scan().where(dunlin::the(&lamp::level) < 2);
+    co_await off.update(turn_on);
+    auto const on = all.scan().where(dunlin::the(&lamp::level) > 1).order_by(&lamp::level);
+    auto const page = co_await on.page();
+    auto const levels = co_await on.aggregate(&lamp::level);
+    auto const first = co_await on.first();
+    EXPECT_EQ(page.size(), count);
+    EXPECT_EQ(levels.maximum(), 2);
+    EXPECT_TRUE(first);
+}
+
+awaitable<void> make_lamps(dunlin::node& n, std::size_t count) {
+    for (std::size_t k = 0; k < count; ++k) {
+        auto const one = co_await n.open<lamp>(std::to_string(k));
+        one->level = 1;
+    }
+}
+
+TEST(rules, queries_and_a_bulk_update_that_are_struck_at_any_step_end_and_can_be_repeated) {
+    constexpr std::size_t count = 5;
+    for (auto const how : {strike::cancel, strike::stop, strike::destroy}) {
+        int events = 1;
+        for (; !HasFailure(); events += 1 + events / 8) {
+            SCOPED_TRACE(testing::Message() << int(how) << " " << events);
+            blog c(seed(23));
+            EXPECT_EQ(c.end_of(c.begin(0, make_lamps(c.node(0), count))), works);
+            c.advance(2s);
+            auto const first = c.begin(2, light_lamps(c.node(2).all<lamp>(), count));
+            int left = events;
+            c.time().run_until([&] { return first->has_value() || left-- == 0; }, 1min);
+            if (first->has_value()) break;
+            strike_node_2(c, how);
+            c.advance(12s);
+            EXPECT_TRUE(first->has_value()) << "no answer";
+            mend_node_2(c, how);
+            c.advance(5s);
+            EXPECT_EQ(c.end_of(c.begin(2, light_lamps(c.node(2).all<lamp>(), count))), works);
+        }
+        EXPECT_GT(events, 3);
+    }
 }
 
 TEST(rules, a_lone_node_does_not_wait_for_the_confirmation_of_a_name) {
