@@ -30,7 +30,8 @@ public:
     latest() = default;
     /// A field of an object keeps its value, and is copied. So std::swap works.
     latest(latest&& other)
-        : register_body(other.is_attached() ? static_cast<latest&&>(latest()) : std::move(other)),
+        : register_body(other.is_attached() ? static_cast<register_body&&>(latest())
+                                            : static_cast<register_body&&>(other)),
           value_(other.is_attached() ? T(other.value_) : T(std::move(other.value_))) {}
 
     latest& operator=(T v) {

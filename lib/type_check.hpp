@@ -3,7 +3,8 @@
 //   TEST(types, hide_nothing) { EXPECT_EQ((dunlin::check_types<user, article>(text_of("fields.json"))), ""); }
 //
 // The stored fields are JSON, such as {"user": {"name": {"Rs": ""}}}: the kinds of each field of each type. `dunlin
-// schema` prints that for each space, and fields_json() makes it of structs.
+// schema` prints that for each space, and fields_json() makes it of structs. Only the latter fills in the "", with
+// words that tell a number from a time or a duration, and one optional or vector from another.
 #pragma once
 #include "../crdt/object.hpp"
 
@@ -11,7 +12,9 @@ namespace dunlin {
 
 /// A stored field that the program does not show.
 struct hidden_field {
-    std::string type, field, kind; // `field` and `kind` are empty if the program lacks the whole type
+    /// `field` and `kind` are empty if the program lacks the whole type. If the old and the new type of the field are
+    /// stored alike, `kind` has words for the old one, such as "number".
+    std::string type, field, kind;
     /// What seems to have taken its place: a field, or a type. It equals `field` if only the kind has changed.
     std::string successor;
     std::string advice; // a sentence for a C++ programmer

@@ -9,6 +9,7 @@
 //
 // Folder lib/tuning/: the thresholds of a node.
 #pragma once
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 
