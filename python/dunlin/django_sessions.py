@@ -2,6 +2,7 @@
 
 Sessions are objects in `main`, and workers wait for each other's changes as the middleware does (_board.py). That wait
 can time out. So a log-out also leaves a tombstone, an empty file that all workers of the folder see without any wait.
+An erase does not affect a log-in that has not arrived, so the log-out of an unknown key is replicated in DjangoLogOuts.
 """
 # Django has no annotations.
 # mypy: disable-error-code="import-untyped, misc"
@@ -23,12 +24,12 @@ from django.contrib.sessions.backends.base import CreateError, SessionBase, Upda
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
-from . import Expiry, Node, NotFound, Object, Taken, _life, field
+from . import Expiry, Map, Node, NotFound, Object, Taken, _life, field
 from ._board import USUAL_WAIT, missing_after_wait
 from ._slots import sync_folder
 from ._waiting import wait
 
-__all__ = ["DjangoSession", "SessionStore"]
+__all__ = ["DjangoLogOuts", "DjangoSession", "SessionStore"]
 
 _SETTING = "DUNLIN_SESSION_NODE"
 _ADVICE = f"set {_SETTING} to the dotted path of the site's dunlin.Node, such as 'mysite.store.node'"
@@ -37,6 +38,7 @@ _SAVE_WITHIN = 10  # gunicorn kills a worker that is silent for 30 s
 _AGE_MAX = 100 * 365 * 86400
 _TOMBSTONE_GRACE = 3600  # for a clock that steps, and for a new file whose time is not set yet
 _SWEEP_EVERY = 3600
+_UNKNOWN_PER_BUCKET = 128  # or made-up cookies could fill the disk
 
 _nodes: dict[tuple[int, bool], Node] = {}  # by process, because a running node is of no use after a fork
 _lock = threading.Lock()
@@ -47,6 +49,12 @@ class DjangoSession(Object, erase_wins=True):
 
     data: str = field(secret=True)
     expires: Expiry
+
+
+class DjangoLogOuts(Object):
+    """Hashes of keys that had no session at their log-out. Its own key is their bucket: their first two digits."""
+
+    unknown: Map[str, Expiry]
 
 
 class SessionStore(SessionBase):
@@ -135,25 +143,38 @@ class _Entry:
         self._publish()
 
     def erase(self) -> bool:
-        """True if this call has ended the session. An unknown key leaves no tombstone, or made-up cookies could fill the disk."""
+        """True if this call has ended the session."""
         is_first, deadline = False, None
         with contextlib.suppress(NotFound):  # another request has just erased it
             if self._session:
-                is_first, deadline = True, self._session.expires.deadline
+                is_first, deadline = not self._is_logged_out(), self._session.expires.deadline
+        is_noted = not self._session and self._note_unknown()
         try:
-            if self._tombstone and (self._session or self._lags):
+            if self._tombstone and (self._session or is_noted or self._lags):
                 is_first &= _bury(self._tombstone, max(deadline.timestamp() if deadline else 0, time.time() + settings.SESSION_COOKIE_AGE))
         finally:  # on a full disk, the erase still reaches the other workers
             if self._session:
                 with contextlib.suppress(NotFound):
                     self._node.erase(self._session)
+            if self._session or is_noted:
                 self._publish()
         if self._tombstone:
             _sweep_if_due(self._tombstone.parent)
         return is_first
 
+    def _log_outs(self) -> DjangoLogOuts:
+        return self._node.open(DjangoLogOuts, self._key[:2])
+
+    def _note_unknown(self) -> bool:
+        """False if the bucket is full."""
+        unknown = self._log_outs().unknown
+        if len(unknown) >= _UNKNOWN_PER_BUCKET:
+            return False
+        unknown[self._key].after(min(settings.SESSION_COOKIE_AGE, _AGE_MAX))
+        return True
+
     def _is_logged_out(self) -> bool:
-        return self._tombstone is not None and self._tombstone.exists()
+        return bool(self._tombstone and self._tombstone.exists()) or self._key in self._log_outs().unknown
 
     def _publish(self) -> None:
         space, receipt = self._node._now(), self._node.receipt()
@@ -237,6 +258,7 @@ def _node() -> Node:
                 elif not (node := named or _own_node())._life._outside_tests[1]:
                     raise ImproperlyConfigured("the node for the sessions has no data folder; name one with `data` or DUNLIN_DATA")
                 node.declare(DjangoSession)
+                node.declare(DjangoLogOuts)
                 _nodes[which] = node
     return _nodes[which]
 

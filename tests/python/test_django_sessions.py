@@ -1,6 +1,7 @@
 """The promises of docs/guides/django_sessions.md. Django's settings are global, so each worker is a real process."""
 
 import ast
+import hashlib
 import http.client
 import os
 import signal
@@ -59,6 +60,7 @@ for line in sys.stdin:
     print(repr(result), flush=True)
 """
 FOLDER = Path("dunlin-sessions")
+NO_ROOM = "engine._UNKNOWN_PER_BUCKET = 0"  # as after a flood of made-up cookies
 
 
 class Worker(subprocess.Popen):
@@ -143,11 +145,52 @@ def test_a_log_out_covers_a_log_in_that_has_not_arrived(worker, capfd):
     with (FOLDER / "written").open("ab") as board:
         board.write(Path("cut/written").read_bytes())
     Path("cut/logged-out").symlink_to(FOLDER.absolute() / "logged-out")
-    assert b(f"engine.USUAL_WAIT = 0.05; s = Store({late!r}); s.get('user'), s.flush(), user({stays!r})") == (None, None, "ada")
+    assert b(f"{NO_ROOM}; engine.USUAL_WAIT = 0.05; s = Store({late!r}); s.get('user'), s.flush(), user({stays!r})") == (None, None, "ada")
     assert a(f"user({late!r})") is None
     log = capfd.readouterr().err
     assert log.count("has not arrived") == 1
     assert late not in log
+
+
+def test_a_log_out_covers_a_log_in_that_is_too_old_for_the_board(worker):
+    a, b = worker(DUNLIN_DATA="cut"), worker()
+    b("log_in()")
+    late = a("board = dunlin._board; then = board.steady_time() - 2 * board.TOKEN_LIFE; board.steady_time = lambda: then; log_in()")
+    with (FOLDER / "written").open("ab") as board:
+        board.write(Path("cut/written").read_bytes())
+    Path("cut/logged-out").symlink_to(FOLDER.absolute() / "logged-out")
+    assert b(f"Store({late!r}).flush()") is None
+    assert a(f"user({late!r})") is None
+
+
+def test_a_log_out_before_its_log_in_has_arrived_reaches_other_machines(worker):
+    address = f"127.0.0.1:{free_port()}"
+    joining = {"DUNLIN_DATA": "b", "DUNLIN_JOIN": address, "DUNLIN_SAVE_DELAY": "10000"}
+    a, b = worker(DUNLIN_DATA="a", DUNLIN_LISTEN=address), worker(**joining)
+    stays = a("log_in()")
+    eventually(lambda: b(f"user({stays!r})") == "ada")
+    assert b("engine._node().stop()") is None
+    late = a("s = Store(log_in()); s['cart'] = 1; engine._node().stop(); s.session_key")
+    token = b(f"engine._node().start(); Store({late!r}).flush(); engine._node().receipt().token")
+    b.kill()
+    b.wait()
+    assert a("engine._node().start()") is None
+    assert worker(**joining)(f"user({stays!r})") == "ada"
+    assert a(f"engine._node().reach({token!r}, 60); s.save()") == "UpdateError: "
+    assert a(f"s.cycle_key(); s.get('user'), user({late!r}), user({stays!r})") == (None, None, "ada")
+
+
+def test_made_up_cookies_take_bounded_room_until_their_log_outs_expire(worker):
+    a = worker()
+    made_up = (f"made up {n}" for n in range(5000))
+    first, *others = [key for key in made_up if hashlib.sha256(key.encode()).digest()[0] == 0]
+    assert a(f"engine._UNKNOWN_PER_BUCKET = 2; engine.settings.SESSION_COOKIE_AGE = 0.05; Store({first!r}).flush()") is None
+    count = "len(engine._node().open(engine.DjangoLogOuts, '00').unknown)"
+    eventually(lambda: a(count) == 0)
+    assert a(f"engine.settings.SESSION_COOKIE_AGE = 3600; [Store(key).flush() for key in {others}]; {count}") == 2
+    assert len(tombstones()) == 3
+    assert a(f"{NO_ROOM}; key = log_in(); Store(key).flush(); user(key)") is None
+    assert len(tombstones()) == 4
 
 
 def test_a_log_out_that_cannot_be_written_raises_and_still_erases(worker):
@@ -200,7 +243,7 @@ def test_a_log_out_covers_a_late_log_in_whose_worker_posts_again_during_the_wait
     board.write_bytes(own + Path("cut/written").read_bytes())
     a("log_in()")
     post = f"engine.Path({str(board)!r}).write_bytes({own + Path('cut/written').read_bytes()!r})"
-    assert b(f"engine.USUAL_WAIT = 0.05; dunlin._board.log.warning = lambda *_: {post}; Store({late!r}).flush()") is None
+    assert b(f"{NO_ROOM}; engine.USUAL_WAIT = 0.05; dunlin._board.log.warning = lambda *_: {post}; Store({late!r}).flush()") is None
     assert len(tombstones()) == 1
 
 
@@ -225,10 +268,10 @@ def test_expiry_and_clearsessions(worker):
     assert a("s = Store(log_in()); s.set_expiry(1); s.save()") is None
     eventually(lambda: a("user(s.session_key)") is None)
     assert a("[Store(key).flush() for key in (log_in(), log_in(), '../made up\\ud800' * 99)]") == [None] * 3
-    old, recent = tombstones()
+    old, *recent = tombstones()
     os.utime(old, (0, 0))
     manage("clearsessions")
-    assert tombstones() == [recent]
+    assert tombstones() == recent
 
 
 def test_keys_and_data_are_not_shown(worker):
