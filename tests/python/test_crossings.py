@@ -7,6 +7,7 @@ DUNLIN_CROSSING_SECONDS the test draws further ones for that long.
 
 import asyncio
 import contextlib
+import hashlib
 import itertools
 import json
 import os
@@ -15,17 +16,22 @@ import signal
 import subprocess
 import sys
 import time
+from unittest import mock
 
 import dunlin
 import pytest
 from conftest import PROGRAMS, eventually
+from django.conf import UserSettingsHolder, global_settings, settings
+from django.contrib.sessions.backends.base import UpdateError
 from dunlin import Indexed, Q, Ref, Unique
+from dunlin.django_sessions import DjangoLogOuts, DjangoSession, SessionStore
 
 pytestmark = pytest.mark.usefixtures("like_processes")
 FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
 FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart", "pay", "seat", "reseat", "bulk"]
+FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -44,6 +50,10 @@ def status_at(address):
 
 def rests(address):
     return tool("health", address, status=None).returncode == 0 and not status_at(address)["sharded"]["users"]["moving"]
+
+
+def hash_of(cookie):
+    return hashlib.sha256(cookie.encode()).hexdigest()
 
 
 class Shop:
@@ -102,6 +112,8 @@ class Shop:
 
         self.User, self.Order, self.Cart, self.Wish = map(node.declare, (User, Order, Cart, Wish))
         self.Seat, self.Purse = map(node.declare, (Seat, Purse))
+        node.declare(DjangoSession)
+        node.declare(DjangoLogOuts)
         if stage == "moving":
             shards.declare(User)
         self.tenant, self.gifts = node.space("tenant"), node.queue("gifts")
@@ -116,6 +128,14 @@ class Shop:
     def read(self, cls, space=None):
         return {dunlin.key(one): dunlin.plain(one) for one in (space or self.node).all(cls).objects()}
 
+    @contextlib.contextmanager
+    def session(self, cookie=None):
+        """settings.configure() works only once in a process, so it is left to other tests."""
+        own = UserSettingsHolder(global_settings)
+        own.SECRET_KEY = "for tests"
+        with mock.patch.object(settings, "_wrapped", own), mock.patch("dunlin.django_sessions._node", lambda: self.node):
+            yield SessionStore(cookie)
+
 
 class History:
     def __init__(self, seed):
@@ -123,6 +143,7 @@ class History:
         self.names = (f"{seed}-{n}" for n in itertools.count())
         self.users, self.orders, self.carts, self.wishes, self.claims = {}, {}, {}, {}, {}
         self.tenants, self.seats, self.purses, self.left = {}, {}, {}, 0
+        self.sessions, self.logged_out, self.overtaken = {}, [], []
         self.stage, self.folder = "main", next(self.names)
         self.shop = Shop(self.stage, data=self.folder)
         self.tenant()
@@ -150,6 +171,14 @@ class History:
             with pytest.raises(dunlin.Taken):
                 node.create(shop.User, email=user["email"])
         self.compare_seats_and_purses(shop)
+        self.compare_sessions(shop)
+
+    def compare_sessions(self, shop):
+        """The objects come first, because a tombstone would hide a lost erase."""
+        assert set(shop.read(DjangoSession)) - set(map(hash_of, self.overtaken)) == set(map(hash_of, self.sessions))
+        for cookie in *self.sessions, *self.logged_out, *self.overtaken:
+            with shop.session(cookie) as session:
+                assert dict(session.items()) == self.sessions.get(cookie, {})
 
     def compare_seats_and_purses(self, shop):
         node = shop.node
@@ -351,6 +380,50 @@ class History:
         tool("erase", self.node.address, "User", key, f"--space={'users' if self.stage == 'shards' else 'main'}")
         self.forget(key)
 
+    def log_in(self):
+        values = {"user": next(self.names), **self.some_values()}
+        with self.shop.session() as session:
+            session.cycle_key()
+            session.update(values)
+            session.save()
+        self.sessions[session.session_key] = values
+
+    def some_cookie(self):
+        while len(self.sessions) < 3:
+            self.log_in()
+        return self.dice.choice(list(self.sessions))  # not sorted, because the seed does not decide the cookies
+
+    def save_session(self):
+        cookie, values = self.some_cookie(), {"page": next(self.names), **self.some_values()}
+        with self.shop.session(cookie) as session:
+            session.update(values)
+            session.save()
+        self.sessions[cookie] |= values
+
+    def end_session(self, cookie):
+        self.logged_out.append(cookie)
+        return self.sessions.pop(cookie)
+
+    def cycle_key(self):
+        with self.shop.session(cookie := self.some_cookie()) as session:
+            session.cycle_key()
+        self.sessions[session.session_key] = self.end_session(cookie)
+
+    def log_out(self):
+        with self.shop.session(cookie := self.some_cookie()) as late:
+            late["page"] = "late"
+            SessionStore(cookie).flush()
+            with pytest.raises(UpdateError):
+                late.save()
+        self.end_session(cookie)
+
+    def early_log_out(self):
+        """The log-in arrives afterwards, as from another machine."""
+        with self.shop.session(cookie := f"overtaken {next(self.names)}") as session:
+            session.flush()
+            self.node.create(DjangoSession, hash_of(cookie), data=session.encode({"user": "late"}))
+        self.overtaken.append(cookie)
+
     # ---- events. Each uses the feature at its most delicate moment, and returns False if it does not apply
 
     def reopen(self):
@@ -373,9 +446,12 @@ class History:
         use()
         self.node.stop()
         key = self.dice.choice(sorted(self.users))
-        done = subprocess.run([sys.executable, "-B", __file__, self.stage, self.folder, key], timeout=120, check=False)
+        cookies = list(self.sessions)[:1]
+        done = subprocess.run([sys.executable, "-B", __file__, self.stage, self.folder, key, *cookies], timeout=120, check=False)
         assert done.returncode == -signal.SIGKILL
         self.users[key]["title"] = "killed"
+        for cookie in cookies:
+            self.end_session(cookie)
         self.reopen()
 
     def back_up(self):
@@ -395,6 +471,7 @@ class History:
         self.compare(self.shop)
         files = {f"{next(self.names)}.{suffix}": ("--type=Cart", "--space=tenant")}
         names = ["User", "Order", "Cart", "Wish", *["Seat"] * bool(self.seats), *["Purse"] * bool(self.purses)]
+        names += ["DjangoSession"] * bool(self.sessions) + ["DjangoLogOuts"] * bool(self.overtaken)
         for name in self.dice.sample(names, len(names)):
             space = "users" if (name, self.stage) == ("User", "shards") else "main"
             files[f"{next(self.names)}.{suffix}"] = f"--type={name}", f"--space={space}"
@@ -500,6 +577,8 @@ def play(seed, steps):
         "fill_cart worker, job worker, fill_cart kill, erase purge",
         "pay backup, seat csv, erase kill, pay leave, reseat jsonl, bulk verify",
         "seat worker, pay replace, recreate shard, bulk purge, expire restart, reseat verify",
+        "log_in worker, early_log_out replace, cycle_key kill, save_session csv",
+        "log_out leave, early_log_out backup, log_out jsonl",
         "swap shard, recreate restart, erase kill",
         "claim worker, stock replace, job shard, tenant worker, erase replace",
         "create worker, create shard, erase verify, erase purge",  # shards move during the purge
@@ -514,7 +593,7 @@ def test_random_steps():
     until, reached = time.monotonic() + SECONDS, set()
     for seed in itertools.count(FIRST_SEED):
         dice = random.Random(seed)
-        features = ["pay", "seat"] * (seed % 2) + dice.choices(FEATURES, k=12)  # half of the histories have these from the start
+        features = ["pay", "seat", "log_out"] * (seed % 2) + dice.choices(FEATURES, k=12)  # half of the histories have these from the start
         reached |= play(seed, [(one, dice.choice(EVENTS)) for one in features])
         if time.monotonic() > until:
             break
@@ -529,4 +608,7 @@ elif __name__ == "__main__":
     doomed = Shop(sys.argv[1], data=sys.argv[2], save_delay=5)
     doomed.node.update(doomed.node.get(doomed.User, sys.argv[3]), title="killed")
     doomed.node.receipt().saved()
+    for last_cookie in sys.argv[4:]:
+        with doomed.session(last_cookie) as last_session:
+            last_session.flush()
     os.kill(os.getpid(), signal.SIGKILL)
