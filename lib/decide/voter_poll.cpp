@@ -11,7 +11,7 @@ voter_poll::voter_poll(space_body& space)
 
 void voter_poll::begin_round() {
     round_ = std::make_shared<heads_poll>(space_.context().setup.chance->next());
-    round_began_ = asked_at_ = space_.context().now();
+    round_began_ = space_.context().now();
 }
 
 voter_poll::state voter_poll::look(std::set<node_id> const& voters) {
@@ -20,10 +20,8 @@ voter_poll::state voter_poll::look(std::set<node_id> const& voters) {
     };
     if (has_most(level_)) return state::level;
     auto const now = space_.context().now();
-    bool const repeats = now >= asked_at_ + 500ms;
-    if (repeats) asked_at_ = now;
     if (now >= round_began_ + 5s) round_->waive_tickets(); // a voter with a damaged row returns none
-    auto found = round_->look(space_, repeats);
+    auto found = round_->look(space_);
     level_.merge(found.level);
     if (has_most(level_)) return state::level;
     if (now < round_began_ + patience_) return state::waiting;

@@ -22,7 +22,7 @@ private:
     std::int64_t const began_ms_;
     std::set<node_id> level_;
     std::shared_ptr<heads_poll> round_;
-    instant round_began_{}, asked_at_{};
+    instant round_began_{};
     std::chrono::seconds patience_{10};
 
     void begin_round();

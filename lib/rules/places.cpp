@@ -300,7 +300,7 @@ awaitable<std::optional<std::set<node_id>>> poll_until_had(space in, id_vector e
     for (auto const began = context.now(); context.now() - began < patience;) {
         if (!poll) poll = std::make_shared<heads_poll>(context.setup.chance->next());
         if (!needs_theirs) poll->waive_tickets();
-        auto const found = poll->look(*in.body(), false);
+        auto const found = poll->look(*in.body());
         bool const is_answered = needs_theirs ? found.silent.empty() && found.ahead.empty() : !found.awaits_answer;
         if (is_answered && poll->all_had(entries))
             co_return found.silent.empty() ? std::optional(found.level) : std::nullopt;
@@ -315,7 +315,7 @@ awaitable<bool> catch_up(space in) {
     auto const& context = in.body()->context();
     auto const poll = std::make_shared<heads_poll>(context.setup.chance->next());
     for (auto const began = context.now();;) {
-        auto const found = poll->look(*in.body(), false);
+        auto const found = poll->look(*in.body());
         auto const waited = context.now() - began;
         if (found.ahead.empty() && (!found.awaits_answer || waited >= 1s)) co_return true;
         if (waited >= 3s) co_return false;
@@ -335,7 +335,7 @@ awaitable<bool> catch_up_with_all(space in, std::vector<std::string> away) {
         auto const waited = context.now() - began;
         if (waited >= 3s || std::ranges::any_of(cluster.absent, is_needed)) co_return false;
         if (context.setup.is_shard && 2 * cluster.absent.size() >= holders_in(context)) co_return false;
-        auto const found = poll->look(*in.body(), false);
+        auto const found = poll->look(*in.body());
         auto const is_missing = [&](node_id const& n) { return is_needed(n) && !found.level.contains(n); };
         if (cluster.is_known && found.ahead.empty() && found.silent.empty() &&
             std::ranges::none_of(cluster.members, is_missing))

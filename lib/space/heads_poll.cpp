@@ -26,6 +26,13 @@ heads_poll::standing heads_poll::look(space_body& s, bool repeats) {
     return now;
 }
 
+heads_poll::standing heads_poll::look(space_body& s) {
+    auto const now = s.context().now();
+    bool const repeats = !asked_at_ || now >= *asked_at_ + std::chrono::milliseconds(500);
+    if (repeats) asked_at_ = now;
+    return look(s, repeats);
+}
+
 bool heads_poll::all_had(id_vector const& entries) const {
     return std::ranges::all_of(answers_, [&](auto const& answer) {
         std::map<writer_id, std::uint64_t> has;

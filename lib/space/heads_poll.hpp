@@ -26,6 +26,8 @@ public:
 
     /// Asks the peers that were not asked yet. With `repeats`, it asks again.
     standing look(space_body& s, bool repeats);
+    /// Asks again twice a second, because a peer ignores the question until its copy is whole.
+    standing look(space_body& s);
     /// True if each peer that has answered had these entries.
     bool all_had(id_vector const& entries) const;
     /// From now on, heads count without a ticket. Call it when old answers have had time to arrive.
@@ -37,6 +39,7 @@ private:
     std::uint64_t const ticket_;
     std::weak_ptr<space_body> space_;
     bool needs_ticket_ = true;
+    std::optional<instant> asked_at_;
     std::set<peer_number> asked_, with_ticket_;
     std::set<node_id> heard_;
     std::map<node_id, id_vector> answers_;
