@@ -4,6 +4,7 @@
 #include "node/node_body.hpp"
 #include "rules/steps.hpp"
 #include "service/operations.hpp"
+#include "shards/call_outcome.hpp"
 #include "shards/sharded_spaces.hpp"
 #include "transact/at_holder.hpp"
 #include "write/holder.hpp"
@@ -82,7 +83,7 @@ awaitable<std::string> sharding::call_at(std::optional<node_id> holder, address 
             shared->is_cancelled = true;
             if (auto const alive = weak.lock()) alive->sharded_spaces().calls().cancel(shared->id);
         });
-    if (failed) throw bytes.empty() ? boost::system::system_error(failed) : boost::system::system_error(failed, bytes);
+    if (failed) throw_failure(failed, bytes);
     co_return std::move(bytes);
 }
 

@@ -32,6 +32,14 @@ call_message failure_of(std::exception_ptr const& thrown) {
     return m;
 }
 
+void throw_failure(boost::system::error_code ec, std::string const& payload) {
+    auto const usual = ec.message();
+    auto const name = usual.substr(0, usual.find(": ")) + ": ";
+    // The holder has replaced the usual text, which would be untrue here.
+    if (payload.starts_with(name)) throw boost::system::system_error(reworded(ec, payload.substr(name.size())));
+    throw payload.empty() ? boost::system::system_error(ec) : boost::system::system_error(ec, payload);
+}
+
 bool says_not_run(boost::system::error_code ec) { return ec == node_errc::no_holder || ec == node_errc::shard_busy; }
 
 bool invites_repeat(boost::system::error_code ec) {

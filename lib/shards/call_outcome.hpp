@@ -8,6 +8,8 @@
 namespace dunlin::sharding {
 
 call_message failure_of(std::exception_ptr const& thrown);
+/// Throws at the caller what failure_of() has sent.
+[[noreturn]] void throw_failure(boost::system::error_code ec, std::string const& payload);
 /// True for the errors that tell a caller that its function has not run.
 bool says_not_run(boost::system::error_code ec);
 /// True for the errors that tell a program to try again.

@@ -4,7 +4,9 @@
 #include "shard_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/rules/places.hpp>
 #include <dunlin/lib/shards/sharded_spaces.hpp>
+#include <dunlin/net/explain.hpp>
 
 namespace sharded_players {
 namespace {
@@ -341,6 +343,32 @@ TEST(shard_leaving, forgets_the_answer_of_a_node_to_which_it_has_given_way) {
     c.advance(4s);
     EXPECT_FALSE(is_open(c, smaller, "match"));
     EXPECT_EQ(*result, make_error_code(node_errc::last_copy));
+}
+
+TEST(a_wait_for_all_holders, ends_when_a_new_holder_has_the_data) {
+    one_shard c(2, seed(30), 1);
+    auto const holder = c.ranked[0], taker = c.ranked[1];
+    c.fill(holder);
+    c.throttle(holder, taker);
+    c.begin_visit(taker);
+    ASSERT_TRUE(c.reaches([&] { return c.entries_at(taker) > 5; }));
+    ASSERT_FALSE(c.serves(taker));
+    auto const shard = c.await(holder, c.at.at(holder).players.shard_of("a"));
+    EXPECT_TRUE(c.await(holder, dunlin::rules::level_with_all(shard, 30s)));
+}
+
+awaitable<void> fail_in_other_words(dunlin::space, std::string key) {
+    throw boost::system::system_error(dunlin::reworded(node_errc::timed_out, "nothing was done to " + key));
+    co_return;
+}
+
+TEST(an_error_of_a_holder, does_not_get_back_the_text_that_it_has_replaced) {
+    one_shard c(2, seed(31), 1);
+    for (auto const i : c.ranked) {
+        auto const [code, text] = c.failure(i, c.at.at(i).players.function("fail", fail_in_other_words)("a"));
+        EXPECT_EQ(code, node_errc::timed_out);
+        EXPECT_EQ(text.substr(0, text.find(" [")), "dunlin.node.timed_out: nothing was done to a");
+    }
 }
 
 } // namespace
