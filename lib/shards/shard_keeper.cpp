@@ -10,6 +10,20 @@ constexpr std::chrono::milliseconds probe_pause{50};
 constexpr std::chrono::seconds drop_patience{5};
 
 bool has_node(std::vector<node_id> const& all, node_id const& n) { return std::ranges::count(all, n) > 0; }
+
+/// `lines` has what only the programs of other nodes declare.
+void learn_from_peers(type_registry& known, std::vector<std::string> const& lines) {
+    type_registry::names transactional;
+    for (auto const& text : lines) {
+        schema_line l;
+        if (!read_line(text, l)) continue;
+        if (l.name == transactional_line)
+            transactional.emplace(l.type);
+        else if (!known.kinds().names(l.type, l.name))
+            known.add_line(text);
+    }
+    known.set_transactional_at_peers(std::move(transactional));
+}
 } // namespace
 
 /// A node that names the space long after its start is in service already, and stays there.
@@ -304,10 +318,7 @@ void shard_keeper::prepare(shard& s) {
                               } catch (boost::system::system_error const& e) {
                                   body->context().setup.alarm({alarm_kind::setting, e.what()});
                               }
-                          auto& known = body->types().registry;
-                          for (auto const& text : lines)
-                              if (schema_line l; read_line(text, l) && !known.kinds().names(l.type, l.name))
-                                  known.add_line(text);
+                          learn_from_peers(body->types().registry, lines);
                       });
 }
 

@@ -389,6 +389,36 @@ def test_an_existing_class_shows_its_data_and_one_command_converts_it(pair):
         old.open(before, "a").tags.add("c")
 
 
+@pytest.mark.parametrize("is_converted", [False, True])
+def test_a_rollback_frees_a_sharded_class_unless_it_was_converted(is_converted):
+    def declared(node, **options):
+        class Crate(dunlin.Object, sharded=node.sharded("crates", shards=1), **options):
+            weight: int
+
+        return Crate
+
+    def takes(weight):
+        with contextlib.suppress(dunlin.BadCall):
+            return old.update(old.get(plain, "a"), weight=weight).weight == weight
+
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as old:
+        plain = declared(old)
+        old.create(plain, "a", weight=1)
+        with dunlin.Node(data="b", join=old.address) as new:
+            assert new.get(declared(new, transactional=True), "a").weight == 1
+            eventually(lambda: not takes(1))
+            if is_converted:
+                tool(new, "transactional", "Crate", "--space", "crates")
+        with dunlin.Node(data="b", join=old.address) as rolled_back:
+            again = declared(rolled_back)
+            assert rolled_back.get(again, "a").weight == 1
+            if not is_converted:
+                eventually(lambda: takes(2))
+                eventually(lambda: rolled_back.get(again, "a").weight == 2)
+            rolled_back.leave()
+        assert bool(takes(3)) != is_converted
+
+
 def test_a_large_object_can_be_imported_and_dropped_shards_stay_empty(tmp_path):
     large = {"story": "é" * 300_000, "tags": [f"{n:01000}" for n in range(500)]}
     (tmp_path / "large.jsonl").write_text(json.dumps({"key": "z", **large}))

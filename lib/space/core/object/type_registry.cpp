@@ -30,7 +30,7 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
     t->name_hash = hash_bytes(name);
     t->by_hash = std::make_shared<hash_order>();
     t->holds_rights = with_rights_.contains(name);
-    t->is_transactional = transactional_.contains(name);
+    t->is_transactional = is_transactional_elsewhere(name);
     if (ops)
         adopt(*t, *ops);
     else {
@@ -50,6 +50,12 @@ void type_registry::adopt(object_type& type, struct_ops const& ops) {
     type.rights = bounded_counters_in(ops);
     type.holds_rights = type.holds_rights || !type.rights.empty();
     find_deadlines(type);
+}
+
+void type_registry::set_transactional_at_peers(names declared) {
+    transactional_at_peers_ = std::move(declared);
+    for (auto const& [name, type] : types_)
+        type->is_transactional = type->ops->is_transactional() || is_transactional_elsewhere(name);
 }
 
 /// Finds out whether objects of the type may have deadlines.

@@ -28,10 +28,11 @@ protected:
 };
 
 class type_registry final : public type_source {
-    using names = std::set<std::string, std::less<>>;
     using types = std::map<std::string, std::unique_ptr<object_type>, std::less<>>;
 
 public:
+    using names = std::set<std::string, std::less<>>;
+
     object_type& named(std::string_view name) override { return make(name, nullptr); }
     /// Returns the type for a struct of the program, and creates it if necessary. An existing type is not changed.
     object_type& of(struct_ops const& ops) { return make(ops.name(), &ops); }
@@ -62,8 +63,11 @@ public:
     bool has_transactional_lines() const { return !transactional_.empty(); }
     bool is_transactional(std::string_view type) const {
         auto const* const known = find(type);
-        return known ? known->is_transactional : transactional_.contains(type);
+        return known ? known->is_transactional : is_transactional_elsewhere(type);
     }
+    /// Replaces the types that the programs of other nodes declare as transactional. Unlike a line of the schema, such
+    /// a declaration ends when its deployment is rolled back.
+    void set_transactional_at_peers(names declared);
 
 private:
     types types_;
@@ -72,10 +76,13 @@ private:
     dunlin::kind_registry kinds_;
     /// The names of the types that have bounded counters, deadlines or ephemeral fields, according to the schema.
     names with_rights_, with_deadlines_, with_ephemerals_;
-    names transactional_;
+    names transactional_, transactional_at_peers_;
     bool has_markers_ = false;
     std::map<std::string, names, std::less<>> holders_; // struct name -> the types that contain that struct
 
+    bool is_transactional_elsewhere(std::string_view type) const {
+        return transactional_.contains(type) || transactional_at_peers_.contains(type);
+    }
     object_type& make(std::string_view name, struct_ops const* ops);
     void find_deadlines(object_type& type) const;
     std::vector<std::string> add_with_holders(std::string_view type, names& to) const;
