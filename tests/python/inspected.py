@@ -113,6 +113,7 @@ class Strongbox(dunlin.Object):
     pem: str = dunlin.field(secret=True)
     login: Credentials | None = dunlin.field(secret=True)
     drawers: dunlin.Map[str, Drawer]
+    guards: dunlin.List[str]
 
 
 class Docket(dunlin.Object):
@@ -160,6 +161,7 @@ def fill_for_browser():
     repeated = datetime(2030, 11, 3, 9, 30, tzinfo=UTC)  # the second 01:30 of that night in Los Angeles
     box = node.create(Strongbox, "a", notes="a\r\nb\nc\rd", opened=repeated, record=5, drawers={"top": {"code": "1"}})
     box.turns += 2**60 + 1
+    node.create(Strongbox, "b", guards=["a", "b", "c"]).turns += 10
 
 
 def right_in(cookies):

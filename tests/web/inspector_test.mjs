@@ -330,6 +330,32 @@ as("write", "a lost response leads to no second object", "add/main/Unwritten", a
     await user.reads("Your earlier attempt has created the object")
 })
 
+as("write", "a form asks once before it adds to a changed counter", "change/main/Strongbox/b", async (user) => {
+    await user.fill({turns: "15"})
+    await user.replaceResponses(`init.method === "PATCH" && !window.isLost ?
+        (window.isLost = true, Response.json({}, {status: 504})) : response`)
+    await user.press("Save")
+    await user.reads("The change may have been made.")
+    await user.press("Save")
+    await user.reads("changed turns to 15. Save again to add 5 to turns.")
+    await changeElsewhere("/v1/main/Strongbox/b", {op: "add", path: "/turns", value: 100})
+    await user.press("Save")
+    await user.seesValue("turns", "120")
+})
+
+as("write", "a position that has got another element is refused", "object/main/Strongbox/b", async (user) => {
+    await user.press("Edit guards")
+    await user.enter(".editor > select", "Remove an element")
+    await user.enter(".editor label > *", "1")
+    await changeElsewhere("/v1/main/Strongbox/b", {op: "erase", path: "/guards", value: 0})
+    await user.press("Save")
+    await user.reads("the list has changed")
+    await user.enter(".editor label > *", "0")
+    await changeElsewhere("/v1/main/Strongbox/b", {op: "push_back", path: "/guards", value: "d"})
+    await user.press("Save")
+    await user.seesValue("guards", "c, d")
+})
+
 as("write", "a preview goes on below children that it cannot list", "object/main/Essay/a", async (user) => {
     await user.replaceResponses("/Critique%3Ffilter/.test(target) ? Response.json({}, {status: 403}) : response")
     await user.press("Erase")

@@ -1,7 +1,7 @@
 // Editor: the form that changes one field, by the operations of its kind (docs/reference/changes_by_name.md).
 import {button, el, setText} from "./dom.js"
 import {elementOf, isScalar, isSecret, keyTypeOf, membersOf} from "./fields.js"
-import {toJson} from "./gateway.js"
+import {pathOf, toJson} from "./gateway.js"
 import {labelled, valueInput} from "./inputs.js"
 
 /** @import {Field, Logical, Structs} from "./fields.js" */
@@ -90,8 +90,13 @@ function inputsOf({model, field, present}, {op, steps, takes, noun = "", startsE
         return {op, path, value: value ? value.read() : op === "set" ? null : undefined}
     }
     const labels = asked.flatMap((input, n) => (input ? [labelled(steps[n].ask, input)] : []))
-    return {elements: value ? [...labels, labelled(noun, value)] : labels, operation}
+    const hasPosition = steps.includes(position) || takes === position.type
+    return {elements: value ? [...labels, labelled(noun, value)] : labels, operation, hasPosition}
 }
+
+/** @type {(value: unknown, operation: any) => string} What a position refers to. Below a map, the whole field. */
+const addressedIn = (value, operation) =>
+    toJson((Array.isArray(value) ? value[operation.path[1] ?? operation.value] : value) ?? null)
 
 /** @param {any} error Of a change. */
 export function failureText({status, message}) {
@@ -102,28 +107,35 @@ export function failureText({status, message}) {
 
 /**
  * Returns the form. Its show(value) takes each new value of the field, and leaves the inputs alone.
- * @param {{model: Model, field: Field, present: unknown}} edited
+ * @param {{model: Model, key: string, field: Field, present: unknown}} edited
  * @param {(operation: object) => Promise<void>} save
  * @param {() => void} close
  */
 export function editor(edited, save, close) {
-    const {model, field, present} = edited, actions = actionsOf(model.structs, field)
+    const {model, key, field, present} = edited, actions = actionsOf(model.structs, field)
     const choice = el("select", {"aria-label": "Change"}, actions.map(({label}) => el("option", {}, label)))
     const place = el("div"), note = el("p", {class: "warning", role: "status"})
     const problem = el("p", {class: "error", role: "alert"}), saving = el("button", {class: "main"}, "Save")
-    let inputs
+    let inputs, seen = present
     choice.hidden = actions.length === 1 && actions[0].op === "set"
     choice.onchange = () => {
         inputs = inputsOf(edited, actions[choice.selectedIndex])
         place.replaceChildren(...inputs.elements)
     }
     choice.onchange()
+    async function refuseOtherElement(operation) {
+        const meant = addressedIn(seen, operation)
+        seen = (await model.get(pathOf(key)))[field.name]
+        if (addressedIn(seen, operation) !== meant)
+            throw new Error("Nothing was saved, because the list has changed. Check the position, and save again.")
+    }
     async function submit(event) {
         event.preventDefault()
         saving.disabled = true
         setText(problem, "")
         try {
             const operation = inputs.operation()
+            if (operation && inputs.hasPosition) await refuseOtherElement(operation)
             if (operation) await save(operation)
             close()
         } catch (error) {

@@ -146,14 +146,18 @@ export async function createView(view, space, type) {
     })
 }
 
-/** @type {(model: Model, key: string, fields: Field[], seen: object) => Promise<void>} Adds the values to `seen`. */
-async function refuseUnseenValues(model, key, fields, seen) {
+/**
+ * Returns "" if nobody has changed the fields of the operations. Adds the new values to `seen`.
+ * @type {(model: Model, key: string, operations: any[][], seen: object) => Promise<string>}
+ */
+async function questionOnUnseenValues(model, key, operations, seen) {
     const now = await model.get(pathOf(key)).catch((error) => error.status === 404 ? seen : Promise.reject(error))
-    const changed = fields.filter(({name}) => toJson(now[name] ?? null) !== toJson(seen[name] ?? null))
-    if (!changed.length) return
-    for (const {name} of changed) seen[name] = now[name]
-    const news = changed.map((field) => `${field.name} to ${valueText(model, field, now[field.name])}`).join(", ")
-    throw new Error(`Nothing was saved, because somebody has changed ${news}. Save again to overwrite that.`)
+    const changed = operations.filter(([, [name]]) => toJson(now[name] ?? null) !== toJson(seen[name] ?? null))
+    if (!changed.length) return ""
+    for (const [, [name]] of changed) seen[name] = now[name]
+    const news = changed.map(([, [name]]) => `${name} to ${valueText(model, model.field(name), now[name])}`).join(", ")
+    const effects = changed.map(([op, [name], value]) => op === "add" ? `add ${value} to ${name}` : `overwrite ${name}`)
+    return `Nothing was saved, because somebody has changed ${news}. Save again to ${effects.join(" and ")}.`
 }
 
 /** @type {(view: View, space: string, type: string, key: string) => Promise<void>} */
@@ -168,9 +172,12 @@ export async function changeView(view, space, type, key) {
     const title = `Change ${model.labelOf(key, state)}`
     const others = model.fields.filter((field) => !fields.includes(field))
     const seen = {...state}
+    let hasAsked = false // only once for a counter, or a busy one could never be saved
     showForm(view, model, {title, rows, others, back: objectLink(space, type, key)}, async (operations) => {
-        const replaced = fields.filter(({name}) => operations.some(([op, path]) => op === "set" && path[0] === name))
-        if (replaced.length) await refuseUnseenValues(model, key, replaced, seen)
+        const checked = operations.filter(([op]) => op === "set" || (op === "add" && !hasAsked))
+        const question = checked.length ? await questionOnUnseenValues(model, key, checked, seen) : ""
+        hasAsked = question !== ""
+        if (hasAsked) throw new Error(question)
         // Without the condition, a change would bring back an object that somebody has just erased.
         const options = {headers: {"If-Match": "*"}}
         if (operations.length) await model.gateway.change(model.path + pathOf(key), operations, options)

@@ -52,7 +52,7 @@ function notedWrites(field, names) {
 }
 
 /// A row lasts as long as its field, and show() never touches the inputs. So an edit survives changes of the object.
-function fieldRow(save) {
+function fieldRow(key, save) {
     const name = el("span"), kind = el("small"), value = el("pre"), who = el("small"), writes = el("ul")
     let form = null, editable
     function close() {
@@ -80,7 +80,7 @@ function fieldRow(save) {
         const noted = notedWrites(field, names).map((item) => ({...item, model, shape}))
         showAll(writes, noted, ({write}) => [write.node, write.run, ...write.path], writeItem)
         if (!mayChange) return
-        editable = {model, field: shape, present: reading.value}
+        editable = {model, key, field: shape, present: reading.value}
         edit.setAttribute("aria-label", `Edit ${shape.name}`)
         if (!edit.parentNode) control.append(edit)
         form?.show(reading.value)
@@ -141,7 +141,7 @@ export async function objectView({gateway, content, ended, fail}, space, type, k
         const shown = model.stored.filter((shape) => Object.hasOwn(value, shape.name))
             .map((shape) => ({shape, model, names, field: writers.get(shape.name) ?? unknownWriters,
                 reading: model.reading(key, value, shape), mayChange: rights.has(`change.${shape.name}`)}))
-        showAll(body, shown, ({shape}) => shape.name, () => fieldRow(save))
+        showAll(body, shown, ({shape}) => shape.name, () => fieldRow(key, save))
     }
     const showSoon = seldom(() => model.readDefaults([key]).then(() => ((last = newest), show()))), asked = new Set()
     const save = follow({gateway, ended}, pathOf(space, type, key), (now) => {
