@@ -297,4 +297,16 @@ TEST(check_type, shows_a_specification_who_has_seen_whom) {
     EXPECT_TRUE(any);
     EXPECT_FALSE(both);
 }
+
+struct mortal {
+    dunlin::counter steps;
+    dunlin::erase_wins life;
+};
+DUNLIN_OBJECT(mortal, steps, life)
+
+TEST(check_type, takes_a_struct_whose_erase_wins) {
+    auto const walk = [](mortal& x, chance&) { x.steps += 1; };
+    EXPECT_TRUE(check_type<mortal>(walk));
+    EXPECT_FALSE(check_type<mortal>(walk, [](mortal const& x) { return x.steps.value() < 5; }));
+}
 } // namespace check_type_test
