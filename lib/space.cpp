@@ -6,6 +6,7 @@
 #include "space/features/space_waits.hpp"
 #include "space/listing.hpp"
 #include "space/turns/atomic_now.hpp"
+#include "transact/dropping.hpp"
 #include <algorithm>
 #include <boost/asio/post.hpp>
 
@@ -212,9 +213,13 @@ call_start<nothing> space::ending(std::optional<drop_options> drop) const {
         s.when_started([s, drop, answer = posted_to(s.executor(), done)](boost::system::error_code failed) {
             auto node = s.node_.lock();
             if (failed || !node) return answer(failed ? failed : node_errc::stopped);
-            boost::asio::post(node->context.executor, [weak = s.node_, body = s.body_, drop, answer] {
+            bool const ends_commits =
+                drop && !drop->copies_left() && s.body_->types().registry.has_transactional_lines();
+            boost::asio::post(node->context.executor, [weak = s.node_, body = s.body_, drop, ends_commits, answer] {
                 auto alive = weak.lock();
-                alive ? alive->spaces.end(body, drop, answer) : answer(node_errc::stopped);
+                if (!alive) return answer(node_errc::stopped);
+                if (!ends_commits) return alive->spaces.end(body, drop, answer);
+                alive->context.tasks.spawn(transacting::drop_with_commits(weak, body, *drop), answer);
             });
         });
     });

@@ -147,5 +147,74 @@ TEST(transactions, go_on_after_force_and_two_orders_converge_with_an_alarm) {
     }
 }
 
+void create_in_match(cluster& c, std::size_t i, std::int64_t coins) {
+    c.run(i, [&](dunlin::node& n) { return n.space("match").create<purse>("a", [=](purse& p) { p.coins = coins; }); });
+}
+std::int64_t coins_in_match(cluster& c, std::size_t i) {
+    return c.run(i, [](dunlin::node& n) { return n.space("match").get<purse>("a"); })->coins.value();
+}
+/// The first nodes drop it at the same time.
+std::vector<error_code> drop_match(cluster& c, std::size_t nodes) {
+    std::vector<error_code> results;
+    auto const note = [&](error_code ec) { results.push_back(ec); };
+    for (std::size_t i = 0; i < nodes; ++i) c.node(i).space("match").drop(dunlin::drop_options().copies_left(0), note);
+    EXPECT_TRUE(c.time().run_until([&] { return results.size() == nodes; }, 2min));
+    return results;
+}
+
+TEST(transactions, end_with_the_last_replica_of_their_space) {
+    for (auto const& [nodes, holders] : {std::pair(1U, 1U), std::pair(3U, 1U), std::pair(3U, 3U)})
+        for (auto const age : {0s, 60s}) {
+            voting_cluster c(nodes, seed(8));
+            create_in_match(c, 0, 5);
+            for (std::size_t i = 0; i < holders; ++i) c.node(i).space("match");
+            c.advance(age + 200ms);
+            EXPECT_EQ(drop_match(c, holders), std::vector<error_code>(holders));
+            EXPECT_EQ(failure_of([&] { create_in_match(c, 0, 1); }), "");
+            EXPECT_EQ(coins_in_match(c, 0), 1);
+            EXPECT_FALSE(has_alarm(c, 0, "all its commits"));
+        }
+}
+
+TEST(transactions, outlast_a_drop_that_leaves_a_holder_or_has_no_majority) {
+    voting_cluster c(3, seed(9));
+    for (std::size_t i = 0; i < 2; ++i) c.node(i).space("match");
+    c.advance(5s);
+    c.crash(1);
+    create_in_match(c, 0, 5);
+    c.cut_off(0);
+    c.advance(10s);
+    EXPECT_TRUE(drop_match(c, 1).at(0));
+    EXPECT_EQ(coins_in_match(c, 0), 5);
+    c.heal();
+    c.restart(1);
+    c.advance(1min);
+    EXPECT_FALSE(drop_match(c, 1).at(0));
+    c.run(1, [](dunlin::node& n) { return n.space("match").create<purse>("b", [](purse&) {}); });
+    c.advance(1min);
+    EXPECT_EQ(coins_in_match(c, 1), 5);
+    EXPECT_FALSE(has_alarm(c, 1, "two independent orders"));
+}
+
+TEST(transactions, let_a_node_end_during_the_drop_of_their_space) {
+    for (auto const after : {0ms, 1ms, 4ms, 16ms, 64ms, 1000ms})
+        for (bool const is_killed : {false, true}) {
+            std::optional<error_code> result;
+            voting_cluster c(3, seed(10));
+            create_in_match(c, 0, 5);
+            c.node(0).space("match").drop(dunlin::drop_options().copies_left(0), [&](error_code ec) { result = ec; });
+            c.advance(after);
+            if (!is_killed) {
+                c.node(0).stop([](error_code) {});
+                EXPECT_TRUE(c.time().run_until([&] { return result.has_value(); }, 1min));
+            }
+            c.kill(0);
+            c.restart(0);
+            c.node(0).space("match");
+            c.advance(20s);
+            EXPECT_FALSE(drop_match(c, 1).at(0));
+        }
+}
+
 } // namespace
 } // namespace transacted
