@@ -116,7 +116,7 @@ export function editor(edited, save, close) {
     const choice = el("select", {"aria-label": "Change"}, actions.map(({label}) => el("option", {}, label)))
     const place = el("div"), note = el("p", {class: "warning", role: "status"})
     const problem = el("p", {class: "error", role: "alert"}), saving = el("button", {class: "main"}, "Save")
-    let inputs, seen = present
+    let inputs, seen = present, hasAsked = false
     choice.hidden = actions.length === 1 && actions[0].op === "set"
     choice.onchange = () => {
         inputs = inputsOf(edited, actions[choice.selectedIndex])
@@ -126,7 +126,9 @@ export function editor(edited, save, close) {
     async function refuseOtherElement(operation) {
         const meant = addressedIn(seen, operation)
         seen = (await model.get(pathOf(key)))[field.name]
-        if (addressedIn(seen, operation) !== meant)
+        // An element with fields may change all the time, so the page asks only once for it.
+        hasAsked = addressedIn(seen, operation) !== meant && !(hasAsked && elementOf(field))
+        if (hasAsked)
             throw new Error("Nothing was saved, because the list has changed. Check the position, and save again.")
     }
     async function submit(event) {
