@@ -85,17 +85,21 @@ void shard_keeper::follow_records() {
     }
 }
 
-/// During a rollout, a holder gets writes of fields that only the caller declares.
+/// During a rollout, a holder gets writes of fields that only the caller declares. A node that is away does not make
+/// a type transactional, because that stops all direct changes, and the node may never return.
 void shard_keeper::learn_fields() {
-    std::set<std::string_view> texts, names;
+    std::map<std::string_view, bool> texts; // true if a node that answers has it
+    std::set<std::string_view> names;
     for (auto const& [n, r] : records_.of_nodes)
-        if (n != self() && r.fields != own_fields_) texts.insert(r.fields);
+        if (n != self() && r.fields != own_fields_) texts[r.fields] |= is_reached(n);
     other_fields_.clear();
     if (texts.empty()) return;
     for (auto const line : lines_in(own_fields_)) names.insert(without_kind(line));
-    for (auto const text : texts)
-        for (auto const line : lines_in(text))
+    for (auto const& [text, is_running] : texts)
+        for (auto const line : lines_in(text)) {
+            if (schema_line l; !is_running && read_line(line, l) && l.name == transactional_line) continue;
             if (names.insert(without_kind(line)).second) other_fields_.emplace_back(line);
+        }
 }
 
 void shard_keeper::declare(struct_ops const& type) {

@@ -409,6 +409,7 @@ def test_a_rollback_frees_a_sharded_class_unless_it_was_converted(is_converted):
             eventually(lambda: not takes(1))
             if is_converted:
                 tool(new, "transactional", "Crate", "--space", "crates")
+        eventually(lambda: bool(takes(1)) != is_converted)
         with dunlin.Node(data="b", join=old.address) as rolled_back:
             again = declared(rolled_back)
             assert rolled_back.get(again, "a").weight == 1
