@@ -210,7 +210,8 @@ def test_slips_with_shards_and_backups_are_named(worker):
 def test_the_files_of_killed_workers_are_merged(worker):
     both = [worker(), worker()]
     both[0].visit("home")
-    assert visits("state/1.slot") == {("main", "home"): 1}  # for an export, it catches up and saves
+    for slot in ("state/1.slot", "state/0.slot"):
+        assert visits(slot) == {("main", "home"): 1}  # for an export, it catches up and saves, also the list of members
     kill_all(*both)
     for number in (0, 1):
         move_slot("state", number, f"apart{number}", 0)
