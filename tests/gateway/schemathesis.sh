@@ -20,7 +20,7 @@ server=$!
 read -r url <said
 
 # Random names would only get 404. A watch never ends, so its parameter is left out.
-# The node has no file, so a change that waits for copies rightly ends with 504.
+# The node has no file, so a change that waits for copies rightly ends with 504, by default after 10 s.
 cat >schemathesis.toml <<'TEXT'
 [parameters]
 "path.space" = "main"
@@ -37,5 +37,5 @@ for path in description["paths"].values():
     get["parameters"] = [p for p in get.get("parameters", []) if not p.get("$ref", "").endswith("/watch")]
 json.dump(description, open("openapi.json", "w"))
 TEXT
-"$tools/bin/schemathesis" run openapi.json --url "$url" --seed 1 --max-examples 50 --no-color \
+"$tools/bin/schemathesis" run openapi.json --url "$url" --seed 1 --max-examples 50 --no-color --request-timeout 30 \
     --checks not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance
