@@ -332,8 +332,7 @@ as("write", "a lost response leads to no second object", "add/main/Unwritten", a
 
 as("write", "a form asks once before it adds to a changed counter", "change/main/Strongbox/b", async (user) => {
     await user.fill({turns: "15"})
-    await user.replaceResponses(`init.method === "PATCH" && !window.isLost ?
-        (window.isLost = true, Response.json({}, {status: 504})) : response`)
+    await user.replaceResponses(`init.body && !window.lost ? window.lost = Response.json({}, {status: 504}) : response`)
     await user.press("Save")
     await user.reads("The change may have been made.")
     await user.press("Save")
