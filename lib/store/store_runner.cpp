@@ -3,6 +3,7 @@
 #include <atomic>
 #include <boost/asio/post.hpp>
 #include <condition_variable>
+#include <ctime>
 #include <mutex>
 #include <optional>
 #include <thread>
@@ -42,6 +43,11 @@ class store_thread final : public store_runner {
     std::thread thread_;
 
     static time_point now() { return std::chrono::steady_clock::now(); }
+    static nanoseconds cpu_time() {
+        timespec used{};
+        ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+        return std::chrono::seconds(used.tv_sec) + nanoseconds(used.tv_nsec);
+    }
     bool due() const { return woken_ || ending_; }
     void pause(nanoseconds wait) {
         auto const until = now() + std::min(wait, awake_max);
@@ -57,8 +63,13 @@ class store_thread final : public store_runner {
     }
     nanoseconds run_step() {
         step_began_ = now();
+        auto const used = cpu_time();
         auto const wait = work_();
-        if (auto const end = now(); end - step_began_.exchange(never) > slow_step) slow_until_ = end + rests_at_most;
+        auto const end = now();
+        // A step that only computes, such as the sort of a new index, says nothing about the disk.
+        if (auto const took = end - step_began_.exchange(never);
+            took > slow_step && took - (cpu_time() - used) > slow_step)
+            slow_until_ = end + rests_at_most;
         return wait;
     }
     void run() {
