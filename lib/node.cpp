@@ -70,6 +70,14 @@ call_start<nothing> node::starting() const {
     return [b = body()](auto who) { b->start(handler_of(std::move(who), b->context.executor)); };
 }
 
+/// Any thread may call this.
+static void tell_body(std::shared_ptr<node_body> const& b, void (node_body::*what)()) {
+    if (!runs_elsewhere(b->context.executor)) return (b.get()->*what)();
+    boost::asio::post(b->context.executor, [weak = std::weak_ptr(b), what] {
+        if (auto const alive = weak.lock()) (alive.get()->*what)();
+    });
+}
+
 /// Posts to the node's executor if another thread runs it: many programs end with node.stop(use_future).get() in
 /// main().
 call_start<nothing> node::stopping() const {
@@ -85,6 +93,9 @@ call_start<nothing> node::stopping() const {
             stop();
     };
 }
+
+void node::prepare_stop() { tell_body(body(), &node_body::prepare_stop); }
+void node::prepare_restart() { tell_body(body(), &node_body::prepare_restart); }
 
 call_start<nothing> node::removing(std::string member, bool is_forced) const {
     return [b = body(), member = std::move(member), is_forced](auto who) {

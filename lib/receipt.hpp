@@ -1,6 +1,7 @@
-// Receipt: stands for some changes, and lets you wait until they are on disk. There are two ways to wait:
+// Receipt: stands for some changes, and lets you wait until they are on disk. There are three ways to wait:
 //
 //   co_await r.saved()              waits for this node's disk. The changes then survive kill -9 and power loss here
+//   co_await r.replicated(5s)       also waits for the disk of a second machine, if the cluster has one to rely on
 //   co_await r.copies(3, 500ms)     waits for three disks, this one included. The changes then survive the loss of two
 //                                   of these nodes
 //
@@ -36,6 +37,9 @@ class receipt {
     call_start<nothing> wait_copies(std::size_t k, std::chrono::nanoseconds deadline) const;
 
 public:
+    /// As a number of copies, this means what replicated() waits for.
+    static constexpr std::size_t second_machine = 0x7fff'fffe;
+
     /// A null dot means that nothing was changed.
     receipt(std::shared_ptr<space_body> space, dot at) : space_(std::move(space)), at_(at) {}
     /// That of an atomic inside of another one.
@@ -65,6 +69,12 @@ public:
     /// Waits until the changes are on the disk of this node.
     template <class Token = default_token> auto saved(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), wait_saved());
+    }
+    /// Waits for the disk of this node, and for that of a second machine if another member is past probation. A member
+    /// that is unreachable counts too. If the space is meant to have only one copy, the first disk is enough.
+    template <class Token = default_token>
+    auto replicated(time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
+        return copies(second_machine, deadline, std::forward<Token>(token));
     }
     ///@{
     /// Waits until `k` nodes have the changes on disk. This node counts too, if it has a file. Without a deadline it

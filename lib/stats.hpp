@@ -131,7 +131,8 @@ struct sharded_stats {
     std::size_t copies = 0; // that each shard should have
     bool is_draining = false;
     std::vector<shard_stats> shards;
-    std::string problem{}; // why this node cannot use the space; empty if it can
+    std::string problem{};  // why this node cannot use the space; empty if it can
+    bool stands_in = false; // the program has not named the space, and the node only keeps its shards
 };
 
 /// What a node can do now. Elections, queues, calls of shards and the probes go by it.
@@ -158,8 +159,11 @@ struct node_stats {
     std::uint64_t closed_spaces = 0;           // spaces that are in the file, but not open
     bool detects_failures = false;             // the failure detector is on
     std::optional<decision_stats> decisions;   // empty while no node of the cluster uses them
-    std::vector<sharded_stats> sharded;        // those that the program has named
+    std::vector<sharded_stats> sharded;        // those that the program has named, or that the node keeps
     health_stats health;
+    /// Why the loss of one more machine would lose data or stop decisions. Empty if it would not, or if fewer than three
+    /// machines are expected.
+    std::string one_loss_away{};
 };
 
 } // namespace dunlin

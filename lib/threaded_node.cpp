@@ -164,6 +164,14 @@ void threaded_node::saved() const {
     wait([](node& n) { return n.seal().saved(boost::asio::use_awaitable); }, purpose::saving);
 }
 
+void threaded_node::prepare_stop() const {
+    run([](node& n) { n.prepare_stop(); });
+}
+
+void threaded_node::prepare_restart() const {
+    run([](node& n) { n.prepare_restart(); });
+}
+
 void threaded_node::stop() const {
     wait([](node& n) { return n.stop(boost::asio::use_awaitable); }, purpose::stopping);
     access const locked(*this, false);

@@ -94,6 +94,9 @@ public:
     /// Saves everything, and closes the links and the file. Calls that still wait are cancelled, and fail with
     /// `stopped`. So do later reads and changes.
     void stop() const;
+    /// See node::prepare_stop() and node::prepare_restart().
+    void prepare_stop() const;
+    void prepare_restart() const;
 
 private:
     struct state;

@@ -112,6 +112,7 @@ bool decisions_body::can_pass_vote(node_set const& sound) const {
     auto const& latest = group_->values().latest();
     auto const is_spare = [&](node_id const& n) {
         auto const votes_for_it = [&](node_id const& v) { return v != context().setup.node && all.share_disk(n, v); };
+        if (all.on_probation.contains(n) && all.restarting.contains(context().setup.node)) return false;
         return all.candidates.contains(n) && std::ranges::none_of(latest.voters, votes_for_it);
     };
     return !latest.next_voters.empty() || !latest.names(context().setup.node) || std::ranges::any_of(sound, is_spare);

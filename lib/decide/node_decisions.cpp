@@ -66,6 +66,10 @@ void node_decisions::wake() {
             (node_.file.began_empty() && !links->departures.was_heard_since(n, long_ago)))
             e.displaced.insert(n);
     e.stopped = links->departures.stopped();
+    e.on_probation = view.on_probation;
+    e.has_disposable = !links->roster.disposable().empty();
+    for (auto const& n : e.stopped)
+        if (links->roster.disposable().contains(n) && !view.ending.contains(n)) e.restarting.insert(n);
     e.is_restored = node_.file.cluster().value_or(0) != 0;
     for (auto const& n : view.members)
         if (!view.older_nodes.contains(n) && !view.without_address.contains(n)) e.candidates.insert(n);

@@ -40,6 +40,25 @@ bool voter_choice::is_out(node_id const& n) const {
     return last(n).plan == intent::leaves || (n != own_ && !roster_.candidates.contains(n));
 }
 
+/// The lower, the safer is a vote there.
+int voter_choice::risk_of(node_id const& n, bool is_seated, instant now) const {
+    enum : std::uint8_t { proven, seated_newcomer, restarts, newcomer, silent };
+    if (roster_.restarting.contains(n) && now < std::max(last(n).at, since_) + silence) return restarts;
+    if (is_silent(n, silence, now)) return silent;
+    if (!roster_.on_probation.contains(n)) return proven;
+    return is_seated ? seated_newcomer : newcomer;
+}
+
+std::size_t voter_choice::seats(node_set const& present, std::vector<node_id> const& pool) const {
+    node_set proven; // one of each disk
+    for (auto const& n : pool)
+        if (!roster_.on_probation.contains(n) &&
+            std::ranges::none_of(proven, [&](node_id const& other) { return roster_.share_disk(n, other); }))
+            proven.insert(n);
+    auto const most = std::min(roster_.voters, std::max(proven.size(), present.size() | 1));
+    return roster_.has_disposable && present.size() == 1 && most == 2 && roster_.voters != 2 ? 1 : most;
+}
+
 std::ptrdiff_t voter_choice::in_zone_of(node_id const& n, node_set const& among) const {
     return std::ranges::count_if(among, [&](node_id const& other) { return share_place(roster_.zones, n, other); });
 }
@@ -68,10 +87,10 @@ node_set voter_choice::wanted(node_set const& present, instant now) const {
 
     node_set chosen;
     auto const drawbacks = [&](node_id const& n) {
-        return std::tuple(is_silent(n, silence, now), in_zone_of(n, chosen), !seated.contains(n), !is_fresh(n, now),
-                          n != own_);
+        return std::tuple(risk_of(n, seated.contains(n), now), in_zone_of(n, chosen), !seated.contains(n),
+                          !is_fresh(n, now), n != own_);
     };
-    while (!pool.empty() && chosen.size() < roster_.voters) {
+    for (auto const most = seats(present, pool); !pool.empty() && chosen.size() < most;) {
         auto const best = std::ranges::min(pool, {}, drawbacks);
         chosen.insert(best);
         std::erase_if(pool, [&](node_id const& n) { return roster_.share_disk(n, best); });
@@ -91,6 +110,7 @@ node_set voter_choice::wanted(node_set const& present, instant now) const {
 bool voter_choice::may_need(node_id const& n, node_set const& present, instant now) const {
     auto const may_replace = [&](node_id const& voter) {
         return is_out(voter) || is_silent(voter, silence / 2, now) ||
+               (roster_.on_probation.contains(voter) && !roster_.on_probation.contains(n)) ||
                (roster_.share_disk(n, voter) && is_paused(voter, now)) ||
                in_zone_of(n, present) + 1 < in_zone_of(voter, present);
     };

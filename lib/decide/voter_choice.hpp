@@ -5,6 +5,9 @@
 //   - A voter that stops, or is silent for a minute, is replaced but not dropped.
 //   - One that leaves is dropped. So are those that do not answer, if the others would be no majority without it.
 //   - Within one disk, the vote moves as soon as its voter pauses or does not answer.
+//   - A member on probation only gets the vote of one that goes, or makes an even number odd. It gives the vote up as
+//     soon as a proven member can take it.
+//   - Disposable machines do not go from one voter to two, because the loss of either would stop them for good.
 #pragma once
 #include "proposal.hpp"
 #include <chrono>
@@ -25,6 +28,9 @@ struct electorate {
     node_set displaced{};                            // members that are away, and will probably not return
     node_set stopped{};                              // members that are stopping, or have stopped in order
     bool is_restored = false;                        // the cluster has begun from a backup
+    node_set on_probation{};
+    node_set restarting{}; // disposable members that have stopped, but are not ending
+    bool has_disposable = false;
 
     bool share_disk(node_id const& a, node_id const& b) const;
 };
@@ -65,6 +71,8 @@ private:
     bool is_silent(node_id const& n, instant time, instant now) const;
     bool is_paused(node_id const& n, instant now) const;
     bool is_out(node_id const& n) const;
+    int risk_of(node_id const& n, bool is_seated, instant now) const;
+    std::size_t seats(node_set const& present, std::vector<node_id> const& pool) const;
     std::ptrdiff_t in_zone_of(node_id const& n, node_set const& among) const;
 };
 

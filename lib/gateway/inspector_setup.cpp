@@ -161,6 +161,7 @@ std::string setup_json(node_body& node, std::deque<served_index> const& indexes,
     }
     if (node.spaces.shard_executor)
         for (auto const& [name, keeper] : node.sharded_spaces().keepers()) {
+            if (keeper->stands_in()) continue;
             auto& types = sharded[json_name(name)].emplace_array();
             for (auto const* const type : keeper->declared()) {
                 types.emplace_back(json_name(type->name()));

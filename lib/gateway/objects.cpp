@@ -204,7 +204,8 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
     std::vector<std::string> names;
     for (auto& [name, s] : node_->spaces.all())
         if (!node_->spaces.is_shard(name) && !node_->names_sharded(name)) names.push_back(name);
-    for (auto& one : node_->shard_figures()) names.push_back(std::move(one.name));
+    for (auto& one : node_->shard_figures())
+        if (!one.stands_in) names.push_back(std::move(one.name));
     co_await show_names("spaces", std::move(names), asks.get(), a.body);
 }
 

@@ -37,6 +37,7 @@ void node_leave::begin(std::chrono::nanoseconds deadline) {
     deadline_ = node_.context.now() + std::clamp<std::chrono::nanoseconds>(deadline, 0s, 365 * 24h);
     if (std::exchange(is_under_way_, true)) return;
     node_.spaces.use_detector("dunlin.leave", true);
+    links().roster.set_ending(true);
     failure_ = {};
     node_.context.tasks.spawn(attempt());
 }
@@ -65,6 +66,7 @@ awaitable<void> node_leave::attempt() {
     node_.spaces.use_detector("dunlin.leave", false);
     waits_for_.clear();
     if (removals.is_removing_self()) co_return;
+    links().roster.set_ending(is_disk_ending_);
     heir_.reset();
     resume_spaces();
     drain(false);
@@ -88,7 +90,8 @@ awaitable<void> node_leave::wait_for(std::string what) {
 
 // ---- conditions
 
-/// Without its keeper, a shard cannot make another copy whole. Strays have no keeper at all.
+/// Without its keeper, a shard cannot make another copy whole. Strays have no keeper at all. For a space that the
+/// program does not name, the node has begun to stand in when it has noted that it is ending.
 void node_leave::require_keepers() const {
     for (auto const& [name, records] : node_.members.catalog().all()) {
         auto const keeper = shards_ && shards_->keepers().contains(name) ? shards_->keepers().at(name) : nullptr;

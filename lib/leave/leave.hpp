@@ -38,6 +38,14 @@ public:
     /// Runs as long as a node with links does. It opens the spaces of which this node is the heir.
     awaitable<void> follow_requests();
 
+    // ---- before a stop
+    /// The machine is being shut down. Returns true the first time.
+    bool expect_end() { return std::exchange(plan_, stop_plan::ends) != stop_plan::ends; }
+    /// Another process will open the file.
+    void expect_restart() { plan_ = std::max(plan_, stop_plan::restarts); }
+    /// After expect_end(): tells the peers, and lets them take all that they can while this node still serves.
+    awaitable<void> while_serving();
+
     // ---- a stop. The peers must have been told of it
     bool has_work_at_stop() const;
     /// Leaves, if the disk ends with this node. Otherwise it waits until others have its spaces and its vote.
@@ -48,6 +56,7 @@ public:
     bool would_leave_with_disk() const;
 
 private:
+    enum class stop_plan : std::uint8_t { unknown, restarts, ends };
     struct request {
         node_id heir{};
         std::set<std::string> spaces;
@@ -59,6 +68,9 @@ private:
     sharding::shard_cleaner const& cleaner_;
     std::map<node_id, request> requests_; // of all nodes that are leaving
     std::optional<node_id> heir_;
+    stop_plan plan_ = stop_plan::unknown;
+    bool has_stop_begun_ = false;
+    bool is_disk_ending_ = false; // it ends with this run, even if the node cannot leave
     bool is_under_way_ = false, is_cancelled_ = false;
     std::chrono::nanoseconds deadline_{}, next_report_{};
     bool has_secured_ = false;                            // members that stay have confirmed all spaces
@@ -66,6 +78,7 @@ private:
     std::string waits_for_;
     owned_error failure_; // of the last attempt
 
+    static bool is_named_space(std::string const& space) { return space != "main" && !space.starts_with("dunlin"); }
     node_links& links() const { return *node_.members.links(); }
     awaitable<void> attempt();
     awaitable<void> wait_for(std::string what);
@@ -84,10 +97,16 @@ private:
     // leave_at_stop.cpp
     std::set<node_id> staying() const;
     bool may_find_heir();
+    bool may_end_disk() const;
     bool ends_disk() const;
+    void note_end_of_disk();
+    bool awaits_successor() const;
+    awaitable<void> leave_with_disk(std::chrono::nanoseconds deadline);
     awaitable<void> pass_vote(bool is_for_good, std::chrono::nanoseconds deadline);
     bool shares_disk(node_id const& n) const;
     bool has_named_spaces() const;
+
+    // last_copies.cpp
     bool is_any_shard(std::string const& space) const;
     bool has_taker(std::string const& space) const;
     awaitable<void> secure_last_copies(std::chrono::nanoseconds deadline);

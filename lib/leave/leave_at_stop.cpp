@@ -11,8 +11,6 @@ namespace dunlin {
 using namespace std::chrono_literals;
 
 namespace {
-bool is_named_space(std::string const& space) { return space != "main" && !space.starts_with("dunlin"); }
-
 /// Linked nodes that listen, but are no members so far. The roster that says so may be on its way.
 std::set<node_id> possible_members(node_links const& links) {
     std::set<node_id> all;
@@ -25,14 +23,6 @@ bool has_unconfirmed_changes(space_body& s) {
     s.turns().try_seal();
     auto const last = s.known().of(s.context().writer()).number;
     return last && s.gossip().has_machine() && !s.machine().copies(s.context().writer(), last);
-}
-
-std::string space_list(std::vector<std::string> const& names) {
-    constexpr std::size_t listed_max = 50;
-    std::string text;
-    for (std::size_t k = 0; k < std::min(names.size(), listed_max); ++k)
-        text += (k ? ", '" : "'") + printable(names[k]) + "'";
-    return text + (names.size() > listed_max ? " and " + std::to_string(names.size() - listed_max) + " more" : "");
 }
 } // namespace
 
@@ -52,7 +42,7 @@ bool node_leave::shares_disk(node_id const& n) const {
 }
 
 bool node_leave::would_leave_with_disk() const {
-    if (!node_.context.settings.disposable() || !node_.members.links()) return false;
+    if (!may_end_disk() || !node_.members.links()) return false;
     auto others = links().roster.members();
     others.merge(possible_members(links()));
     for (auto const& n : links().departures.stopped()) others.erase(n);
@@ -81,21 +71,85 @@ bool node_leave::may_find_heir() {
     auto const now = node_.context.now();
     for (auto const& n : staying()) seen_at_[n] = now;
     for (auto const& n : links().departures.stopped()) seen_at_.erase(n);
-    if (node_.context.settings.disposable()) return !seen_at_.empty();
+    if (may_end_disk()) return !seen_at_.empty();
     if (!has_named_spaces()) return !staying().empty();
     return std::ranges::any_of(seen_at_, [&](auto const& one) {
         return now < one.second + 3s || links().roster.linked().contains(one.first);
     });
 }
 
+bool node_leave::may_end_disk() const { return node_.context.settings.disposable() && plan_ != stop_plan::restarts; }
+
 bool node_leave::ends_disk() const {
-    return node_.context.settings.disposable() &&
-           std::ranges::none_of(staying(), [this](node_id const& n) { return shares_disk(n); });
+    return may_end_disk() && std::ranges::none_of(staying(), [this](node_id const& n) { return shares_disk(n); });
+}
+
+void node_leave::note_end_of_disk() {
+    is_disk_ending_ = true;
+    links().roster.set_ending(true);
+}
+
+/// The other members see that this one is ending, and take its shards and its spaces. It deletes nothing before the stop.
+awaitable<void> node_leave::while_serving() {
+    auto& context = node_.context;
+    if (has_stop_begun_) co_return;
+    node_.spaces.use_detector("dunlin.stop", true);
+    if (may_end_disk() && context.has_file()) note_end_of_disk();
+    links().health.announce_stop();
+    while (!has_stop_begun_ && has_work_at_stop()) {
+        auto const is_elsewhere = [this](node_id const& n) { return !shares_disk(n); };
+        bool const has_heir = std::ranges::any_of(staying(), is_elsewhere);
+        if (!is_under_way_ && is_disk_ending_) {
+            if (has_heir)
+                decisions_.begin_hand_over();
+            else
+                decisions_.cancel_hand_over(); // the last machine must go on deciding
+        }
+        if (!is_under_way_ && has_heir) co_await find_last_copies();
+        co_await context.tasks.sleep(200ms + 100us * std::ssize(node_.spaces.all()));
+    }
+}
+
+/// A platform that evicts a machine starts the next one only then.
+bool node_leave::awaits_successor() const {
+    return node_.members.is_founded() && !node_.members.address().empty() && node_.file.can_save() &&
+           (node_.spaces.has_data() || node_.members.has_decisions());
+}
+
+awaitable<void> node_leave::leave_with_disk(std::chrono::nanoseconds deadline) {
+    auto& context = node_.context;
+    note_end_of_disk();
+    for (bool has_waited = false; context.now() < deadline;) {
+        if (may_find_heir()) {
+            // The rest of the time is for the last copies. A successor that comes late still gets a chance.
+            auto const time =
+                std::max<std::chrono::nanoseconds>((deadline - context.now()) * 3 / 4, has_waited ? 5s : 0s);
+            is_cancelled_ = false;
+            begin(time);
+            for (auto const until = std::max(deadline, deadline_); is_under_way_ && context.now() < until;) {
+                if (!may_find_heir()) is_cancelled_ = true;
+                co_await context.tasks.sleep(5ms);
+            }
+            if (links().departures.is_removing_self() || may_find_heir()) co_return;
+        }
+        if (!awaits_successor()) co_return;
+        if (!std::exchange(has_waited, true)) {
+            node_.spaces.tell([](space_body& s) {
+                if (s.stopped()) return;
+                s.turns().try_seal();
+                s.log().hurry();
+            });
+            context.alarm({alarm_kind::membership,
+                           "this is the last machine of the cluster, so it waits for a successor", severity::note});
+        }
+        co_await context.tasks.sleep(20ms);
+    }
 }
 
 awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
     auto& context = node_.context;
-    bool const is_disposable = context.settings.disposable();
+    bool const is_disposable = may_end_disk();
+    has_stop_begun_ = true;
     node_.spaces.use_detector("dunlin.stop", true);
     for (auto const until = context.now() + 2s; !links().roster.was_read() && context.now() < until;)
         co_await context.tasks.sleep(1ms);
@@ -113,9 +167,9 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
     // The other processes of the disk may be stopping too. Their answers show that.
     if (is_disposable && !ends_disk() && !is_under_way_) co_await secure_last_copies(deadline);
     bool const leaves = ends_disk();
-    if (leaves && may_find_heir()) begin((deadline - context.now()) * 3 / 4); // the rest is for the last copies
-    while (is_under_way_ && context.now() < deadline) {
-        if (!leaves || !may_find_heir()) is_cancelled_ = true;
+    if (leaves) co_await leave_with_disk(deadline);
+    while (is_under_way_ && context.now() < deadline) { // the program has asked for that leave
+        is_cancelled_ = true;
         co_await context.tasks.sleep(5ms);
     }
     if (links().departures.is_removing_self()) co_return;
@@ -145,85 +199,6 @@ awaitable<void> node_leave::after_last_calls() {
     if (!has_secured_ || links().departures.is_removing_self()) co_return;
     resume_spaces();
     co_await secure_last_copies(node_.context.now() + 5s);
-}
-
-awaitable<void> node_leave::secure_last_copies(std::chrono::nanoseconds deadline) {
-    auto& context = node_.context;
-    std::vector<std::string> left;
-    for (auto const began = context.now();;) {
-        left = co_await find_last_copies();
-        auto const waited = context.now() - began;
-        auto const can_move = [&](std::string const& space) { return waited < 2s || has_taker(space); };
-        if (!may_find_heir() || context.now() >= deadline || std::ranges::none_of(left, can_move)) break;
-        auto const pause = std::clamp<std::chrono::nanoseconds>(waited / 4, 2ms, 100ms);
-        co_await context.tasks.sleep(pause + 100us * std::ssize(left));
-    }
-    if (heir_) erase_request();
-    has_secured_ = left.empty();
-    if (has_secured_ || seen_at_.empty()) co_return;
-    context.alarm({alarm_kind::membership,
-                   "the node stops, and no member that stays has confirmed these spaces: " + space_list(left) +
-                       ". Keep " + node_.file.name() +
-                       " and start the node again, or their data may be lost. DUNLIN_STOP_GRACE gives a stop more time",
-                   severity::error});
-}
-
-bool node_leave::is_any_shard(std::string const& space) const {
-    auto const shard = read_shard_name(space);
-    return shard && shard->second < node_.members.catalog().count_of(shard->first);
-}
-
-/// A shard moves only between nodes whose programs name its sharded space.
-bool node_leave::has_taker(std::string const& space) const {
-    if (!is_any_shard(space)) return true;
-    auto const& records = node_.members.catalog().of(space.substr(0, space.rfind('#')));
-    auto const takes = [&](auto const& one) {
-        return records.of(one.first).count && !records.of(one.first).is_draining;
-    };
-    return node_.spaces.is_shard(space) && std::ranges::any_of(seen_at_, takes);
-}
-
-/// Returns the spaces that no staying member has confirmed, and asks the heir to open those that none has open. Shards
-/// need no request, because the keepers of the other nodes see that their holders stop.
-awaitable<std::vector<std::string>> node_leave::find_last_copies() {
-    struct copies {
-        std::set<node_id> saved{};
-        bool is_shared = false, matters = false;
-    };
-    auto const look = [others = staying()](space_set::body const& s, std::function<void(copies)> const& done) {
-        if (s->stopped() || s->name().starts_with("dunlin")) return done({});
-        bool const is_partial = s->context().setup.is_shard && s->gossip().has_machine() && !s->machine().is_whole();
-        auto const is_linked = [&](node_id const& n) { return s->gossip().contact().is_linked(n); };
-        bool const is_empty = s->context().state.is(start_stage::done) && !s->known().size() &&
-                              !s->known().closed().closing() && s->name() != "main";
-        done({s->ending().saved_by(others, false), std::ranges::any_of(others, is_linked), !is_partial && !is_empty});
-    };
-    auto found = co_await node_.spaces.ask<copies>(look, 1s);
-    auto const others = staying();
-    auto const stays = [&](node_id const& n) { return others.contains(n); };
-    std::vector<std::string> left, unshared, closed;
-    for (auto const& [name, s] : node_.spaces.all()) {
-        auto const one = found.contains(name) ? found.at(name) : copies{.is_shared = true, .matters = true};
-        if (!one.matters || std::ranges::any_of(one.saved, stays)) continue;
-        left.push_back(name);
-        if (!one.is_shared && is_named_space(name) && !is_any_shard(name)) unshared.push_back(name);
-    }
-    // To open all closed spaces would cost too much. An answer in `main` shows that a holder knows of this stop.
-    auto const& directory = links().lines.directory();
-    for (auto const& one : node_.spaces.ended().closed()) {
-        auto const holds = [&](node_id const& n) {
-            return stays(n) && !node_.spaces.has_closed_unsent(one.first) && directory.holders(one.first).contains(n) &&
-                   directory.is_filled(n, one.first);
-        };
-        if (std::ranges::none_of(found["main"].saved, holds)) left.push_back(one.first);
-        if (std::ranges::none_of(others, holds)) closed.push_back(one.first);
-    }
-    if (others.empty()) co_return left;
-    for (auto const& name : closed) node_.spaces.take_up(name);
-    if (unshared.empty()) co_return left;
-    choose_heir_among(others);
-    write_request(unshared);
-    co_return left;
 }
 
 } // namespace dunlin

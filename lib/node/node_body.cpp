@@ -5,6 +5,7 @@
 #include "../purge/node_purge.hpp"
 #include "../repair/repair.hpp"
 #include "../shards/sharded_spaces.hpp"
+#include "../shards/stand_in.hpp"
 #include "../space/features/rights.hpp"
 #include "../space/features/space_waits.hpp"
 #include "../tool/tool_server.hpp"
@@ -47,12 +48,23 @@ void node_body::answer(done_handler handler, owned_error const& ec) const {
 }
 
 void node_body::members_changed() {
+    if (members.links()) members.links()->probation.wake();
     decisions.wake();
     purge.wake();
     shards_changed();
 }
 
+void node_body::stand_in_if_needed() {
+    if (!context.state.is(node_stage::running) || !context.has_file() || !members.links() || !members.view().is_founded)
+        return;
+    for (auto const& [name, records] : members.catalog().all())
+        if (!keeps_sharded(name) && !spaces.holds(name) &&
+            sharding::must_stand_in(records, members.view(), file.id(), context.settings.disposable()))
+            sharded_spaces().stand_in(name);
+}
+
 void node_body::shards_changed() {
+    stand_in_if_needed();
     if (sharded_) sharded_->wake();
     shard_cleaner.wake();
 }
@@ -161,6 +173,7 @@ void node_body::finish_start(boost::system::error_code ec) {
         if (auto* const links = members.links()) {
             tools_ = std::make_shared<tool_server>(*this, links->mesh);
             links->health.start([this] { return health(); }, [this] { return decisions.hears_decider(); });
+            links->probation.start([this] { return probed_readiness() == readiness::ready; });
             spaces.tell([](space_body& s) { s.waits().begin_first_wait(); });
         }
         if (file.order()) context.tasks.spawn(repair.refill());
@@ -216,6 +229,29 @@ static bool announce_stop(node_body& node) {
     return has_duties;
 }
 
+void node_body::prepare_stop() {
+    thread_check::scope const inside(*context.threads);
+    if (is_forked() || !context.state.is(node_stage::running) || !members.links() || !stopping_.empty()) return;
+    if (leave.expect_end()) context.tasks.spawn(begin_end());
+}
+
+void node_body::prepare_restart() {
+    thread_check::scope const inside(*context.threads);
+    leave.expect_restart();
+}
+
+static awaitable<void> outlast_lease(node_body& node) {
+    using namespace std::chrono_literals;
+    for (auto const until = node.context.now() + 7s; must_outlast_lease(node) && node.context.now() < until;)
+        co_await node.context.tasks.sleep(50ms);
+}
+
+awaitable<void> node_body::begin_end() {
+    auto waiting = outlast_lease(*this);
+    co_await std::move(waiting);
+    co_await leave.while_serving();
+}
+
 void node_body::stop(done_handler handler) {
     thread_check::scope const inside(*context.threads);
     auto& state = context.state;
@@ -223,6 +259,7 @@ void node_body::stop(done_handler handler) {
     if (state.is(node_stage::stopped)) return answer(std::move(handler), failure_);
     stopping_.push_back(std::move(handler));
     if (stopping_.size() > 1) return;
+    if (members.links()) members.links()->probation.stop();
     auto const go_on = [this, &state](boost::system::error_code) {
         if (state.has_ended()) return;
         bool const may_have_changes = !state.is(node_stage::starting) && !state.is(node_stage::failed);
@@ -241,8 +278,7 @@ awaitable<void> node_body::end_service(bool has_duties) {
     using namespace std::chrono_literals;
     // Most platforms kill a program 30 s after they have told it to stop.
     auto const deadline = context.now() + std::max<std::chrono::nanoseconds>(20s, context.settings.stop_grace());
-    for (auto const until = context.now() + 7s; must_outlast_lease(*this) && context.now() < until;)
-        co_await context.tasks.sleep(50ms);
+    co_await outlast_lease(*this);
     if (announce_stop(*this) || has_duties) co_await decisions.end_duties();
     if (leave.has_work_at_stop()) {
         co_await decisions.release_names();
@@ -326,10 +362,12 @@ std::vector<sharded_stats> node_body::shard_figures() const {
 bool node_body::names_sharded(std::string_view name) const {
     if (!sharded_) return false;
     auto const it = sharded_->keepers().find(std::string(name));
-    if (it == sharded_->keepers().end()) return false;
+    if (it == sharded_->keepers().end() || it->second->stands_in()) return false;
     auto const refusal = it->second->refusal();
     return !refusal || refusal != node_errc::bad_name || !spaces.holds(it->first);
 }
+
+bool node_body::keeps_sharded(std::string const& name) const { return sharded_ && sharded_->keepers().contains(name); }
 
 std::shared_ptr<sharding::address const> node_body::sharded_address(std::string_view name) {
     if (!names_sharded(name)) return nullptr;

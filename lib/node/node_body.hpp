@@ -59,6 +59,8 @@ public:
     void start(done_handler handler);
     /// Saves all changes that the node has accepted, whatever the network does. All callers are answered together.
     void stop(done_handler handler);
+    void prepare_stop();
+    void prepare_restart();
     /// Stops at once, like a crash: nothing more is saved or sent. All callers that wait are answered `stopped`.
     void drop();
 
@@ -73,6 +75,8 @@ public:
     bool names_sharded(std::string_view name) const;
     /// Null unless that is true.
     std::shared_ptr<sharding::address const> sharded_address(std::string_view name);
+    /// True if the program has named this sharded space, or if the node stands in for it.
+    bool keeps_sharded(std::string const& name) const;
 
 private:
     std::shared_ptr<sharding::sharded_spaces> sharded_;
@@ -85,10 +89,12 @@ private:
     void answer(done_handler handler, owned_error const& ec) const;
     void members_changed();
     void shards_changed();
+    void stand_in_if_needed();
     awaitable<void> start_from_file();
     void finish_start(boost::system::error_code ec);
     void file_failed(boost::system::error_code ec);
     awaitable<void> give_up_start(boost::system::error_code why);
+    awaitable<void> begin_end();
     awaitable<void> end_service(bool has_duties);
     awaitable<void> shut_down(bool may_have_changes);
     void halt(boost::system::error_code for_stop);

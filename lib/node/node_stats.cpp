@@ -1,6 +1,7 @@
 // Node stats: collects the statistics of a node.
 #include "../decide/node_decisions.hpp"
 #include "node_status.hpp"
+#include "resilience.hpp"
 
 namespace dunlin {
 
@@ -47,6 +48,7 @@ node_stats stats_of(node_body& node) {
         out.save_queue_bytes = node.file.store()->queued_bytes();
     }
     if (links) out.peers = peers_of(*links, node.file.id());
+    out.one_loss_away = why_one_loss_away(node, out);
     std::set<node_id> were_linked;
     std::vector<space_figures> all;
     for (auto& [name, s] : node.spaces.all()) {

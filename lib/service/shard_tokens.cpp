@@ -39,6 +39,12 @@ std::vector<node_id> serving_holders(address const& in, std::uint32_t shard) {
     if (!node) throw boost::system::system_error(node_errc::stopped);
     return node->sharded_spaces().keepers().at(in.name)->serving(shard);
 }
+
+std::size_t replicated_copies(address const& in) {
+    auto const node = in.node.lock();
+    if (!node) throw boost::system::system_error(node_errc::stopped);
+    return std::min(node->members.view().replicated_copies, node->sharded_spaces().keepers().at(in.name)->copies());
+}
 } // namespace
 
 awaitable<void> reach_in_shards(address in, std::vector<std::string> tokens, std::chrono::milliseconds deadline) {
@@ -63,6 +69,7 @@ awaitable<bool> await_copies(address in, std::string key, std::string token, std
     std::optional<node_id> writer = change->writer.node;
     if (!std::ranges::count(serving_holders(in, shard), *writer)) writer.reset();
     if (!writer && !is_the_callers) co_return false;
+    if (count == receipt::second_machine) count = replicated_copies(in); // a holder of release 0.5 needs a number
     auto const arguments = encoded(token, count, deadline.count(), is_the_callers);
     co_await call_at(writer, in, shard, copies_function, arguments, deadline + std::chrono::seconds(1));
     co_return true;

@@ -18,7 +18,7 @@ enum class fitness : std::uint8_t {
     cut_off, // it has been without most nodes
     behind,  // its node has started, was paused, or could not save
     empty,   // it has founded the shard, which others may have with data
-    unable,  // its node cannot save
+    unable,  // its node cannot save, or only stands in
     absent   // it takes no calls
 };
 

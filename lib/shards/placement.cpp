@@ -24,7 +24,7 @@ std::vector<node_id> wanted_holders(std::vector<candidate> const& all, std::stri
     std::map<std::string, std::size_t> on_disk, in_zone;
     while (chosen.size() < copies && !ranked.empty()) {
         auto const next = std::ranges::min_element(ranked, {}, [&](auto const& one) {
-            return std::pair(on_disk[one.second->disk], in_zone[one.second->zone]);
+            return std::tuple(on_disk[one.second->disk], one.second->stands_in, in_zone[one.second->zone]);
         });
         chosen.push_back(next->second->node);
         if (!next->second->zone.empty()) ++in_zone[next->second->zone];

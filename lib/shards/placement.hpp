@@ -15,6 +15,7 @@ struct candidate {
     node_id node{};
     std::string zone;   // empty: a zone of its own
     std::string disk{}; // empty: a disk of its own
+    bool stands_in = false;
     bool operator==(candidate const&) const = default;
 };
 
@@ -23,6 +24,7 @@ std::uint32_t shard_of_key(std::string_view key, std::uint32_t shards);
 /// The name of the space that is this shard: "devices#17".
 std::string space_of_shard(std::string const& sharded, std::uint32_t shard);
 /// The first `copies` candidates by rendezvous hash, spread as evenly as possible over disks, and then over zones.
+/// A stand-in is chosen only if no other candidate adds a disk.
 std::vector<node_id> wanted_holders(std::vector<candidate> const& all, std::string const& space, std::size_t copies);
 
 } // namespace dunlin::sharding

@@ -27,15 +27,24 @@ void learn_from_peers(type_registry& known, std::vector<std::string> const& line
 } // namespace
 
 /// A node that names the space long after its start is in service already, and stays there.
-shard_keeper::shard_keeper(node_parts node, std::string name, shard_options o, std::function<void()> wake)
-    : node_(node), name_(std::move(name)), options_(std::move(o)), wake_(std::move(wake)), shards_(options_.shards()),
-      awaits_share_(!node.context.state.has_started() || is_patient()) {
+shard_keeper::shard_keeper(node_parts node, std::string name, shard_options o, std::function<void()> wake,
+                           bool stands_in)
+    : node_(node), name_(std::move(name)), options_(std::move(o)), stands_in_(stands_in), wake_(std::move(wake)),
+      shards_(options_.shards()), awaits_share_(!node.context.state.has_started() || is_patient()) {
     has_had_share_ = !awaits_share_;
     for (std::uint32_t k = 0; k < shards_.size(); ++k) {
         shards_[k].number = k;
         shards_[k].space = space_of_shard(name_, k);
     }
 }
+
+void shard_keeper::name_by_program(shard_options const& o) {
+    options_ = o;
+    stands_in_ = false;
+    wake_();
+}
+
+bool shard_keeper::is_idle() const { return std::ranges::none_of(shards_, &shard::calls); }
 
 shard_keeper::instant shard_keeper::now() const { return node_.context.now(); }
 
@@ -78,8 +87,11 @@ std::vector<candidate> shard_keeper::candidates(bool with_self) const {
         auto const since = absent_since_.find(n);
         return since != absent_since_.end() && now() - since->second >= silence && facts_.reaches_most_members;
     };
-    shard_record const own{
-        .count = options_.shards(), .zone = node_.context.settings.zone(), .is_draining = !with_self, .copies = 1};
+    shard_record const own{.count = options_.shards(),
+                           .zone = node_.context.settings.zone(),
+                           .is_draining = !with_self,
+                           .copies = 1,
+                           .stands_in = stands_in_};
     std::map<node_id, shard_record const*> all{{self(), &own}};
     for (auto const& [n, r] : records_.of_nodes)
         if (r.count == options_.shards()) all.emplace(n, &r);
@@ -92,13 +104,14 @@ std::vector<candidate> shard_keeper::candidates(bool with_self) const {
     for (auto const& [n, r] : all) {
         bool const can = has_files ? facts_.members.contains(n) && !is_silent(n) : is_reached(n);
         if (can && !r->is_draining)
-            found.push_back({n, r->zone, knows_disks && facts_.disks.contains(n) ? facts_.disks.at(n) : ""});
+            found.push_back(
+                {n, r->zone, knows_disks && facts_.disks.contains(n) ? facts_.disks.at(n) : "", r->stands_in});
     }
     return found;
 }
 
 void shard_keeper::place() {
-    if (auto all = candidates(!is_draining()); all != candidates_) {
+    if (auto all = candidates(!gives_away()); all != candidates_) {
         candidates_ = std::move(all);
         for (auto& s : shards_) s.wanted = wanted_holders(candidates_, s.space, copies_);
     }
@@ -128,6 +141,24 @@ bool shard_keeper::has_source(shard const& s) const {
 }
 
 bool shard_keeper::is_wanted(shard const& s) const { return has_node(s.wanted, node_.file.id()); }
+
+/// A shard that a member on probation has founded may have no proven holder.
+bool shard_keeper::guards(shard const& s) const {
+    if (!facts_.proven.contains(self()) ||
+        !node_.members.links()->lines.directory().is_young(s.space, node_.members.view()))
+        return false;
+    auto proven = staying_;
+    std::erase_if(proven, [&](candidate const& c) { return !facts_.proven.contains(c.node); });
+    return has_node(wanted_holders(proven, s.space, copies_), self());
+}
+
+/// Null if there is none.
+node_id const* shard_keeper::wanted_on_probation(shard const& s) const {
+    for (auto const* const list : {&s.wanted, &s.wanted_now})
+        for (auto const& n : *list)
+            if (n != self() && facts_.on_probation.contains(n)) return &n;
+    return nullptr;
+}
 
 /// After a start, the links take a moment.
 bool shard_keeper::is_gone(node_id const& n) const {
@@ -199,7 +230,8 @@ bool shard_keeper::look(cluster_facts facts) {
     note_share();
     note_lost();
     auto const is_busy = [&](shard const& s) {
-        bool const awaits_member = s.at == stage::whole && !s.comparing && !is_draining() && s.wanted != s.wanted_now;
+        bool const awaits_member = s.at == stage::whole && !s.comparing && !is_draining() &&
+                                   (s.wanted != s.wanted_now || wanted_on_probation(s) || facts_.is_ending);
         return !s.waits_for.empty() && !awaits_member;
     };
     return awaits_share_ || std::ranges::any_of(shards_, is_busy);
@@ -273,7 +305,8 @@ void shard_keeper::take_some() {
                 std::ranges::count_if(shards_, [&](shard const& s) { return s.at == stage::taking && has_source(s); });
     std::vector<shard*> missing;
     for (auto& s : shards_)
-        if (s.at == stage::absent && (!s.visitors.empty() || (!is_stopping() && (is_wanted(s) || fills_in(s)))))
+        if (s.at == stage::absent &&
+            (!s.visitors.empty() || (!is_stopping() && (is_wanted(s) || fills_in(s) || guards(s)))))
             missing.push_back(&s);
     std::ranges::stable_sort(missing, {},
                              [this](shard const* s) { return std::pair(s->visitors.empty(), staying_copies(*s)); });
@@ -332,7 +365,8 @@ void shard_keeper::release(shard& s) {
 }
 
 void shard_keeper::step(shard& s) {
-    bool const is_kept = is_wanted(s) || (!is_draining() && (now() < s.visited_until || !s.visitors.empty()));
+    bool const is_kept =
+        is_wanted(s) || guards(s) || (!is_draining() && (now() < s.visited_until || !s.visitors.empty()));
     auto const obstacle = is_kept ? "" : obstacle_to_leaving(s);
     if (s.at == stage::dropping) {
         s.waits_for = "the other holders to confirm their copies";
@@ -356,7 +390,10 @@ std::size_t shard_keeper::copies_to_leave(shard const& s) const {
 }
 
 std::string shard_keeper::obstacle_to_leaving(shard const& s) const {
-    if (is_stopping() && !is_leaving_) return "the next start of this node";
+    if (is_stopping() && !is_leaving_)
+        return facts_.is_ending ? "the stop of this node" : "the next start of this node";
+    if (auto const* const n = is_draining() ? nullptr : wanted_on_probation(s))
+        return "node " + hex_of(*n).substr(0, 8) + " to end its probation";
     bool const has_enough = s.wanted_now.size() >= copies_to_leave(s) && !has_node(s.wanted_now, self());
     for (auto const& n : s.wanted)
         if (!stays(n) && !(has_enough && is_gone(n))) return "node " + hex_of(n).substr(0, 8) + " to answer";
@@ -413,7 +450,8 @@ void shard_keeper::probed(shard& s, probe_result const& found, bool has_founded)
     // The refs of a function end with its call.
     if (!is_wanted(s) && found.has_refs && s.visited_until != instant()) s.visited_until = now() + visit_time;
     bool const is_visited = !is_draining() && (now() < s.visited_until || !s.visitors.empty());
-    if (s.at < stage::leaving && !is_wanted(s) && !is_visited && obstacle_to_leaving(s).empty()) s.at = stage::leaving;
+    if (s.at < stage::leaving && !is_wanted(s) && !guards(s) && !is_visited && obstacle_to_leaving(s).empty())
+        s.at = stage::leaving;
     if (s.at != before) wake_();
 }
 
@@ -475,14 +513,19 @@ std::size_t shard_keeper::refound() {
 sharded_stats shard_keeper::stats() const {
     sharded_stats out{name_, copies_, is_draining(), {}};
     if (refusal_ && refusal_ != node_errc::stopped) out.problem = refusal_.message();
+    out.stands_in = stands_in_;
     for (auto const& s : shards_) {
         auto& one = out.shards.emplace_back(
             shard_stats{holders(s.number), 0, s.at != stage::absent || (!refusal_ && node_.spaces.holds(s.space)),
                         s.waits_for, serving(s.number)});
-        if (one.is_here && one.waits_for.empty() && !is_wanted(s)) one.waits_for = "ten minutes without an open object";
+        if (one.is_here && one.waits_for.empty() && !is_wanted(s) && !guards(s))
+            one.waits_for = "ten minutes without an open object";
         if (!node_.members.links() && !refusal_ && (!is_founded(s) || node_.spaces.holds(s.space)))
             one = {{self()}, 1, true, {}, {self()}};
-        one.answering = one.serving.size();
+        auto const stands_by = [&](node_id const& n) {
+            return records_.of(n).stands_in && stays(n) && !has_node(one.serving, n);
+        };
+        one.answering = one.serving.size() + std::size_t(std::ranges::count_if(s.holders, stands_by));
     }
     return out;
 }

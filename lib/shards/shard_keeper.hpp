@@ -12,6 +12,9 @@
 // A member that stops is still wanted, so that a restart moves nothing. Others take its place only where they must: for
 // the last running holders, for a holder that drains, and on a new machine (fills_in).
 //
+// Members on probation (lib/node/membership/probation.hpp) get their share at once. But no holder leaves a shard to one
+// of them unless it drains, and proven members also take the shards that one of them has founded (guards).
+//
 // shard_keeper.cpp has these steps, shard_keeper_records.cpp what the node and the cluster agree on, and
 // shard_keeper_calls.cpp who takes calls (fitness.hpp).
 // Threads  Used only on the executor of the node.
@@ -35,7 +38,9 @@ struct cluster_facts {
     bool reaches_most_members = true;
     std::set<node_id>
         replaced{}; // they are away, and another member has their address, so their disks are probably lost
-    std::set<node_id> stopped{}; // they are stopping, or have stopped in order
+    std::set<node_id> stopped{};                // they are stopping, or have stopped in order
+    std::set<node_id> on_probation{}, proven{}; // as in the view of the cluster
+    bool is_ending = false;                     // this node will not return
 };
 
 /// The other nodes that answer calls now.
@@ -51,7 +56,13 @@ public:
     using graded_holders = boost::container::small_vector<graded_holder, 10>;
 
     /// `wake` asks for a look().
-    shard_keeper(node_parts node, std::string name, shard_options o, std::function<void()> wake);
+    shard_keeper(node_parts node, std::string name, shard_options o, std::function<void()> wake, bool stands_in);
+    /// True if the program has not named the space (stand_in.hpp).
+    bool stands_in() const { return stands_in_; }
+    /// For a stand-in: the program has now named the space, with the same number of shards.
+    void name_by_program(shard_options const& o);
+    /// True if no call runs in one of its shards.
+    bool is_idle() const;
 
     /// Takes the next steps. Returns true if some shard waits for something.
     bool look(cluster_facts facts);
@@ -62,9 +73,13 @@ public:
     void notice_drop();
     /// Fails all that waits, and takes no more steps.
     void stop() { end(node_errc::stopped); }
+    /// The same for a stand-in, while its node goes on.
+    void retire() { end(node_errc::closed); }
 
     std::string const& name() const { return name_; }
     shard_options const& options() const { return options_; }
+    /// How many each shard should have.
+    std::size_t copies() const { return copies_; }
     any_io_executor executor_of(std::uint32_t number) const;
     /// Why the sharded space cannot be used at all.
     error_code refusal() const { return refusal_; }
@@ -147,7 +162,8 @@ private:
 
     node_parts const node_;
     std::string const name_;
-    shard_options const options_;
+    shard_options options_;
+    bool stands_in_;
     std::function<void()> const wake_;
     std::vector<shard> shards_;
     std::vector<struct_ops const*> types_;
@@ -173,6 +189,8 @@ private:
     instant now() const;
     node_id const& self() const { return node_.file.id(); }
     bool is_draining() const { return is_leaving_ || drains_.value_or(false); }
+    /// True if it wants others to take its shards. Unless it drains, it still keeps them, and serves them.
+    bool gives_away() const { return is_draining() || facts_.is_ending; }
     bool is_reached(node_id const& n) const { return n == self() || peers_.contains(n); }
     bool is_stopping() const { return facts_.stopped.contains(self()); }
     bool stays(node_id const& n) const {
@@ -186,6 +204,8 @@ private:
     bool has_source(shard const& s) const;
     std::size_t copies_to_leave(shard const& s) const;
     bool is_wanted(shard const& s) const;
+    bool guards(shard const& s) const;
+    node_id const* wanted_on_probation(shard const& s) const;
     bool is_founded(shard const& s) const { return records_.common.shards.contains(s.number); }
     bool founds(shard const& s) const;
     bool is_lost(shard const& s) const { return is_founded(s) && s.holders.empty() && s.at <= stage::taking; }

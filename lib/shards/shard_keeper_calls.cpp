@@ -30,7 +30,7 @@ boost::container::small_vector<fitness, 10> shard_keeper::others_of(shard const&
 fitness shard_keeper::own_fitness(std::uint32_t number) const {
     auto const& s = shards_.at(number);
     if (s.at != stage::whole || node_.readiness() != readiness::ready) return fitness::absent;
-    if (!node_.file.can_save()) return fitness::unable;
+    if (!node_.file.can_save() || stands_in_) return fitness::unable;
     auto const is_away = [&](node_id const& n) { return !is_reached(n); };
     if (s.grade == fitness::behind && is_patient() && std::ranges::any_of(s.holders, is_away)) return fitness::absent;
     return is_stopping() ? std::max(s.grade, fitness::alone) : s.grade; // so new calls go to holders that stay
@@ -66,7 +66,7 @@ std::vector<node_id> shard_keeper::holders(std::uint32_t number) const {
 
 fitness_report shard_keeper::report() const {
     if (refusal_ || !has_looked_ || node_.readiness() != readiness::ready) return {};
-    fitness_report out{node_.file.can_save() ? fitness::fit : fitness::unable};
+    fitness_report out{node_.file.can_save() && !stands_in_ ? fitness::fit : fitness::unable};
     auto const& listed = records_.of(self()).shards;
     for (auto const& s : shards_) {
         bool const is_claimed = s.at == stage::whole || (s.at == stage::taking && listed.contains(s.number));
@@ -209,7 +209,7 @@ void shard_keeper::answer_visitors(shard& s) {
     if (!failed && is_draining())
         failed = reworded(node_errc::no_holder,
                           "this node is being drained, so it opens no objects of shards; call a function");
-    if (!failed && !s.wanted.empty() && !is_wanted(s) && !is_visit(s) &&
+    if (!failed && !s.wanted.empty() && !is_wanted(s) && !is_visit(s) && !(facts_.is_ending && s.at == stage::whole) &&
         std::ranges::count_if(shards_, is_visit) >= options_.visits())
         failed = reworded(node_errc::no_holder, "this node has fetched too many shards of other nodes; call a function "
                                                 "instead of open(), or raise shard_options::visits");

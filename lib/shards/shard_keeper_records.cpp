@@ -145,8 +145,9 @@ void shard_keeper::publish_definition() {
 void shard_keeper::publish() {
     auto const& before = records_.of(self());
     shard_record own{
-        options_.shards(), node_.context.settings.zone(), is_draining(),          {},         is_leaving_ && !*drains_,
+        options_.shards(), node_.context.settings.zone(), gives_away(),           {},         gives_away() && !*drains_,
         options_.copies(), definition_.since_ms,          definition_.is_written, own_fields_};
+    own.stands_in = stands_in_;
     for (auto const& s : shards_)
         if (s.at == stage::whole || (s.at == stage::taking && !s.was_probed && before.shards.contains(s.number)))
             own.shards.insert(s.number);
@@ -163,6 +164,7 @@ void shard_keeper::publish() {
         set(e.since_ms, own.since_ms);
         set(e.written, own.is_written);
         set(e.fields, own.fields);
+        set(e.stands_in, own.stands_in);
         for (auto const k : std::vector<std::uint32_t>(e.shards.begin(), e.shards.end()))
             if (!own.shards.contains(k)) e.shards.erase(k);
         for (auto const k : own.shards)

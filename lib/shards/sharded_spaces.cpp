@@ -2,6 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../call/while_alive.hpp"
 #include "group_call.hpp"
+#include "stand_in.hpp"
 #include <charconv>
 
 namespace dunlin::sharding {
@@ -39,13 +40,49 @@ shard_keeper& sharded_spaces::named(std::string const& name, shard_options const
     if (!keepers_.contains(name) && (name == "main" || node_.spaces.is_of_program(name)))
         throw boost::system::system_error(node_errc::bad_name,
                                           "sharded space '" + printable(name) + "', which is an ordinary space here");
-    auto& keeper = keepers_[name];
-    if (keeper && (keeper->options().shards() != o.shards() || keeper->options().copies() != o.copies()))
+    auto const found = keepers_.find(name);
+    if (found == keepers_.end()) return add(name, o, false);
+    auto& keeper = *found->second;
+    if (keeper.stands_in() && (keeper.options().shards() != o.shards() || keeper.refusal())) {
+        retire(name);
+        return add(name, o, false);
+    }
+    if (keeper.stands_in()) {
+        keeper.name_by_program(o);
+        node_.spaces.note_sharded(name);
+    }
+    if (keeper.options().shards() != o.shards() || keeper.options().copies() != o.copies())
         throw_bad_call("the sharded space '" + printable(name) +
                        "' was already declared with different options: pass the same each time");
-    if (keeper) return *keeper;
-    keeper = std::make_shared<shard_keeper>(node_, name, o, [this] { wake(); });
-    node_.spaces.note_sharded(name);
+    return keeper;
+}
+
+void sharded_spaces::stand_in(std::string const& name) {
+    auto const& records = node_.members.catalog().of(name);
+    add(name, shard_options().shards(records.definition().count).copies(stand_in_copies(records, node_.members.view())),
+        true);
+}
+
+void sharded_spaces::retire(std::string const& name) {
+    auto const& keeper = retired_.emplace_back(std::move(keepers_.extract(name).mapped()));
+    keeper->retire();
+    calls_->tell(name, {});
+}
+
+/// The shard cleaner erases their records, and the shards of a space that was dropped.
+void sharded_spaces::retire_outdated_stand_ins() {
+    std::erase_if(retired_, [](auto const& keeper) { return keeper->is_idle(); });
+    auto const& catalog = node_.members.catalog();
+    std::vector<std::string> outdated;
+    for (auto const& [name, keeper] : keepers_)
+        if (keeper->stands_in() && catalog.count_of(name) != keeper->options().shards()) outdated.push_back(name);
+    for (auto const& name : outdated) retire(name);
+}
+
+shard_keeper& sharded_spaces::add(std::string const& name, shard_options const& o, bool stands_in) {
+    auto const& keeper = keepers_[name] = std::make_shared<shard_keeper>(
+        node_, name, o, [this] { wake(); }, stands_in);
+    if (!stands_in) node_.spaces.note_sharded(name);
     offer_group_calls(keeper, own_offers_, node_.context);
     keeper->hear(calls_->reports_about(name));
     if (is_stopping_) keeper->stop();
@@ -154,6 +191,7 @@ void sharded_spaces::hear_reports() {
 void sharded_spaces::look() {
     constexpr std::chrono::milliseconds soon{50}, later{1000};
     auto* const links = node_.members.links();
+    retire_outdated_stand_ins();
     for (auto const& [name, keeper] : keepers_) keeper->notice_drop();
     calls_->notice_pause();
     bool const is_current = node_.knows_holders();
@@ -183,6 +221,9 @@ cluster_facts sharded_spaces::facts() const {
     if (std::ranges::includes(found.unable, found.members)) found.unable.clear();
     found.replaced = links->roster.displaced();
     found.stopped = links->departures.stopped();
+    found.on_probation = view.on_probation;
+    found.proven = view.proven;
+    found.is_ending = view.ending.contains(node_.file.id());
     auto const may_run = [&](node_id const& n) { return !found.stopped.contains(n); };
     found.reaches_most_members =
         2 * std::ranges::count_if(view.absent, may_run) < std::ranges::count_if(view.members, may_run);

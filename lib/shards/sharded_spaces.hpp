@@ -1,5 +1,5 @@
 // Sharded spaces: owns the keepers and the router of a node. It reads the cluster for them, and passes
-// on the events of the roster's space. A node has one only if its program names a sharded space.
+// on the events of the roster's space. A node has one only if its program names a sharded space, or if it stands in.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../space/context/space_observer.hpp"
@@ -15,6 +15,8 @@ public:
 
     /// Throws bad_option, or bad_call if the name is in use with other options.
     shard_keeper& named(std::string const& name, shard_options const& o);
+    /// Keeps the shards of a space that the program has not named (stand_in.hpp).
+    void stand_in(std::string const& name);
     std::map<std::string, std::shared_ptr<shard_keeper>> const& keepers() const { return keepers_; }
     call_router& calls() { return *calls_; }
     /// For the functions of dunlin itself.
@@ -44,11 +46,15 @@ private:
     node_parts const node_;
     std::shared_ptr<space_body> roster_; // null until the node has started
     std::map<std::string, std::shared_ptr<shard_keeper>> keepers_;
+    std::vector<std::shared_ptr<shard_keeper>> retired_; // stand-ins that have ended, until their calls have
     std::shared_ptr<call_router> calls_;
     std::shared_ptr<offers> own_offers_ = std::make_shared<offers>();
     std::unique_ptr<timer> next_look_;
     bool is_woken_ = false, is_stopping_ = false;
 
+    shard_keeper& add(std::string const& name, shard_options const& o, bool stands_in);
+    void retire(std::string const& name);
+    void retire_outdated_stand_ins();
     void begin();
     void hear_reports();
     void look();

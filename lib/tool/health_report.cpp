@@ -198,6 +198,9 @@ awaitable<std::string> health(request const& r) {
         auto const members = std::max<std::size_t>(node.members.links()->roster.members().size(), 1);
         for (auto const& one : s.sharded) add_shard_problems(found, one, members);
         add_catalog_problems(found, node);
+        if (!s.one_loss_away.empty())
+            found.add("cluster", "it may not survive the loss of another machine, because " + s.one_loss_away,
+                      "keep three machines running, and stop none until this has passed");
     }
     co_return json_text(
         boost::json::object{{"ready", s.readiness == readiness::ready}, {"problems", std::move(found.all)}});

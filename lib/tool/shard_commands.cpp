@@ -100,7 +100,7 @@ awaitable<std::string> show_shards(request const& r) {
 awaitable<std::string> drain(request const& r) {
     co_await catalog_is_read(r);
     for (auto const& [name, records] : r.node().members.catalog().all())
-        if (r.words[1] == "begin" && !r.node().names_sharded(name) && records.has_data() &&
+        if (r.words[1] == "begin" && !r.node().keeps_sharded(name) && records.has_data() &&
             !records.of(r.node().file.id()).shards.empty())
             throw refusal(
                 "this node has shards of '" + printable(name) +

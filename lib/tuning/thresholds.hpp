@@ -78,6 +78,9 @@ struct thresholds {
     std::size_t decision_bytes = 256 << 10;             // further requests wait for the next proposal
     std::chrono::milliseconds commit_retention{10'000}; // so long the decisions keep a commit, at least
 
+    // ---- members
+    std::chrono::seconds probation{300}; // so long the cluster does not rely on a new disposable machine
+
     // ---- a limit that tests lower
     std::size_t cluster_nodes = 256; // a further node is refused
 };

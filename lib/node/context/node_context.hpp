@@ -42,6 +42,9 @@ struct node_context {
         return time_span<std::chrono::nanoseconds>(settings.sync_deadline());
     }
     bool has_file() const { return !settings.data().empty(); }
+    std::size_t expected_machines() const {
+        return std::max<std::size_t>(settings.expect() ? settings.expect() : settings.founders().size(), 1);
+    }
     bool is_unlinked() const { return settings.listen().empty() && settings.join().empty(); }
 
     /// Wraps a callback, so that it does nothing when the node is gone.

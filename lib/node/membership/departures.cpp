@@ -2,6 +2,7 @@
 #include "../../../net/explain.hpp"
 #include "../../space/features/space_waits.hpp"
 #include "../../space/own_objects.hpp"
+#include "probation_rule.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 
@@ -224,9 +225,16 @@ void departures::write_lines() {
         });
 }
 
+bool departures::outranks_absent() const {
+    auto const& view = roster_space_->context().cluster;
+    return view.is_known && has_all_proven(view, node_.expected_machines());
+}
+
 /// Of the disks. Members that have stopped in order do not count.
 bool departures::reaches_majority() const {
     auto const& view = roster_space_->context().cluster;
+    if (outranks_absent()) return true;
+    if (is_cut_off_from_proven(view, node_.expected_machines())) return false;
     auto running = members_;
     for (auto const& n : attendance_.stopped()) running.erase(n);
     auto reached = running;
@@ -253,7 +261,7 @@ void departures::remove_silent() {
     // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
     if (!roster_space_->machine().linked().empty() && !roster_space_->gossip().contact().hears_somebody())
         return wake(retry);
-    for (auto& n : attendance_.gone(now(), most == 0s ? disposable_silence : most)) {
+    for (auto& n : attendance_.gone(now(), most == 0s ? disposable_silence : most, outranks_absent())) {
         bool const may_go = disposable_.contains(n) ? reaches_majority() : most != 0s;
         if (may_go && ids_.contains(n) && leaving_.insert(n).second) node_.tasks.spawn(remove_unasked(n));
     }

@@ -110,6 +110,7 @@ private:
     awaitable<void> read_lines();
     void write_lines();
     void remove_silent();
+    bool outranks_absent() const;
     bool reaches_majority() const;
     void warn_if_cut_off();
     awaitable<void> remove_unasked(node_id n);

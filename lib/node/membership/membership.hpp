@@ -9,6 +9,7 @@
 #include "cluster_keys.hpp"
 #include "link_alarms.hpp"
 #include "peer_health.hpp"
+#include "probation.hpp"
 
 namespace dunlin {
 
@@ -17,6 +18,7 @@ struct node_links {
     dunlin::mesh mesh;
     dunlin::departures departures;
     node_roster roster;
+    dunlin::probation probation;
     link_alarms alarms;
     peer_health health;
     space_lines lines;
@@ -25,11 +27,11 @@ struct node_links {
     node_links(node_context& node, data_file& file, space_set& spaces, shard_catalog const& catalog, mesh_options o,
                std::function<void()> on_change)
         : mesh(node.seams, node.executor, std::move(o)), departures({node, file, spaces, mesh}),
-          roster({node, file, spaces, mesh}, departures), alarms(node, mesh, roster.members()),
-          health({node, file, spaces, mesh}, roster,
-                 [this, on_change](node_id const& n) {
-                     if (departures.stops(n)) on_change();
-                 }),
+          roster({node, file, spaces, mesh}, departures), probation({node, file, spaces, mesh}, roster),
+          alarms(node, mesh, roster.members()), health({node, file, spaces, mesh}, roster,
+                                                       [this, on_change](node_id const& n) {
+                                                           if (departures.stops(n)) on_change();
+                                                       }),
           lines({node, file, spaces, mesh}, departures, roster, catalog, std::move(on_change)),
           identity({node, file, spaces, mesh}, departures, roster, lines) {}
 };

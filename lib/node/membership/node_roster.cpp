@@ -2,6 +2,7 @@
 #include "../../../net/system/address.hpp"
 #include "../../space/features/space_waits.hpp"
 #include "../../space/own_objects.hpp"
+#include "probation_rule.hpp"
 
 namespace dunlin {
 
@@ -132,7 +133,10 @@ awaitable<void> node_roster::refresh() {
     };
     auto const kinds_in = [](reader_entry const& e) { return e.kinds.value(); };
     auto const place_in = [](disk_entry const& e) {
-        return place{e.name.value(), e.zone.value(), e.disposable.value()};
+        place found{e.name.value(), e.zone.value(), e.disposable.value(), e.ending.value()};
+        if (found.is_disposable && e.probation.value())
+            found.probation = std::chrono::seconds(std::clamp<std::int64_t>(e.served_s.value(), 0, INT32_MAX));
+        return found;
     };
     auto const read_identity = [this](auto done) {
         read_all<cluster_entry>(
@@ -177,11 +181,14 @@ awaitable<void> node_roster::refresh() {
 
 void node_roster::take_places(node_records<place> const& found) {
     if (!found.error) disks_ = zones_ = {};
-    disposable_.clear();
+    disposable_ = ending_ = {};
+    probations_.clear();
     for (auto const& [n, one] : found.all) {
         disks_[n] = one.disk;
         zones_[n] = one.zone;
         if (one.is_disposable) disposable_.insert(n);
+        if (one.is_ending) ending_.insert(n);
+        if (one.probation) probations_[n] = *one.probation;
     }
     for (auto* const all : {&disks_, &zones_}) std::erase_if(*all, [](auto const& one) { return one.second.empty(); });
 }
@@ -189,7 +196,14 @@ void node_roster::take_places(node_records<place> const& found) {
 bool node_roster::has_new_place() const {
     auto const own = [this](auto const& all) { return all.contains(file_.id()) ? all.at(file_.id()) : std::string(); };
     return node_.has_file() && (node_.settings.disk() != own(disks_) || node_.settings.zone() != own(zones_) ||
-                                node_.settings.disposable() != disposable_.contains(file_.id()));
+                                node_.settings.disposable() != disposable_.contains(file_.id()) ||
+                                is_ending_ != ending_.contains(file_.id()));
+}
+
+void node_roster::set_ending(bool is) {
+    if (std::exchange(is_ending_, is) == is || leaving_) return;
+    tell_cluster();
+    refresh_soon(std::chrono::milliseconds(0));
 }
 
 std::set<node_id> node_roster::displaced() const {
@@ -387,9 +401,12 @@ void node_roster::write(known_peer const& who, bool member) {
         return change_object<reader_entry>(roster_space_, key, write_both);
     }
     auto steps = change_step<roster_entry>(roster_space_, key, fill_in, {});
-    if (who.node == file_.id() && has_new_place()) {
+    if (who.node == file_.id() && has_new_place() && !departures_.is_removing_self()) {
         auto const name_place = [disk = node_.settings.disk(), zone = node_.settings.zone(),
-                                 is_disposable = node_.settings.disposable()](ref<disk_entry> const& e) {
+                                 is_disposable = node_.settings.disposable(), is_ending = is_ending_,
+                                 is_new = !members_.contains(who.node)](ref<disk_entry> const& e) {
+            if (is_disposable && is_new && !e.exists()) e->probation = true;
+            if (e->ending.value() != is_ending) e->ending = is_ending;
             e->name = disk;
             e->zone = zone;
             if (e->disposable.value() != is_disposable) e->disposable = is_disposable;
@@ -437,6 +454,7 @@ void node_roster::tell_cluster() {
     for (auto& p : roster_)
         if (p.addresses.empty()) view.without_address.insert(p.node);
     if (whole_) name_nodes(view);
+    name_standings(view);
     view_ = std::move(view);
     on_view();
 }
@@ -454,11 +472,25 @@ void node_roster::name_nodes(cluster_view& view) const {
     }
 }
 
+void node_roster::name_standings(cluster_view& view) const {
+    view.ending = ending_;
+    view.ending.erase(file_.id()); // its record may be from an earlier run
+    if (is_ending_) view.ending.insert(file_.id());
+    std::set<node_id> marked, relied_on;
+    for (auto const& one : probations_) marked.insert(one.first);
+    judge_probation(view, members_, marked);
+    for (auto const& n : members_)
+        if (!view.on_probation.contains(n) && !view.ending.contains(n)) relied_on.insert(n);
+    if (node_.has_file()) relied_on.insert(file_.id());
+    view.replicated_copies = std::min<std::size_t>(view.disks_of(relied_on), 2);
+}
+
 /// A node of the first release refuses every entry that has a text or a list, so errors name one such node.
 void node_roster::name_older_nodes(cluster_view& view) const {
     for (auto& p : roster_) {
         auto linked = linked_.find(p.node);
         auto kinds = linked == linked_.end() ? p.kinds : linked->second.kinds;
+        if (p.node != file_.id() && kinds < kinds_with_keepers) view.keeps_nothing.insert(p.node);
         if (p.node == file_.id() || kinds >= kinds_with_commits) continue;
         auto const where = p.addresses.empty() ? hex_of(p.node) : "at " + p.addresses.front();
         auto const name = p.name.empty() ? where : p.name + " " + where;

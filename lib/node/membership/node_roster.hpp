@@ -25,6 +25,8 @@ public:
     dunlin::founding const& founding() const { return founding_; }
     dunlin::founding& founding() { return founding_; }
     std::set<node_id> const& disposable() const { return disposable_; }
+    /// The nodes whose records say that they are on probation, with the time that their earlier runs have served.
+    std::map<node_id, std::chrono::seconds> const& probations() const { return probations_; }
     /// The members that are away while another member has their address. They have probably lost their disks.
     std::set<node_id> displaced() const;
     /// Of the cluster (cluster_identity.hpp). 0 if it has none yet.
@@ -39,6 +41,8 @@ public:
     awaitable<void> refresh();
     void refresh_soon(std::chrono::milliseconds delay);
     void tell_cluster();
+    /// Says in the roster whether this node is about to go for good.
+    void set_ending(bool is);
     /// Called when the node stops. A node without a file erases itself.
     void leave();
 
@@ -49,7 +53,8 @@ private:
     };
     struct place {
         std::string disk, zone;
-        bool is_disposable = false;
+        bool is_disposable = false, is_ending = false;
+        std::optional<std::chrono::seconds> probation{};
     };
 
     departures& departures_;
@@ -59,7 +64,9 @@ private:
     /// For a node that listens on 0.0.0.0: true until sponsor() has made the peers write its address to the roster
     /// again. The address may have changed since the last start.
     bool has_moved_ = true;
-    std::set<node_id> members_, disposable_;
+    std::set<node_id> members_, disposable_, ending_;
+    std::map<node_id, std::chrono::seconds> probations_;
+    bool is_ending_ = false;
     std::uint64_t identity_ = 0;
     std::map<node_id, bool> guests_;
     std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
@@ -85,6 +92,7 @@ private:
     void read_roster(std::map<node_id, roster_row> const& rows);
     void register_nodes();
     void name_nodes(cluster_view& view) const;
+    void name_standings(cluster_view& view) const;
     void name_older_nodes(cluster_view& view) const;
     void sponsor();
     void choose_identity();

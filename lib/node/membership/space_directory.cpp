@@ -28,11 +28,12 @@ void let_go(space_body& roster, object& o) {
 } // namespace
 
 space_directory::space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current,
-                                 std::function<bool(std::string const&)> may_list)
+                                 std::function<bool(std::string const&)> may_list, bool is_disposable)
     : roster_(std::move(roster)), type_(roster_->type_of(struct_of<holder_entry>(), true)),
       on_current_(std::move(on_current)), may_list_(std::move(may_list)),
       watch_(std::make_unique<object_watch>(roster_, nullptr, &type_, object_watch::when::applied)),
-      read_again_(roster_->context().make_timer()), write_again_(roster_->context().make_timer()) {
+      read_again_(roster_->context().make_timer()), write_again_(roster_->context().make_timer()),
+      is_disposable_(is_disposable) {
     boost::asio::post(roster_->executor(), while_running([this] { read_everything(); }));
 }
 
@@ -49,6 +50,10 @@ space_directory::stays const& space_directory::holders(std::string const& space)
     static stays const none;
     auto it = holders_.find(space);
     return it == holders_.end() ? none : it->second;
+}
+
+bool space_directory::is_young(std::string const& space, cluster_view const& view) const {
+    return std::ranges::any_of(view.on_probation, [&](node_id const& n) { return beginners_.contains({n, space}); });
 }
 
 std::vector<node_id> space_directory::nodes() const {
@@ -70,6 +75,7 @@ void space_directory::read_everything() {
                                for (auto& [space, nodes] : std::exchange(holders_, {})) changed_.insert(space);
                                entries_.clear();
                                unfilled_.clear();
+                               beginners_.clear();
                                for (auto& [key, one] : rows) read(key, one);
                                for (auto& [space, what] : wanted_) unwritten_.insert(space);
                                has_read();
@@ -99,6 +105,7 @@ void space_directory::read(std::string const& key, row const& content) {
     entries_[n][key] = space;
     holders_[space][n] = content.stay;
     if (!content.is_filled) unfilled_.emplace(n, space);
+    if (content.has_begun) beginners_.emplace(n, space);
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
 }
@@ -112,6 +119,7 @@ void space_directory::erase(node_id const& n, std::string const& key) {
     auto& space = entry.mapped();
     holders_[space].erase(n);
     unfilled_.erase({n, space});
+    beginners_.erase({n, space});
     if (holders_[space].empty()) holders_.erase(space);
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
@@ -210,8 +218,11 @@ void space_directory::write(std::string const& space) {
         auto& entry = *static_cast<holder_entry*>(o->value());
         entry.space = space;
         entry.stay = it->second.stay;
-        if (!space.empty() && !holders(space).empty())
+        if (space.empty()) return;
+        if (!holders(space).empty())
             entry.since_ms = roster_->context().setup.clock->wall_now().count();
+        else if (is_disposable_)
+            entry.began = true;
     });
 }
 

@@ -19,7 +19,7 @@ public:
     /// `on_current` is called each time the directory has caught up with the roster's space. This node is listed for a
     /// space only when `may_list` is true. Call write_waiting() if that may have changed.
     space_directory(std::shared_ptr<space_body> roster, std::function<void()> on_current,
-                    std::function<bool(std::string const&)> may_list);
+                    std::function<bool(std::string const&)> may_list, bool is_disposable);
     void stop();
 
     static bool lists(std::string const& space) { return space != "main" && space != "dunlin"; }
@@ -31,6 +31,8 @@ public:
     std::map<std::string, stays> const& all() const { return holders_; }
     /// False if that holder took the space after others, and has not got their data yet.
     bool is_filled(node_id const& n, std::string const& space) const { return !unfilled_.contains({n, space}); }
+    /// True if a holder that is still on probation has begun the space. No proven member may have it yet.
+    bool is_young(std::string const& space, cluster_view const& view) const;
     bool has_listed_all(node_id const& n) const { return holders({}).contains(n); }
     /// The spaces whose holders have changed since the last call. An empty name means that has_listed_all() has.
     std::set<std::string> take_changed() { return std::exchange(changed_, {}); }
@@ -56,7 +58,7 @@ private:
     struct row {
         std::string space;
         std::uint64_t stay = 0; // 0: the object is absent
-        bool is_filled = false;
+        bool is_filled = false, has_begun = false;
     };
     struct wish {
         std::uint64_t stay = 0; // 0: no entry
@@ -70,11 +72,12 @@ private:
     std::unique_ptr<timer> read_again_, write_again_;
     std::map<node_id, std::map<std::string, std::string>> entries_; // for each node: the space of each object key
     std::map<std::string, stays> holders_;
-    std::set<std::pair<node_id, std::string>> unfilled_;
+    std::set<std::pair<node_id, std::string>> unfilled_, beginners_;
     std::set<std::string> changed_;
     std::map<std::string, wish> wanted_; // what the entries of this node must become
     std::set<std::string> unwritten_;    // the wishes that write() has to look at
     std::set<node_id> being_forgotten_;
+    bool const is_disposable_;
     bool is_reading_ = true, may_write_ = false, is_write_posted_ = false;
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
@@ -82,7 +85,9 @@ private:
     template <class F> auto while_running(F f) { return while_alive(std::weak_ptr(alive_), std::move(f)); }
     void read_everything();
     void read_next_change();
-    static row row_of(holder_entry const& e) { return {e.space.value(), e.stay.value(), e.since_ms.value() == 0}; }
+    static row row_of(holder_entry const& e) {
+        return {e.space.value(), e.stay.value(), e.since_ms.value() == 0, e.began.value()};
+    }
     void read(std::string const& key, row const& content);
     void erase(node_id const& n, std::string const& key);
     void has_read();

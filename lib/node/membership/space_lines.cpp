@@ -252,9 +252,21 @@ void space_lines::tell_holders(std::string const& name) {
         bool const is_doubtful = file_.is_alone() && basis_.unlisted.contains(n);
         if ((view.members.contains(n) || roster_.linked().contains(n)) && !is_doubtful) awaited.insert(n);
     }
+    name_copies(name, view);
     bool const may_sync = view.is_known && of_space->second.is_listed && (view.is_founded || !node_.settings.expect());
     of_space->second.side->tell(view, members, guests, may_sync ? std::optional(awaited) : std::nullopt);
     if (may_sync) await_filling(name, *of_space->second.side);
+}
+
+/// Says which disks the receipts of a space wait for. They wait also for holders that are still to come.
+void space_lines::name_copies(std::string const& name, cluster_view& view) const {
+    auto const& all = basis_.cluster;
+    bool const is_young = directory_.is_young(name, all);
+    for (auto const& n : all.proven)
+        if (directory_.holders(name).contains(n) || (is_young && !all.keeps_nothing.contains(n))) view.proven.insert(n);
+    auto const could_keep = [&](node_id const& n) { return n != file_.id() && !all.keeps_nothing.contains(n); };
+    bool const gets_copies = node_.settings.disposable() && std::ranges::any_of(all.members, could_keep);
+    view.replicated_copies = std::min(all.replicated_copies, gets_copies ? 2 : all.disks_of(view.members));
 }
 
 /// Removals count only filled holders (departures_holders.cpp). Shards have records of their own for that.

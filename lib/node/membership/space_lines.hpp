@@ -58,8 +58,8 @@ private:
     node_roster& roster_;
     shard_catalog const& catalog_;
     std::function<void()> on_change_;
-    space_directory directory_{roster_space_, [this] { tell_holders(); },
-                               [this](auto& name) { return may_list(name); }};
+    space_directory directory_{roster_space_, [this] { tell_holders(); }, [this](auto& name) { return may_list(name); },
+                               node_.settings.disposable()};
     boost::unordered_flat_map<std::string, line, name_hash, std::equal_to<>> lines_;
     holder_basis basis_;               // as the listed spaces were last told
     std::set<std::string> unadmitted_; // the spaces whose holders the mesh has to be told
@@ -72,6 +72,7 @@ private:
     std::set<node_id> unlisted_nodes() const;
     void tell_holders();
     void tell_holders(std::string const& name);
+    void name_copies(std::string const& name, cluster_view& view) const;
     void await_filling(std::string const& name, space_peers& side);
     void match_own_entry(std::string const& name);
     void take_unless_sharded(std::string const& name);

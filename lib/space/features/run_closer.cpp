@@ -41,7 +41,11 @@ bool run_closer::may_step() const {
 }
 
 void run_closer::cluster_is(cluster_view view_of_roster) {
-    if (view_of_roster.disks != context_.cluster.disks) context_.post([this] { context_.observer().copies_changed(); });
+    auto const for_copies = [](cluster_view const& v) {
+        return std::tie(v.is_known, v.disks, v.proven, v.replicated_copies);
+    };
+    if (for_copies(view_of_roster) != for_copies(context_.cluster))
+        context_.post([this] { context_.observer().copies_changed(); });
     context_.cluster = std::move(view_of_roster);
     due_ = {};
     if (object_) promised_ = closing::promised(view(), agreement());

@@ -1,6 +1,7 @@
 #include "space_waits.hpp"
 #include "../../../net/explain.hpp"
 #include "../../error.hpp"
+#include "../../receipt.hpp"
 #include <algorithm>
 #include <boost/asio/associated_cancellation_slot.hpp>
 #include <boost/asio/error.hpp>
@@ -34,7 +35,7 @@ void space_waits::for_saving(dot change, done_handler handler) {
 
 space_waits::error_code space_waits::refusal_of_copies(std::size_t copies) const {
     auto const most = context_.setup.copies_max;
-    if (copies <= most) return {};
+    if (copies <= most || copies == receipt::second_machine) return {};
     return reworded(node_errc::bad_call, "this sharded space keeps " + std::to_string(most) +
                                              " copies, so a wait for " + std::to_string(copies) +
                                              " cannot end; ask for fewer");
@@ -46,7 +47,7 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
     if (auto why = context_.ended()) return answer(std::move(handler), why);
     if (auto why = refusal_of_copies(copies)) return answer(std::move(handler), why);
     if (file_.error() && !log_.is_saved(change)) return answer(std::move(handler), file_.unsaved());
-    bool const needs_peers = copies > (file_.exists() ? 1u : 0u) && copies_of(change) < copies;
+    bool const needs_peers = needed(copies) > (file_.exists() ? 1u : 0u) && copies_of(change) < needed(copies);
     needs_peers ? turns_.hurry_copies(change) : log_.hurry();
     auto& w = copied_.emplace_back(wait{keep(std::move(handler)), change, copies, nullptr});
     context_.post([this] { copies_changed(); });
@@ -57,9 +58,12 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
         // Make the error first, because take() destroys the timer, and this lambda with it.
         auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(deadline).count();
         auto have = copies_of(change);
-        auto subject = have < copies ? std::to_string(have) + " of " + std::to_string(copies) + " copies"
-                                     : std::string("the change is not on this node's disk");
+        auto subject = have < needed(copies)
+                           ? std::to_string(have) + " of " + std::to_string(needed(copies)) + " copies"
+                           : std::string("the change is not on this node's disk");
         subject += " after " + std::to_string(waited) + " ms";
+        if (have == 1 && needed(copies) > 1 && !context_.cluster.proven.empty())
+            subject += "; new machines are on probation, so an older one must save the change too";
         auto ec = explained(node_errc::timed_out, subject);
         if (take(copied_, weak)) std::move (*one)(ec);
     });
@@ -169,16 +173,26 @@ space_waits::wait& space_waits::add_with_deadline(std::vector<wait>& to, nanosec
     return w;
 }
 
+std::size_t space_waits::needed(std::size_t copies) const {
+    if (copies != receipt::second_machine) return copies;
+    auto const& cluster = context_.cluster;
+    return std::min<std::size_t>(cluster.is_known ? cluster.replicated_copies : 2, context_.setup.copies_max);
+}
+
 /// Counts only copies that are on a disk, not those in the memory of nodes without a file.
 std::size_t space_waits::copies_of(dot change) const {
     auto& writer = context_.table.id(change.slot());
     bool const is_here = file_.exists() && log_.is_saved(change);
     if (!gossip_.has_machine()) return is_here;
-    if (context_.cluster.disks.empty()) return gossip_.machine().copies(writer, change.number()) + is_here;
+    auto const& cluster = context_.cluster;
+    if (cluster.disks.empty() && cluster.proven.empty())
+        return gossip_.machine().copies(writer, change.number()) + is_here;
     auto holders = gossip_.machine().holders(writer, change.number());
-    std::erase_if(holders, [&](node_id const& n) { return !context_.cluster.disks.contains(n); });
+    std::erase_if(holders, [&](node_id const& n) { return !cluster.disks.empty() && !cluster.disks.contains(n); });
     if (is_here) holders.push_back(context_.setup.node);
-    return context_.cluster.disks_of(holders);
+    auto const is_proven = [&](node_id const& n) { return cluster.proven.contains(n); };
+    if (!cluster.proven.empty() && std::ranges::none_of(holders, is_proven)) return !holders.empty();
+    return cluster.disks_of(holders);
 }
 
 void space_waits::entries_saved() {
@@ -193,7 +207,7 @@ void space_waits::entries_saved() {
 void space_waits::copies_changed() {
     std::erase_if(copied_, [&](wait& w) {
         // Peers can be faster than our own disk, but the change must also survive a crash of this node.
-        if (!log_.is_saved(w.change) || (w.copies && copies_of(w.change) < w.copies)) return false;
+        if (!log_.is_saved(w.change) || (w.copies && copies_of(w.change) < needed(w.copies))) return false;
         post(w.handler, {});
         return true;
     });

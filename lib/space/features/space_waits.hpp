@@ -86,7 +86,8 @@ private:
 
     nanoseconds left_of_first_wait(nanoseconds length);
     void look_for_data(nanoseconds pause, instant since, done_handler handler);
-    /// The number of disks that hold the change.
+    std::size_t needed(std::size_t copies) const;
+    /// The number of disks that hold the change. Those on probation count as one, until a proven member has it too.
     std::size_t copies_of(dot change) const;
     void check_entries();
     void check_room();

@@ -98,6 +98,17 @@ struct cluster_view {
     bool is_founded = false;       // false also while the view is not known
     std::string without_commits{}; // like `older`, for a release that lacks transactions
 
+    // Only in the view of the whole cluster (lib/node/membership/probation.hpp):
+    std::set<node_id> on_probation{};
+    std::set<node_id> ending{};        // they are leaving, or their disks end with their present runs
+    std::set<node_id> keeps_nothing{}; // their release holds only the spaces that their programs use
+
+    /// The members that are past probation and not ending. Empty if nobody is on probation. In a space that only some
+    /// nodes hold, it has only those that hold it or are about to.
+    std::set<node_id> proven{};
+    /// How many disks receipt::replicated() waits for: 0 to 2.
+    std::size_t replicated_copies = 0;
+
     /// How many disks these nodes have.
     template <class Nodes> std::size_t disks_of(Nodes const& nodes) const {
         std::set<std::string_view> named;

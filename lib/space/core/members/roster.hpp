@@ -49,14 +49,17 @@ struct newcomer_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.newcomer", newcomer_entry, waits, answers)
 
-/// Only for a member with options::disk, zone or disposable. The node writes this object itself, before it says that
-/// it is a member.
+/// Only for a member with options::disk, zone or disposable, or one that is leaving. The node writes this object
+/// itself, before it says that it is a member.
 struct disk_entry { // object key: the node id in hex
     latest<std::string> name;
     latest<std::string> zone;
     flag disposable;
+    flag probation;                // see lib/node/membership/probation.hpp; any node may clear it
+    latest<std::int64_t> served_s; // the part of the probation that earlier runs have served
+    flag ending;                   // the node is leaving, or its disk ends with this run
 };
-DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name, zone, disposable)
+DUNLIN_OBJECT_AS("dunlin.disk", disk_entry, name, zone, disposable, probation, served_s, ending)
 
 /// See lib/node/membership/cluster_identity.hpp.
 struct cluster_entry { // object key: "cluster"
@@ -69,8 +72,9 @@ struct holder_entry {              // object key: the node id, and a hash of the
     latest<std::string> space;     // empty in the entry that says that the node has listed all its spaces
     latest<std::uint64_t> stay;    // random, and never 0; new each time that the node takes the space
     latest<std::int64_t> since_ms; // when it did that, if the space had other holders; 0 once it has their data
+    flag began;                    // the node is disposable, and knew no other holder when it took the space
 };
-DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms)
+DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began)
 
 /// Says that a node is leaving (lib/leave/leave.hpp). The node writes this object itself.
 struct leaving_entry {        // object key: the node id in hex

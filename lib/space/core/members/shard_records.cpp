@@ -31,7 +31,8 @@ shard_record shard_record::in(shards_entry const& e) {
             e.misplaced.value(),
             {e.emptied.begin(), e.emptied.end()},
             e.restoring.value(),
-            e.restored.value()};
+            e.restored.value(),
+            e.stands_in.value()};
 }
 
 std::map<std::string, shard_records> by_sharded_space(std::map<std::string, shard_record> rows) {
@@ -56,7 +57,7 @@ shard_record const& shard_records::of(node_id const& n) const {
 shard_definition shard_records::definition() const {
     std::map<std::uint32_t, count_claim> claims;
     for (auto const& [n, r] : of_nodes) {
-        if (!r.count) continue;
+        if (!r.count || (r.stands_in && !r.is_written)) continue;
         auto& [of, nodes] = claims[r.count];
         ++nodes;
         of.count = r.count;
@@ -75,9 +76,9 @@ shard_definition shard_records::definition() const {
 std::uint32_t shard_records::copies(std::set<node_id> const& members) const {
     if (common.copies) return common.copies;
     auto const count = definition().count;
-    std::map<std::pair<bool, std::uint32_t>, std::size_t> votes;
+    std::map<std::pair<int, std::uint32_t>, std::size_t> votes;
     for (auto const& [n, r] : of_nodes)
-        if (r.copies && r.count == count) ++votes[{members.contains(n), r.copies}];
+        if (r.copies && r.count == count) ++votes[{members.contains(n) ? 2 - r.stands_in : 0, r.copies}];
     if (votes.empty()) return 0;
     auto const weight = [](auto const& one) { return std::tuple(one.first.first, one.second, one.first.second); };
     return std::ranges::max_element(votes, {}, weight)->first.second;

@@ -23,6 +23,7 @@ struct shards_entry {
     latest<std::int64_t> since_ms; // when the space was first named with this count; 0 if that is not known
     flag written;                  // some shard has had an object
     latest<std::string> fields;    // the schema lines of the types that the node declares, separated by line ends
+    flag stands_in;                // its program does not name the space (lib/shards/stand_in.hpp)
     // Only in the common object:
     flag dropped;
     flag misplaced;             // some node may have objects outside of their shards
@@ -30,7 +31,7 @@ struct shards_entry {
     flag restoring, restored;   // a restore of these has begun, or has ended
 };
 DUNLIN_OBJECT_AS("dunlin.shards", shards_entry, count, zone, draining, shards, leaving, copies, since_ms, written,
-                 fields, dropped, misplaced, emptied, restoring, restored)
+                 fields, dropped, misplaced, emptied, restoring, restored, stands_in)
 
 struct shard_record {
     std::uint32_t count = 0; // 0: there is no record
@@ -45,6 +46,7 @@ struct shard_record {
     bool is_dropped = false, is_misplaced = false;
     std::set<std::uint32_t> emptied{};
     bool is_restoring = false, is_restored = false;
+    bool stands_in = false;
 
     static shard_record in(shards_entry const& e);
     /// For the record of a node.
@@ -70,6 +72,7 @@ struct shard_records {
     shard_definition definition() const;
     bool has_data() const { return !common.is_dropped && definition().is_written; }
     /// The choice of an operator, or else the option of most of these nodes, or of all if none of them has a record.
+    /// Stand-ins count only if no such node names the space.
     /// It is 0 if only release 0.3 has named the space.
     std::uint32_t copies(std::set<node_id> const& members) const;
 };

@@ -1,0 +1,19 @@
+// Probation rule: who is on probation (probation.hpp), and which side of a partition may then remove the other. It only
+// computes.
+//
+// A failed release can leave more dead members than running ones, and a majority could never remove them. So the proven
+// members may, if they are all there and are as many as a whole cluster. The other side then does not count as a
+// majority, and its probation stands still.
+#pragma once
+#include "../../space/core/members/closing.hpp"
+
+namespace dunlin {
+
+/// Sets `on_probation` and `proven`. `marked` are the members whose records say that they are on probation.
+void judge_probation(cluster_view& view, std::set<node_id> const& members, std::set<node_id> const& marked);
+/// True if all proven members are linked, and have at least `expected` disks.
+bool has_all_proven(cluster_view const& view, std::size_t expected);
+/// True if that may be so for the nodes that this one does not reach.
+bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected);
+
+} // namespace dunlin
