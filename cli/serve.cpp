@@ -131,6 +131,7 @@ dunlin::awaitable<void> serve_until_signal(dunlin::node& node, dunlin::gateway c
         web.reload();
     }
     for (int const number : {SIGINT, SIGTERM}) signals.remove(number); // so a second one ends the process at once
+    node.prepare_stop();
     co_await web.stop();
     co_await node.stop();
 }

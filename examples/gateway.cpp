@@ -39,6 +39,7 @@ asio::awaitable<void> serve(dunlin::node& node, dunlin::gateway& web) {
     web.start();
     std::cout << "http://" << web.address() << std::endl;
     co_await stop.async_wait(asio::use_awaitable);
+    node.prepare_stop();
     co_await web.stop();
     co_await node.stop();
 }

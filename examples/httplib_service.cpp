@@ -53,6 +53,7 @@ int main(int count, char** arguments) try {
 
     int received = 0;
     sigwait(&stopping, &received);
+    db.prepare_stop();
     server.stop();
     serving.join();
 } catch (std::exception const& e) {

@@ -104,6 +104,7 @@ public:
         co_await stop.async_wait(asio::use_awaitable);
         is_stopping_ = true;
         pause_.cancel();
+        node_.prepare_stop();
         co_await web_.stop();
         co_await node_.stop();
     }

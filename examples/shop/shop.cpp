@@ -240,6 +240,7 @@ public:
         web_.start();
         std::cout << "http://" << web_.address() << std::endl;
         co_await stop.async_wait(asio::use_awaitable);
+        node_.prepare_stop();
         co_await web_.stop();
         co_await node_.stop();
     }

@@ -63,8 +63,10 @@ std::ptrdiff_t voter_choice::in_zone_of(node_id const& n, node_set const& among)
     return std::ranges::count_if(among, [&](node_id const& other) { return share_place(roster_.zones, n, other); });
 }
 
-node_set voter_choice::wanted(node_set const& present, instant now) const {
+node_set voter_choice::wanted(node_set const& present, instant now) {
     if (!roster_.is_known) return present;
+    std::erase_if(stopped_since_, [this](auto const& one) { return !roster_.stopped.contains(one.first); });
+    for (auto const& n : roster_.stopped) stopped_since_.try_emplace(n, now);
     std::vector<node_id> pool;
     for (auto const& [n, said] : answers_)
         if (is_fresh(n, now) && said.plan == intent::stays && !is_out(n) && !present.contains(n) &&
@@ -97,8 +99,12 @@ node_set voter_choice::wanted(node_set const& present, instant now) const {
     }
     // A change cannot be taken back. A node may have died just before a voter began to go, so only later answers count.
     auto since = instant::min();
-    for (auto const& n : present)
-        if (!chosen.contains(n) && last(n).plan != intent::stays) since = std::max(since, last(n).plan_since);
+    for (auto const& n : present) {
+        if (last(n).plan != intent::stays)
+            since = std::max(since, last(n).plan_since);
+        else if (stopped_since_.contains(n))
+            since = std::max(since, stopped_since_.at(n));
+    }
     auto const answers = [&](node_id const& n) { return is_fresh(n, now) && last(n).at >= since; };
     auto const can_decide = [&] { return 2 * std::ranges::count_if(chosen, answers) > std::ssize(chosen); };
     auto const leaves = [&](node_id const& n) { return is_fresh(n, now) && last(n).plan == intent::leaves; };

@@ -51,7 +51,7 @@ public:
     /// This node asks the voters from now on, so their silence counts.
     void begin(instant now) { since_ = now; }
 
-    node_set wanted(node_set const& present, instant now) const;
+    node_set wanted(node_set const& present, instant now);
     /// True if the candidate may be wanted soon. The decider must then find out whether it answers.
     bool may_need(node_id const& n, node_set const& present, instant now) const;
 
@@ -64,6 +64,7 @@ private:
     electorate const& roster_;
     node_id const own_;
     std::map<node_id, answer> answers_;
+    std::map<node_id, instant> stopped_since_; // since when this node knows of each stop
     instant since_{};
 
     answer last(node_id const& n) const;

@@ -183,8 +183,17 @@ bool shard_keeper::is_left_short(shard const& s) const {
            std::ranges::none_of(s.holders, is_here);
 }
 
+/// True if only stand-ins run the shard, so that no call is served until this node has it.
+bool shard_keeper::relieves_stand_ins(shard const& s) const {
+    auto const stands_in = [&](node_id const& n) { return records_.of(n).stands_in; };
+    auto const serves = [&](node_id const& n) { return stays(n) && !stands_in(n); };
+    return !stands_in_ && std::ranges::any_of(s.holders, stands_in) && std::ranges::none_of(s.holders, serves) &&
+           has_node(s.wanted_now, self());
+}
+
 bool shard_keeper::fills_in(shard const& s) const {
     if (!has_source(s)) return false;
+    if (relieves_stand_ins(s)) return true;
     auto const is_clear = [&](node_id const& n) { return stays(n) || is_gone(n) || !facts_.members.contains(n); };
     if (is_left_short(s) && std::ranges::all_of(s.holders, is_clear)) return true;
     auto const hands_over = [&](node_id const& n) {
@@ -265,7 +274,7 @@ void shard_keeper::note_share() {
     auto const is_awaited = [&](shard const& s) {
         if (s.comparing && is_early) return true;
         if (!has_source(s)) return is_wanted(s) && is_patient() && !is_lost(s);
-        if ((is_wanted(s) || is_left_short(s)) && s.at < stage::whole) return true;
+        if ((is_wanted(s) || is_left_short(s) || relieves_stand_ins(s)) && s.at < stage::whole) return true;
         return restores_copies && is_early &&
                !std::ranges::all_of(s.wanted, [&](auto const& n) { return has_node(s.holders, n) || is_gone(n); });
     };

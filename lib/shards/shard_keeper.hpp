@@ -199,6 +199,7 @@ private:
     bool is_gone(node_id const& n) const;
     std::size_t staying_copies(shard const& s) const;
     bool is_left_short(shard const& s) const;
+    bool relieves_stand_ins(shard const& s) const;
     bool fills_in(shard const& s) const;
     std::ptrdiff_t transfers_max() const;
     bool has_source(shard const& s) const;

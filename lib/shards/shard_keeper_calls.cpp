@@ -199,7 +199,7 @@ shard_keeper::error_code shard_keeper::why_no_holder() const {
     return reworded(node_errc::no_holder, node_.members.links()->roster.founding().obstacle());
 }
 
-/// A visit cannot go elsewhere. So it waits while the copy catches up, but not for a full disk.
+/// A visit cannot go elsewhere. So it waits while the copy catches up, but not for a full disk or a stop.
 void shard_keeper::answer_visitors(shard& s) {
     if (s.visitors.empty()) return;
     auto const is_visit = [&](shard const& other) {
@@ -214,9 +214,10 @@ void shard_keeper::answer_visitors(shard& s) {
         failed = reworded(node_errc::no_holder, "this node has fetched too many shards of other nodes; call a function "
                                                 "instead of open(), or raise shard_options::visits");
     if (!failed && has_looked_) s.visited_until = now() + visit_time;
-    auto const here = failed
-                          ? std::nullopt
-                          : begin_call(s.number, node_.file.can_save() ? std::nullopt : std::optional(fitness::unable));
+    std::optional<fitness> accepted;
+    if (is_stopping() && s.grade == fitness::fit) accepted = fitness::alone;
+    if (!node_.file.can_save()) accepted = fitness::unable;
+    auto const here = failed ? std::nullopt : begin_call(s.number, accepted);
     if (here) end_call(s.number);
     for (auto& v : std::exchange(s.visitors, {})) {
         if (here || failed || now() >= v.deadline)

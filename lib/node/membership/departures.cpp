@@ -256,13 +256,14 @@ void departures::warn_if_cut_off() {
 void departures::remove_silent() {
     std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings.remove_after());
     if (most == 0s && disposable_.empty()) return;
+    auto const& on_probation = roster_space_->context().cluster.on_probation;
     if (spaces_.at("main")->gossip().lacks_first_state()) return; // the silent nodes may have the only data
     roster_space_->gossip().check_suspension();
     // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
     if (!roster_space_->machine().linked().empty() && !roster_space_->gossip().contact().hears_somebody())
         return wake(retry);
     for (auto& n : attendance_.gone(now(), most == 0s ? disposable_silence : most, outranks_absent())) {
-        bool const may_go = disposable_.contains(n) ? reaches_majority() : most != 0s;
+        bool const may_go = disposable_.contains(n) || on_probation.contains(n) ? reaches_majority() : most != 0s;
         if (may_go && ids_.contains(n) && leaving_.insert(n).second) node_.tasks.spawn(remove_unasked(n));
     }
 }

@@ -478,7 +478,12 @@ void node_roster::name_standings(cluster_view& view) const {
     if (is_ending_) view.ending.insert(file_.id());
     std::set<node_id> marked, relied_on;
     for (auto const& one : probations_) marked.insert(one.first);
-    judge_probation(view, members_, marked);
+    // A new machine may die before it has said what it is.
+    auto listed = node_.settings.disposable() ? view.absent : std::set<node_id>();
+    for (auto const& n : listed)
+        if (!members_.contains(n)) marked.insert(n);
+    listed.insert(members_.begin(), members_.end());
+    judge_probation(view, listed, marked);
     for (auto const& n : members_)
         if (!view.on_probation.contains(n) && !view.ending.contains(n)) relied_on.insert(n);
     if (node_.has_file()) relied_on.insert(file_.id());
