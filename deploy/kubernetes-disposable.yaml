@@ -22,7 +22,9 @@ kind: PodDisruptionBudget
 metadata:
   name: dunlin
 spec:
-  maxUnavailable: 1 # decisions need two of three voters
+  # Of three to five pods, one may be evicted at a time. Of one or two, none may.
+  # With six pods or more, write `maxUnavailable: 1` instead. That would not protect a single pod.
+  minAvailable: 66%
   selector:
     matchLabels: {app: dunlin}
 ---
@@ -41,7 +43,7 @@ spec:
     metadata:
       labels: {app: dunlin}
     spec:
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 60 # for preStop (5 s), the running requests (5 s) and the hand-over (20 s)
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -82,7 +84,7 @@ spec:
             - {name: types, mountPath: /types, readOnly: true}
             - {name: keys, mountPath: /keys, readOnly: true} # without subPath, so that a new key arrives
           lifecycle:
-            preStop: # the service needs a moment to send requests elsewhere
+            preStop: # the service needs a moment to send requests elsewhere; keep it short, because it delays the hand-over
               exec: {command: [sleep, "5"]}
           startupProbe:
             httpGet: {path: /livez, port: http}
@@ -94,8 +96,8 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
-          resources:
-            requests: {cpu: 500m, memory: 1Gi}
+          resources: # set no limit for the storage: all pods would reach it together, and be evicted with their data
+            requests: {cpu: 500m, memory: 1Gi, ephemeral-storage: 10Gi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -22,7 +22,9 @@ kind: PodDisruptionBudget
 metadata:
   name: dunlin
 spec:
-  maxUnavailable: 1 # decisions need two of three voters
+  # Of three to five pods, one may be evicted at a time. Of one or two, none may.
+  # With six pods or more, write `maxUnavailable: 1` instead. That would not protect a single pod.
+  minAvailable: 66%
   selector:
     matchLabels: {app: dunlin}
 ---
@@ -92,7 +94,7 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 2
           resources:
-            requests: {cpu: 500m, memory: 1Gi}
+            requests: {cpu: 500m, memory: 1Gi, ephemeral-storage: 100Mi} # the storage is for the log
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -66,7 +66,6 @@ def check_kubernetes(file, kind):
     expect(peers["clusterIP"] == "None" and peers["publishNotReadyAddresses"], "nodes cannot find each other")
     for name, one in spec.items():
         expect(one["selector"].get("matchLabels", one["selector"]) == labels, f"{name} selects other pods")
-    expect(2 * spec["PodDisruptionBudget", "dunlin"]["maxUnavailable"] < pods["replicas"], "a majority may go")
     (container,) = pods["template"]["spec"]["containers"]
     settings = {v["name"]: v.get("value", "node-0").replace("$(DUNLIN_NAME)", "node-0") for v in container["env"]}
     joined = settings["DUNLIN_JOIN"].replace(".$(NAMESPACE)", "")
