@@ -1,6 +1,7 @@
 #include "metrics.hpp"
 #include "../crdt/bytes/value.hpp"
 #include "../crdt/json/json_text.hpp"
+#include "figures/space_labels.hpp"
 
 namespace dunlin {
 
@@ -176,7 +177,7 @@ void add_decisions(exposition& out, decision_stats const& d, node_id const& self
 std::string metrics_text(node_stats const& s) {
     exposition out;
     add_node(out, s);
-    add_spaces(out, s.spaces);
+    add_spaces(out, labelled_spaces(s));
     add_peers(out, s.peers);
     if (s.decisions) add_decisions(out, *s.decisions, s.node);
     if (!s.sharded.empty()) add_sharded(out, s.sharded);

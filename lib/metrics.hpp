@@ -6,6 +6,8 @@
 //   /readyz    ready_answer(node.readiness())
 //
 // Names of spaces and peers come from users. In labels they are escaped, or shown in base64 if they are not UTF-8.
+// A node with more than 100 spaces shows most of them as one sum. Its counters must not fall when a space is closed, so
+// metrics_text() remembers the last figures of such a node. Pass the statistics in the order in which you took them.
 #pragma once
 #pragma push_macro("slots") // Qt defines these two
 #pragma push_macro("emit")

@@ -97,7 +97,91 @@ std::vector<std::string> queries() {
     for (auto& q : all) q = std::regex_replace(q, std::regex(R"(\$__(rate_interval|range)\b)"), "5m");
     return all;
 }
+
+/// A space in which each figure is `n`.
+dunlin::space_stats space_with(std::string name, std::uint64_t n) {
+    dunlin::space_stats s{std::move(name), true, n, n, n, n, n, n, n, {}, n, n, n, n};
+    for (std::uint64_t k = 0; k < n; ++k) s.saves.add(std::chrono::seconds(1));
+    return s;
+}
+
+/// A node with `main` and so many other spaces. It has an id of its own, because the metrics remember a node.
+dunlin::node_stats node_with(std::size_t count, std::string const& prefix = "match ") {
+    static std::uint8_t nodes = 0;
+    dunlin::node_stats s;
+    s.node[0] = ++nodes;
+    for (std::size_t k = 0; k < count; ++k) s.spaces.push_back(space_with(prefix + std::to_string(k), 1));
+    s.spaces.push_back(space_with("main", 1));
+    return s;
+}
+
+names spaces_in(std::string const& text) { return matches(text, R"re(dunlin_synced\{space="([^"]*)")re"); }
+
+/// Expects `counted` in each counter of the summed spaces, and `held` in each of their gauges that is a sum.
+void expect_others(dunlin::node_stats const& s, std::uint64_t counted, std::uint64_t held) {
+    auto const text = dunlin::metrics_text(s);
+    auto const values = [&](std::string const& of) {
+        return matches(text, ("(?:" + of + R"re()\{space="dunlin.others".*\} (\S+))re").c_str());
+    };
+    EXPECT_EQ(values("_total|_count|_sum"), names{std::to_string(counted)});
+    EXPECT_EQ(values("_bytes|_objects|_rights"), names{std::to_string(held)});
+}
 } // namespace
+
+TEST(metrics, label_each_of_a_hundred_spaces) {
+    auto const labelled = spaces_in(dunlin::metrics_text(node_with(99)));
+    EXPECT_EQ(labelled.size(), 100u);
+    EXPECT_FALSE(labelled.contains("dunlin.others"));
+}
+
+TEST(metrics, stay_small_with_4000_spaces) {
+    auto const s = node_with(4000);
+    auto const text = dunlin::metrics_text(s);
+    EXPECT_LT(text.size(), 50'000u);
+    EXPECT_EQ(spaces_in(text).size(), 21u);
+    expect_others(s, 4001 - 20, 4001 - 20);
+    NEEDS_PROMTOOL();
+    EXPECT_EQ(promtool("check metrics <", text), "");
+}
+
+TEST(metrics, label_main_and_named_spaces_before_shards) {
+    auto s = node_with(4096, "devices#");
+    s.sharded.emplace_back().name = "devices";
+    s.spaces.push_back(space_with("room#1", 1));
+    EXPECT_TRUE(std::ranges::includes(spaces_in(dunlin::metrics_text(s)), names{"main", "room#1"}));
+    EXPECT_TRUE(spaces_in(dunlin::metrics_text(node_with(200))).contains("main"));
+}
+
+TEST(metrics, show_one_of_the_summed_spaces_that_has_not_caught_up) {
+    auto s = node_with(200);
+    for (bool const synced : {true, false, true}) {
+        s.spaces[150].synced = synced;
+        auto const line = "dunlin_synced{space=\"dunlin.others\"} " + std::to_string(int(synced));
+        EXPECT_NE(dunlin::metrics_text(s).find(line), std::string::npos) << line;
+    }
+}
+
+TEST(metrics, of_the_summed_spaces_never_count_less_or_twice) {
+    auto s = node_with(119);
+    expect_others(s, 100, 100);
+    s.spaces[50] = space_with("match 50", 5);
+    expect_others(s, 104, 104);
+    s.spaces[50] = space_with("match 50", 2); // closed, and opened again
+    expect_others(s, 106, 101);
+    s.spaces.erase(s.spaces.begin() + 50);
+    expect_others(s, 106, 99);
+
+    s.spaces.erase(s.spaces.begin()); // its label is free, but not for a space that is in the sum
+    expect_others(s, 106, 99);
+    s.spaces.push_back(space_with("new", 7));
+    s.spaces.push_back(space_with("newer", 3));
+    expect_others(s, 109, 102);
+    EXPECT_TRUE(spaces_in(dunlin::metrics_text(s)).contains("new"));
+
+    expect_others(node_with(129), 110, 110); // another node of the process
+    s.spaces = {space_with("main", 1)};
+    expect_others(s, 109, 0);
+}
 
 TEST(metrics, have_names_from_users_as_they_are_and_escaped) {
     dunlin::node_stats s;
