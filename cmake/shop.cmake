@@ -10,4 +10,5 @@ dunlin_test(long_processes operating_the_shop python3 -B ${PROJECT_SOURCE_DIR}/t
   $<TARGET_FILE:dunlin>)
 dunlin_test(long_processes deploy_files bash ${PROJECT_SOURCE_DIR}/tests/shop/deploy.sh $<TARGET_FILE:dunlin>)
 dunlin_test(long_processes deploy_on_a_control_plane bash ${PROJECT_SOURCE_DIR}/tests/shop/control_plane.sh)
-set_tests_properties(deploy_files deploy_on_a_control_plane PROPERTIES SKIP_RETURN_CODE 77)
+dunlin_test(long_processes deploy_alerts python3 -B ${PROJECT_SOURCE_DIR}/tests/shop/alerts_test.py $<TARGET_FILE:dunlin>)
+set_tests_properties(deploy_files deploy_on_a_control_plane deploy_alerts PROPERTIES SKIP_RETURN_CODE 77)

@@ -3,7 +3,8 @@ groups:
   - name: dunlin
     rules:
       - alert: DunlinNotReady
-        expr: dunlin_ready == 0
+        # A new cluster is founded after a minute. DunlinNotFounded says if that takes too long.
+        expr: dunlin_ready == 0 unless dunlin_founded == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -58,14 +59,19 @@ groups:
           summary: "{{ $labels.instance }} differs from {{ $labels.peer_name }}"
           description: "Run `dunlin verify`."
       - alert: DunlinShardsUnreachable
-        expr: dunlin_shards{state="unreachable"} > 0
+        expr: dunlin_shards{state="unreachable"} > 0 unless ignoring (sharded, state) dunlin_founded == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot reach some shards of {{ $labels.sharded }}"
           description: "Start the holders that `dunlin shards` names."
       - alert: DunlinTooFewCopies
-        expr: dunlin_shards{state="too_few_copies"} > 0
+        # Not on a single machine, whose only peers are its own Python workers.
+        expr: |
+          dunlin_shards{state="too_few_copies"} > 0
+          and on (job, instance) (
+            dunlin_peer_linked unless on (job, instance, peer) label_replace(dunlin_node_info, "peer", "$1", "id", "(.+)")
+          )
         for: 20m
         labels: {severity: warning}
         annotations:
@@ -78,7 +84,13 @@ groups:
           summary: "{{ $labels.instance }} has set aside jobs of {{ $labels.queue }}"
           description: "`dunlin jobs` shows their errors."
       - alert: DunlinAlarm
-        expr: increase(dunlin_alarms_total[5m]) > 0
+        # The founding of a cluster raises one alarm. It counts only if the job had a cluster before, whose data is then lost.
+        expr: |
+          increase(dunlin_alarms_total[5m]) > 0
+          unless (
+            max_over_time(dunlin_alarms_total{kind="membership"}[5m]) == 1 and ignoring (kind) min_over_time(dunlin_founded[5m]) == 0
+            unless on (job) max_over_time(dunlin_founded[1d] offset 10m) == 1
+          )
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }} has raised an alarm of the kind {{ $labels.kind }}"

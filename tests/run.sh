@@ -71,7 +71,7 @@ install_for() { # PART
     command -v apt-get >/dev/null || return 0
     case $1 in
     suites | hosts) ensure_tools && install_missing absent chromium ;;
-    processes) install_missing absent iproute2 ;;
+    processes) install_missing absent iproute2 && ensure_promtool ;;
     benchmarks) install_stack && install_cluster && install_decisions && ensure_etcd ;;
     tidy | includes) install_missing absent clang-tidy-19 libhiredis-dev libnghttp2-dev ;;
     esac
