@@ -45,6 +45,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} misses a voter"
           description: "Start it, or add a member that can replace it."
+      - alert: DunlinOneLossAway
+        expr: dunlin_one_loss_away == 1
+        for: 10m # longer than a rollout
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees that the loss of one more machine would lose data or stop decisions"
+          description: "`dunlin health` says what is missing. Start the missing machines, and evict none until then."
       - alert: DunlinPeerLags
         expr: dunlin_peer_lag_seconds > 60
         for: 5m

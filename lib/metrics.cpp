@@ -68,6 +68,8 @@ void add_node(exposition& out, node_stats const& s) {
               s.health.has_caught_up);
     out.gauge("dunlin_gets_decisions", "Whether the node gets decisions, or none are used.", s.health.gets_decisions);
     out.gauge("dunlin_founded", "Whether the node has found or founded its cluster.", s.health.is_founded);
+    out.gauge("dunlin_one_loss_away", "Whether the loss of one more machine would lose data or stop decisions.",
+              !s.one_loss_away.empty());
     out.gauge("dunlin_file_bytes", "Size of the data file with its WAL.", s.file_bytes);
     out.gauge("dunlin_log_bytes", "Size of the past changes that are kept for peers.", s.log_bytes);
     out.gauge("dunlin_log_budget_bytes", "The option log_budget.", s.log_budget_bytes);

@@ -103,6 +103,9 @@ def check_plain(server):
     server.serve()
     server.scrape_until("^dunlin_ready 1")
     expect_alerts("a node without settings", server.scrapes)
+    safe, exposed = (server.scrapes[-1] | series_of(f"dunlin_one_loss_away {value}") for value in (0, 1))
+    expect_alerts("a rollout of eight minutes", [exposed] * 480 + [safe])
+    expect_alerts("a cluster that stays one loss away", [exposed], ["DunlinOneLossAway"])
 
 
 def check_busy(server, **variables):
