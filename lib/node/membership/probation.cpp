@@ -4,28 +4,33 @@
 
 namespace dunlin {
 
+namespace {
+/// It also lets a view pass that was read in the middle of a large change.
+constexpr std::chrono::milliseconds probation_pause{100};
+} // namespace
+
 void probation::start(std::function<bool()> is_ready) {
     is_ready_ = std::move(is_ready);
     wake();
 }
 
-/// The pause also lets a view pass that was read in the middle of a large change.
 void probation::wake() {
-    if (!is_ready_ || roster_.probations().empty() || std::exchange(is_waiting_, true)) return;
-    using namespace std::chrono_literals;
-    auto const pause = roster_.view().on_probation.contains(file_.id()) ? 1000ms : 100ms;
-    next_look_->expires_after(pause, [this, pause] { look(pause); });
+    if (!is_ready_ || !roster_.probations().contains(file_.id()) || std::exchange(is_waiting_, true)) return;
+    next_look_->expires_after(probation_pause, [this] { look(); });
 }
 
-void probation::look(std::chrono::milliseconds passed) {
+void probation::look() {
     is_waiting_ = false;
     auto const& view = roster_.view();
-    if (node_.state.has_ended() || !node_.state.is(node_health::sound) || !view.is_founded) return;
-    for (auto const& one : roster_.probations())
-        if (view.members.contains(one.first) && !view.on_probation.contains(one.first)) end(one.first);
-    if (!view.on_probation.contains(file_.id())) return;
-    if (is_ready_() && !is_cut_off_from_proven(view, node_.expected_machines())) served_ += passed;
-    if (served() >= node_.thresholds().probation) end(file_.id());
+    if (node_.state.has_ended() || !node_.state.is(node_health::sound) || !view.is_founded ||
+        !roster_.probations().contains(file_.id()) || !roster_.members().contains(file_.id()))
+        return;
+    if (is_ready_() && !is_cut_off_from_proven(view, node_.expected_machines())) served_ += probation_pause;
+    if (view.on_probation.empty()) waive_others();
+    if (!view.on_probation.contains(file_.id()) || served() >= node_.thresholds().probation)
+        change_object<disk_entry>(roster_space_, hex_of(file_.id()), [](ref<disk_entry> const& e) {
+            if (e->probation.value()) e->probation = false;
+        });
     wake();
 }
 
@@ -33,10 +38,15 @@ std::chrono::seconds probation::served() const {
     return std::chrono::floor<std::chrono::seconds>(served_) + roster_.probations().at(file_.id());
 }
 
-void probation::end(node_id const& n) {
-    change_object<disk_entry>(roster_space_, hex_of(n), [](ref<disk_entry> const& e) {
-        if (e->probation.value()) e->probation = false;
-    });
+/// Otherwise they might first see this node as proven, and serve their whole time. Each ends its own probation, so a
+/// dead one stays on it.
+void probation::waive_others() {
+    auto const whole = node_.thresholds().probation;
+    for (auto const& [n, time] : roster_.probations())
+        if (n != file_.id() && time < whole)
+            change_object<disk_entry>(roster_space_, hex_of(n), [whole](ref<disk_entry> const& e) {
+                if (e->probation.value()) e->served_s = whole.count();
+            });
 }
 
 void probation::stop() {

@@ -18,7 +18,7 @@ class probation : link_part {
 public:
     probation(link_part const& base, node_roster const& roster) : link_part(base), roster_(roster) {}
 
-    /// `is_ready` is asked once a second during the probation.
+    /// `is_ready` is asked ten times a second during the probation.
     void start(std::function<bool()> is_ready);
     /// Call it when the view may have changed.
     void wake();
@@ -32,9 +32,9 @@ private:
     std::chrono::milliseconds served_{}; // in this run
     bool is_waiting_ = false;
 
-    void look(std::chrono::milliseconds passed);
+    void look();
     std::chrono::seconds served() const;
-    void end(node_id const& n);
+    void waive_others();
 };
 
 } // namespace dunlin
