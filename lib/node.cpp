@@ -5,6 +5,7 @@
 #include "call/any_waiter.hpp"
 #include "call/refusal.hpp"
 #include "leave/leave.hpp"
+#include "node/membership/space_keeper.hpp"
 #include "node/node_status.hpp"
 #include "node/withheld_rights.hpp"
 #include "purge/node_purge.hpp"
@@ -133,6 +134,20 @@ std::string node::id_text(node_id const& n) { return hex_of(n); }
 dunlin::space node::space(std::string const& name) const { return body()->spaces.named_by_program(name, executor()); }
 dunlin::space node::space(std::string const& name, any_io_executor executor) const {
     return body()->spaces.named_by_program(name, std::move(executor));
+}
+dunlin::space node::space(std::string const& name, space_options const& o) const { return space(name, executor(), o); }
+dunlin::space node::space(std::string const& name, any_io_executor executor, space_options const& o) const {
+    if (!o.copies()) return space(name, std::move(executor));
+    auto const copies = *o.copies();
+    if (name == "main") throw_bad_call("the space main takes no number of copies, because every node holds it");
+    if (copies < 1 || copies > space_keeper::copies_max)
+        throw_bad_call("the space '" + printable(name) + "' can have 1 to " + std::to_string(space_keeper::copies_max) +
+                       " copies, not " + std::to_string(copies));
+    // This comes first. Otherwise members could see the space before its number, and take too many copies.
+    auto const& context = body()->context;
+    boost::asio::post(context.executor,
+                      context.guarded([&keeper = body()->keeper, name, copies] { keeper.ask(name, copies); }));
+    return space(name, std::move(executor));
 }
 
 node_id const& node::id() const { return body()->file.id(); }

@@ -18,6 +18,7 @@
 #include "sharded.hpp"
 #include "space.hpp"
 #include "space/core/verify/comparison_pace.hpp"
+#include "space_options.hpp"
 #include "stats.hpp"
 #include "store/store_error.hpp"
 #include "tuning/thresholds.hpp"
@@ -76,6 +77,8 @@ public:
     /// Returns the space with this name. To run a space on its own executor, pass that executor here before start().
     dunlin::space space(std::string const& name) const;
     dunlin::space space(std::string const& name, any_io_executor executor) const;
+    dunlin::space space(std::string const& name, space_options const& o) const;
+    dunlin::space space(std::string const& name, any_io_executor executor, space_options const& o) const;
     ///@}
 
     /// Takes this node out of its cluster for good. It hands its vote, queues, shards, spaces, rights and last changes

@@ -2,6 +2,7 @@
 #include "call/awaited.hpp"
 #include "call/change_token.hpp"
 #include "call/refusal.hpp"
+#include "node/membership/space_keeper.hpp"
 #include "node/node_body.hpp"
 #include "space/features/space_waits.hpp"
 #include "space/listing.hpp"
@@ -218,7 +219,8 @@ call_start<nothing> space::ending(std::optional<drop_options> drop) const {
             boost::asio::post(node->context.executor, [weak = s.node_, body = s.body_, drop, ends_commits, answer] {
                 auto alive = weak.lock();
                 if (!alive) return answer(node_errc::stopped);
-                if (!ends_commits) return alive->spaces.end(body, drop, answer);
+                if (!drop) return alive->spaces.end(body, drop, answer);
+                if (!ends_commits) return alive->keeper.drop(body, *drop, answer);
                 alive->context.tasks.spawn(transacting::drop_with_commits(weak, body, *drop), answer);
             });
         });

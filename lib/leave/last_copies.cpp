@@ -71,12 +71,13 @@ awaitable<std::vector<std::string>> node_leave::find_last_copies() {
     auto found = co_await node_.spaces.ask<copies>(look, 1s);
     auto const others = staying();
     auto const stays = [&](node_id const& n) { return others.contains(n); };
-    std::vector<std::string> left, unshared, closed;
+    std::vector<std::string> left, closed;
+    std::set<std::string> unshared;
     for (auto const& [name, s] : node_.spaces.all()) {
         auto const one = found.contains(name) ? found.at(name) : copies{.is_shared = true, .matters = true};
         if (!one.matters || std::ranges::any_of(one.saved, stays)) continue;
         left.push_back(name);
-        if (!one.is_shared && is_named_space(name) && !is_any_shard(name)) unshared.push_back(name);
+        if (!one.is_shared && is_named_space(name) && !is_any_shard(name)) unshared.insert(name);
     }
     // To open all closed spaces would cost too much. An answer in `main` shows that a holder knows of this stop.
     auto const& directory = links().lines.directory();
@@ -92,7 +93,7 @@ awaitable<std::vector<std::string>> node_leave::find_last_copies() {
     for (auto const& name : closed) node_.spaces.take_up(name);
     if (unshared.empty()) co_return left;
     choose_heir_among(others);
-    write_request(unshared);
+    write_request({{*heir_, unshared}});
     co_return left;
 }
 

@@ -1,6 +1,7 @@
 #include "leave.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
+#include "../node/membership/space_keeper.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "../space/features/ended_pockets.hpp"
 #include "../space/own_objects.hpp"
@@ -65,6 +66,7 @@ awaitable<void> node_leave::attempt() {
     is_under_way_ = false;
     node_.spaces.use_detector("dunlin.leave", false);
     waits_for_.clear();
+    copies_before_.clear();
     if (removals.is_removing_self()) co_return;
     links().roster.set_ending(is_disk_ending_);
     heir_.reset();
@@ -116,7 +118,7 @@ void node_leave::require_sound() const {
 
 // ---- handing over
 
-/// Does all that is possible now. Returns what it has to wait for, or an empty text when the heir has everything.
+/// Does all that is possible now. Returns what it has to wait for, or an empty text when others have everything.
 awaitable<std::string> node_leave::hand_over() {
     require_sound();
     if (!node_.members.view().is_known || !links().lines.directory().is_current() ||
@@ -129,12 +131,10 @@ awaitable<std::string> node_leave::hand_over() {
         auto const name = node_.spaces.ended().closed().begin()->first;
         if (node_.spaces.open(name, node_.context.executor)->stopped()) co_return "its file, which has failed";
     }
-    std::vector<std::string> spaces;
-    for (auto const& [name, s] : node_.spaces.all())
-        if (is_of_program(name) && !node_.spaces.is_shard(name)) spaces.push_back(name);
-    write_request(spaces);
+    write_request({});
     decisions_.begin_hand_over();
     drain(true);
+    auto obstacle = co_await hand_over_spaces(false);
     auto const is_shard = [this](auto const& one) { return node_.spaces.is_shard(one.first); };
     if (auto const left = std::ranges::count_if(node_.spaces.all(), is_shard)) {
         std::string reason;
@@ -144,9 +144,9 @@ awaitable<std::string> node_leave::hand_over() {
         co_return std::to_string(left) + " shards to move" + reason;
     }
     if (!decisions_.has_handed_over()) co_return "the other voters to take over its vote and its queues";
-    auto obstacle = co_await hand_over_spaces(false);
     if (!obstacle.empty()) co_return obstacle;
-    for (auto const until = node_.context.now() + last_round_patience; node_.context.now() < until;) {
+    auto const patience = last_round_patience + 500us * std::ssize(node_.spaces.all());
+    for (auto const until = node_.context.now() + patience; node_.context.now() < until;) {
         obstacle = co_await hand_over_spaces(true);
         require_sound();
         if (obstacle.empty()) co_return obstacle;
@@ -196,30 +196,70 @@ void node_leave::drain(bool drains) {
         for (auto const& [name, keeper] : shards_->keepers()) keeper->leave(drains);
 }
 
+/// For each space of the program but the shards: the members that should have it after the leave.
+std::map<std::string, std::set<node_id>> node_leave::successors() {
+    keeper_.look_at_members();
+    std::map<std::string, std::set<node_id>> all{{"main", {}}};
+    for (auto const& [name, s] : node_.spaces.all()) {
+        if (name == "main" || !is_of_program(name) || node_.spaces.is_shard(name)) continue;
+        if (!copies_before_.contains(name)) copies_before_[name] = keeper_.copies_now(name);
+        all[name] = keeper_.successors(name, copies_before_[name], *heir_);
+    }
+    return all;
+}
+
+/// What one space knows of its successors and of the heir.
+struct node_leave::progress {
+    std::set<node_id> successors{}, linked{}, saved{};
+    bool needs_heir = false, withholds = false;
+};
+
+/// A successor that has closed the space keeps its old copy. If all have, the heir gets the present one.
+bool node_leave::is_handed_over(std::string const& space, progress const& found, spaces_by_node& asked) const {
+    auto const& directory = links().lines.directory();
+    auto const has_closed = [&](node_id const& n) {
+        return !found.linked.contains(n) && directory.holders(space).contains(n) && directory.is_filled(n, space);
+    };
+    auto awaited = found.successors;
+    std::erase_if(awaited, has_closed);
+    if (awaited.empty() || found.needs_heir) awaited.insert(*heir_);
+    for (auto const& n : awaited)
+        if (!found.linked.contains(n) && space != "main") asked[n].insert(space);
+    return std::ranges::includes(found.saved, awaited);
+}
+
 awaitable<std::string> node_leave::hand_over_spaces(bool is_last) {
-    enum class progress : std::uint8_t { kept, sending, withholds };
-    auto const advance = [heir = *heir_, is_last](space_body& s) {
-        if (!is_of_program(s.name())) return progress::kept;
-        if (s.stopped() || !s.features().pockets.has_counted()) return progress::sending;
-        if (s.features().pockets.withheld().objects) return progress::withholds;
-        return s.ending().saved_by({heir}, is_last).contains(heir) ? progress::kept : progress::sending;
+    auto const advance = [wanted = successors(), heir = *heir_, is_last](space_body& s) -> std::optional<progress> {
+        auto const own = wanted.find(s.name());
+        if (own == wanted.end() || s.stopped()) return std::nullopt;
+        // The removal gives the rights to the heir.
+        progress found{.successors = own->second, .needs_heir = !s.types().registry.with_rights().empty()};
+        found.linked = found.successors;
+        found.linked.insert(heir);
+        std::erase_if(found.linked, [&](node_id const& n) { return !s.gossip().contact().is_linked(n); });
+        if (!s.features().pockets.has_counted()) return found;
+        found.withholds = s.features().pockets.withheld().objects != 0;
+        if (!found.withholds) found.saved = s.ending().saved_by(found.linked, is_last);
+        return found;
     };
     auto const all = co_await node_.spaces.each(advance);
     // The program may have opened or closed a space meanwhile.
     std::vector<std::string> left;
+    spaces_by_node asked;
     for (auto const& [name, held] : node_.spaces.ended().closed()) left.push_back(name);
     for (auto const& [name, s] : node_.spaces.all()) {
-        auto const is = all.contains(name) ? all.at(name) : progress::sending;
-        if (is == progress::withholds)
+        auto const* const found = all.contains(name) && all.at(name) ? &*all.at(name) : nullptr;
+        if (found && found->withholds)
             refuse_leave(
                 node_errc::bad_call,
                 "it withholds rights in space '" + printable(name) +
                     "', which the member that inherits them could spend; check them, and run `dunlin release`");
-        if (is == progress::sending) left.push_back(name);
+        if (is_of_program(name) && !(found && is_handed_over(name, *found, asked))) left.push_back(name);
     }
+    write_request(asked);
     if (left.empty()) co_return std::string();
     auto const more = left.size() > 1 ? " and " + std::to_string(left.size() - 1) + " more" : "";
-    co_return "node " + node_.members.name_of(*heir_) + " to save the space '" + printable(left.front()) + "'" + more;
+    co_return "members to save the space '" + printable(left.front()) + "'" + more;
 }
 
 void node_leave::resume_spaces() {
@@ -248,17 +288,23 @@ awaitable<void> node_leave::remove_self() {
 // ---- requests
 
 /// A write that fails or is incomplete is continued by the next call.
-void node_leave::write_request(std::vector<std::string> const& spaces) {
-    constexpr std::size_t names_max = 256;
-    auto const& written = requests_[node_.file.id()];
-    std::vector<std::string> more;
-    for (auto const& name : spaces)
-        if (more.size() < names_max && !written.spaces.contains(name)) more.push_back(name);
+void node_leave::write_request(spaces_by_node const& spaces) {
+    constexpr std::size_t bytes_max = 256 << 10;
+    auto& written = requests_[node_.file.id()];
+    std::vector<std::pair<node_id, std::string>> more;
+    std::size_t bytes = 0;
+    for (auto const& [n, names] : spaces)
+        for (auto const& name : names)
+            if (bytes < bytes_max && !written.spaces[n].contains(name))
+                bytes += more.emplace_back(n, name).second.size() + sizeof(dot);
     if (more.empty() && written.heir == heir_) return;
-    auto const write = [more, heir = hex_of(*heir_)](ref<leaving_entry> const& e) {
-        if (e->heir.value() != heir) e->heir = heir;
-        for (auto const& name : more)
-            if (!e->spaces.contains(name)) e->spaces.insert(name);
+    auto const write = [more, heir = *heir_](ref<leaving_entry> const& e) {
+        if (e->heir.value() != hex_of(heir)) e->heir = hex_of(heir);
+        for (auto const& [n, name] : more)
+            if (n != heir)
+                e->takers[hex_of(n)]->insert(name);
+            else if (!e->spaces.contains(name))
+                e->spaces.insert(name);
     };
     change_object<leaving_entry>(node_.spaces.at("dunlin"), hex_of(node_.file.id()), write);
 }
@@ -269,12 +315,29 @@ void node_leave::erase_request() {
     });
 }
 
+void node_leave::take_requested() {
+    std::set<std::string> unheld;
+    for (auto& [n, r] : requests_) {
+        if (is_under_way_ || links().departures.is_removed(n)) continue;
+        for (auto const& name : r.spaces[node_.file.id()])
+            if (!node_.spaces.holds(name))
+                unheld.insert(name);
+            else if (!node_.spaces.all().contains(name))
+                node_.spaces.take_up(name);
+    }
+    keeper_.inherit(std::move(unheld));
+}
+
 awaitable<void> node_leave::follow_requests() {
     auto& tasks = node_.context.tasks;
     auto const roster = node_.spaces.at("dunlin");
     auto const request_of = [](leaving_entry const& e) {
-        request r{{}, {e.spaces.begin(), e.spaces.end()}};
-        return read_hex(e.heir.value(), r.heir) ? r : request();
+        request r;
+        if (!read_hex(e.heir.value(), r.heir)) return request();
+        r.spaces[r.heir].insert(e.spaces.begin(), e.spaces.end());
+        for (auto const [id, names] : e.takers)
+            if (node_id n; read_hex(id, n)) r.spaces[n].insert(names.begin(), names.end());
+        return r;
     };
     object_watch watch(roster, nullptr, &roster->type_of(struct_of<leaving_entry>(), true),
                        object_watch::when::applied);
@@ -282,11 +345,7 @@ awaitable<void> node_leave::follow_requests() {
         auto found = co_await read_by_node<leaving_entry>(tasks, roster, request_of);
         if (roster->stopped() || node_.context.state.is(node_health::removed)) co_return;
         requests_ = std::move(found.all);
-        for (auto const& [n, r] : requests_) {
-            if (r.heir != node_.file.id() || is_under_way_ || links().departures.is_removed(n)) continue;
-            for (auto const& name : r.spaces)
-                if (!node_.spaces.all().contains(name)) node_.spaces.take_up(name);
-        }
+        take_requested();
         if (!is_under_way_ && !heir_ && requests_.contains(node_.file.id())) erase_request();
         // An opening or an erase may fail, so requests are read again as long as their nodes run.
         auto const runs = [&](auto const& one) {

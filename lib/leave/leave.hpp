@@ -1,9 +1,11 @@
 // Leave: takes this node out of its cluster for good, and loses nothing. One linked member is its heir.
 //
-//   1. The node writes a leaving_entry (roster.hpp). So nobody chooses it as an heir, and its heir opens its spaces.
+//   1. The node writes a leaving_entry (roster.hpp). So nobody chooses it as an heir. The entry also
+//      names the members that must take its named spaces, so that these keep their number of copies.
 //   2. It gives up its queues and its vote, and drains its shards.
-//   3. The heir confirms that it has saved each space. Then the spaces take no more changes, and it confirms them again
-//      (space_ending.hpp). A node in this second round confirms nothing itself, so two cannot rely on each other.
+//   3. These successors confirm that they have saved the named spaces, and the heir confirms `main`. Then the spaces
+//      take no more changes, and are confirmed again (space_ending.hpp). A node in this second round confirms nothing
+//      itself, so two cannot rely on each other.
 //   4. The node writes its own removal (departures.hpp), and waits until a member has saved that. The removal gives the
 //      heir its rights to spend.
 //
@@ -18,6 +20,7 @@
 
 namespace dunlin {
 
+class space_keeper;
 namespace sharding {
 class sharded_spaces;
 }
@@ -26,8 +29,8 @@ class node_leave {
 public:
     /// `shards` is null until the program names a sharded space.
     node_leave(node_parts node, node_decisions& decisions, std::shared_ptr<sharding::sharded_spaces> const& shards,
-               sharding::shard_cleaner const& cleaner)
-        : node_(node), decisions_(decisions), shards_(shards), cleaner_(cleaner) {}
+               sharding::shard_cleaner const& cleaner, space_keeper& keeper)
+        : node_(node), decisions_(decisions), shards_(shards), cleaner_(cleaner), keeper_(keeper) {}
 
     /// Begins to leave. If that is under way, it only gets the new deadline.
     void begin(std::chrono::nanoseconds deadline);
@@ -35,7 +38,7 @@ public:
     awaitable<void> run(std::chrono::nanoseconds deadline);
     /// The stage and the progress, for the status and for `dunlin leave`.
     boost::json::object status() const;
-    /// Runs as long as a node with links does. It opens the spaces of which this node is the heir.
+    /// Runs as long as a node with links does. It takes the spaces that leaving nodes give to this one.
     awaitable<void> follow_requests();
 
     // ---- before a stop
@@ -57,16 +60,20 @@ public:
 
 private:
     enum class stop_plan : std::uint8_t { unknown, restarts, ends };
+    using spaces_by_node = std::map<node_id, std::set<std::string>>;
     struct request {
         node_id heir{};
-        std::set<std::string> spaces;
+        spaces_by_node spaces;
     };
+    struct progress;
 
     node_parts const node_;
     node_decisions& decisions_;
     std::shared_ptr<sharding::sharded_spaces> const& shards_;
     sharding::shard_cleaner const& cleaner_;
-    std::map<node_id, request> requests_; // of all nodes that are leaving
+    space_keeper& keeper_;
+    std::map<std::string, std::size_t> copies_before_; // of the named spaces, when the leave began
+    std::map<node_id, request> requests_;              // of all nodes that are leaving
     std::optional<node_id> heir_;
     stop_plan plan_ = stop_plan::unknown;
     bool has_stop_begun_ = false;
@@ -87,10 +94,13 @@ private:
     awaitable<std::string> hand_over();
     void choose_heir();
     void choose_heir_among(std::set<node_id> others);
-    void write_request(std::vector<std::string> const& spaces);
+    void write_request(spaces_by_node const& spaces);
+    void take_requested();
     void erase_request();
     void drain(bool drains);
     awaitable<std::string> hand_over_spaces(bool is_last);
+    std::map<std::string, std::set<node_id>> successors();
+    bool is_handed_over(std::string const& space, progress const& found, spaces_by_node& asked) const;
     void resume_spaces();
     awaitable<void> remove_self();
 

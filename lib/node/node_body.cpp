@@ -10,6 +10,7 @@
 #include "../space/features/space_waits.hpp"
 #include "../tool/tool_server.hpp"
 #include "context/settings_check.hpp"
+#include "membership/space_keeper.hpp"
 
 namespace dunlin {
 
@@ -19,19 +20,20 @@ struct node_body::all_features {
     node_purge purge;
     node_repair repair;
     sharding::shard_cleaner shard_cleaner;
+    space_keeper keeper;
     node_leave leave;
 
     explicit all_features(node_body& node)
         : decisions(node.parts, [&node](done_handler h) { node.start(std::move(h)); }),
           backup(node.parts, [&node] { return node.shard_figures(); }), purge(node.parts),
-          repair(node.parts, node.sharded_), shard_cleaner(node.parts),
-          leave(node.parts, decisions, node.sharded_, shard_cleaner) {}
+          repair(node.parts, node.sharded_), shard_cleaner(node.parts), keeper(node.parts),
+          leave(node.parts, decisions, node.sharded_, shard_cleaner, keeper) {}
 };
 
 node_body::node_body(any_io_executor executor, options const& o, std::optional<surroundings> outside)
     : context(std::move(executor), o, std::move(outside)), features_(std::make_unique<all_features>(*this)),
       decisions(features_->decisions), backup(features_->backup), purge(features_->purge), repair(features_->repair),
-      shard_cleaner(features_->shard_cleaner), leave(features_->leave) {
+      shard_cleaner(features_->shard_cleaner), keeper(features_->keeper), leave(features_->leave) {
     file.on_failed = [this](boost::system::error_code ec) { file_failed(ec); };
     members.on_change = [this] { members_changed(); };
     spaces.on_unique_field = [this] { decisions.foresee(); };
@@ -51,6 +53,7 @@ void node_body::members_changed() {
     if (members.links()) members.links()->probation.wake();
     decisions.wake();
     purge.wake();
+    keeper.wake();
     shards_changed();
 }
 
@@ -171,6 +174,7 @@ void node_body::finish_start(boost::system::error_code ec) {
                         {"address", members.address()}};
         context.alarm(std::move(event));
         if (auto* const links = members.links()) {
+            keeper.start();
             tools_ = std::make_shared<tool_server>(*this, links->mesh);
             links->health.start([this] { return health(); }, [this] { return decisions.hears_decider(); });
             links->probation.start([this] { return probed_readiness() == readiness::ready; });

@@ -17,6 +17,7 @@ class node_decisions;
 class node_leave;
 class node_purge;
 class node_repair;
+class space_keeper;
 class tool_server;
 namespace sharding {
 class shard_cleaner;
@@ -47,6 +48,7 @@ public:
     node_purge& purge;
     node_repair& repair;
     sharding::shard_cleaner& shard_cleaner;
+    space_keeper& keeper;
     node_leave& leave;
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;

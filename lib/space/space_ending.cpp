@@ -17,6 +17,10 @@ void space_ending::begin(order what) {
     step();
 }
 
+void space_ending::give_up() {
+    if (work_ && work_->what.witnesses && !work_->what.witnesses->empty()) refuse(node_errc::last_copy);
+}
+
 void space_ending::stopped() {
     if (auto was = std::exchange(work_, nullptr)) was->what.refused(node_errc::stopped);
 }
@@ -103,6 +107,7 @@ void space_ending::ask(drop_round const& round) {
 std::size_t space_ending::keepers() const {
     if (!work_->round) return 0;
     auto counts = [this](node_id const& n) {
+        if (auto const& named = work_->what.witnesses) return named->contains(n);
         return n != space_.context().setup.node && (!space_.file().exists() || space_.machine().is_counted(n));
     };
     return std::size_t(std::ranges::count_if(work_->round->keepers(), counts));
@@ -113,7 +118,7 @@ void space_ending::end_changes() {
     space_.context().stop_reason = node_errc::closed;
     space_.end_changes();
     work_->at = stage::sending;
-    work_->until = space_.context().now() + sending_time;
+    work_->until = space_.context().now() + (work_->what.witnesses ? 0s : sending_time);
 }
 
 void space_ending::save() {
@@ -226,6 +231,7 @@ void space_ending::answer(peer_number from, word::keep const& question) {
     auto& context = space_.context();
     auto& state = context.state;
     if (is_in_last_round()) return;
+    give_up(); // the peer may be a witness that stops, and would still confirm the next round
     if (state.is(run_stage::leaving)) {
         auto const node = space_.machine().node_at(from);
         if (!node || !(*node < context.setup.node)) return;

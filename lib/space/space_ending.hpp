@@ -8,7 +8,7 @@
 //   saving      only for a close: all objects are written to their rows, so that the log is not needed to open it again
 //
 // If two nodes secure at once, the one with the greater id gives way: it forgets its answers, answers the other, and
-// begins again later. So all but the last one succeed.
+// begins again later. So all but the last one succeed. A drop with witnesses gives up as soon as any peer asks.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../net/gossip/drop_round.hpp"
@@ -31,11 +31,15 @@ public:
         std::function<void(error_code)> late;
         /// The space has stopped. For a close, the argument has what is needed to open it again.
         std::function<void(stored_space)> ended;
+        /// For a copy that no program uses: the peers that must confirm. It then ends without sending, in one step.
+        std::optional<std::set<node_id>> witnesses{};
     };
 
     explicit space_ending(space_body& space) : space_(space) {}
 
     void begin(order what);
+    /// Refuses a drop that still waits for its witnesses.
+    void give_up();
     /// For a node that leaves or stops. Returns the peers that have saved all entries of the first call, and asks again
     /// while one of `awaited` has not. With `is_last`, the space takes no changes and no entries from then on.
     std::set<node_id> saved_by(std::set<node_id> const& awaited, bool is_last);

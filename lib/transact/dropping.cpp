@@ -2,6 +2,7 @@
 #include "../call/awaited.hpp"
 #include "../decide/commit_feed.hpp"
 #include "../decide/node_decisions.hpp"
+#include "../node/membership/space_keeper.hpp"
 
 namespace dunlin::transacting {
 
@@ -16,8 +17,8 @@ awaitable<void> drop_with_commits(std::weak_ptr<node_body> node, std::shared_ptr
     auto const commits = living()->decisions.feed();
     std::vector<std::string> const none, only_this{name};
     co_await commits->forget(none);
-    auto& spaces = living()->spaces;
-    auto const drop = [&](auto done) { spaces.end(std::exchange(replica, nullptr), how, done); };
+    auto& keeper = living()->keeper;
+    auto const drop = [&](auto done) { keeper.drop(std::exchange(replica, nullptr), how, done); };
     co_await awaited(drop);
     // The other holders may be dropping it at the same time.
     auto const has_no_holder = [&] {

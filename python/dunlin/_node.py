@@ -178,16 +178,19 @@ class Node(Space, Decisions):
     # ---- what it has
 
     @typed
-    def space(self, name: str) -> Space:
+    def space(self, name: str, *, copies: int | None = None) -> Space:
         """The space with this name: 1 to 512 bytes of UTF-8, and not beginning with "dunlin". It is made if it is new.
+
+        With `copies`, from 1 to 9, so many disks keep it, even if their programs do not open it. The cluster stores the number.
         """
+        copies = None if copies is None else whole(copies, "copies", 1, 9)
 
         def of(node: _native.Node) -> _native.Space:
-            space = node.space(name)
+            space = node.space(name, copies or 0)
             self._life.spaces.add(name)  # only a valid name, because the stop asks each of these spaces
             return space
 
-        return self._one(lambda: Space(Part(self._life, of)), "space", name)
+        return self._one(lambda: Space(Part(self._life, of)), "space", name, copies)
 
     @typed
     def sharded(self, name: str, *, shards: int = 256, copies: int = 3) -> Sharded:

@@ -159,10 +159,13 @@ void bind_life(nb::class_<any_node>& c) {
                  return outside_atomics(n, [](node const& it) { return metrics_text(it.stats()); });
              })
         .def("is_ready", [](any_node const& n) { return n.read(std::mem_fn(&node::readiness)) == readiness::ready; })
-        .def("space",
-             [](any_node const& n, std::string const& name) {
-                 return n.read([&](node const& it) { return n.with(dynamic_objects(it.space(name))); });
-             })
+        .def(
+            "space",
+            [](any_node const& n, std::string const& name, std::uint32_t copies) {
+                auto const o = copies ? space_options().copies(copies) : space_options();
+                return n.read([&](node const& it) { return n.with(dynamic_objects(it.space(name, o))); });
+            },
+            nb::arg("name"), nb::arg("copies") = 0)
         .def("sharded",
              [](any_node const& n, std::string const& name, std::uint32_t shards, std::uint32_t copies) {
                  return outside_atomics(n, [&](node const& it) {

@@ -9,10 +9,17 @@ namespace dunlin {
 awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> others) {
     using sharding::shard_record;
     using sharding::shards_entry;
-    using stay = std::pair<std::string, std::int64_t>;
+    struct stay {
+        std::string space;
+        std::int64_t since;
+        std::uint64_t kept_for;
+        std::vector<std::uint64_t> dropped;
+    };
     constexpr std::size_t digits = 2 * sizeof(node_id);
     if (!members_.contains(n)) co_return std::string();
-    auto const space_in = [](holder_entry const& e) { return stay(e.space.value(), e.since_ms.value()); };
+    auto const space_in = [](holder_entry const& e) {
+        return stay{e.space.value(), e.since_ms.value(), e.kept_for.value(), {e.dropped.begin(), e.dropped.end()}};
+    };
     auto const list_spaces = [&](auto done) { read_all<holder_entry>(roster_space_, space_in, done); };
     auto const list_shards = [&](auto done) { read_all<shards_entry>(roster_space_, shard_record::in, done); };
     auto const spaces = co_await node_.tasks.call<error_and<std::map<std::string, stay>>>(list_spaces);
@@ -31,10 +38,13 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
             kept.insert(space);
     };
     auto const sharded = sharding::by_sharded_space(shards.second);
+    std::set<std::uint64_t> dropped;
+    for (auto const& [key, one] : spaces.second) dropped.insert(one.dropped.begin(), one.dropped.end());
     // The directory also lists the nodes that have only begun to take a shard. The records have the whole copies.
     for (auto const& [key, one] : spaces.second) {
-        auto const& [space, since] = one;
-        if (since && !key.starts_with(hex_of(n))) continue; // it may have got nothing
+        auto const& space = one.space;
+        if (dropped.contains(one.kept_for)) continue;
+        if (one.since && !key.starts_with(hex_of(n))) continue; // it may have got nothing
         auto const shard = read_shard_name(space);
         auto const of = shard ? sharded.find(shard->first) : sharded.end();
         bool const is_shard =

@@ -9,12 +9,14 @@ constexpr std::chrono::seconds directory_retry{1};
 constexpr std::size_t node_digits = 2 * sizeof(node_id);
 
 /// A key has at most 512 bytes, and so has the name of a space. So the key has a hash of the name.
-std::string holder_key(node_id const& n, std::string const& space) {
-    if (space.empty()) return hex_of(n);
+std::string key_with(std::string const& prefix, std::string const& space) {
+    if (space.empty()) return prefix;
     hasher<16> name;
     name.update(space);
-    return hex_of(n) + to_hex(view_of(name.finish()));
+    return prefix + to_hex(view_of(name.finish()));
 }
+std::string holder_key(node_id const& n, std::string const& space) { return key_with(hex_of(n), space); }
+std::string terms_key(std::string const& space) { return key_with("/", space); }
 
 /// Unpins an entry. An erased one leaves memory and the file at once, because its key will hardly be used again.
 void let_go(space_body& roster, object& o) {
@@ -63,6 +65,48 @@ std::vector<node_id> space_directory::nodes() const {
     return all;
 }
 
+std::set<std::string> space_directory::spaces() const {
+    std::set<std::string> all;
+    for (auto const& one : holders_) all.insert(all.end(), one.first);
+    for (auto const& one : kept_) all.insert(one.first);
+    for (auto const& one : terms_) all.insert(one.first);
+    return all;
+}
+
+space_directory::terms const& space_directory::terms_of(std::string const& space) const {
+    static terms const none;
+    auto const it = terms_.find(space);
+    return it == terms_.end() ? none : *it->second;
+}
+
+space_directory::kept_copies const& space_directory::kept(std::string const& space) const {
+    static kept_copies const none;
+    auto const it = kept_.find(space);
+    return it == kept_.end() ? none : it->second;
+}
+
+std::uint64_t space_directory::kept_for(node_id const& n, std::string const& space) const {
+    auto const& all = kept(space);
+    auto const it = all.find(n);
+    return it == all.end() ? 0 : it->second.kept_for;
+}
+
+space_directory::row space_directory::row_of(holder_entry const& e) {
+    row r{.space = e.space.value(),
+          .stay = e.stay.value(),
+          .is_filled = e.since_ms.value() == 0,
+          .has_begun = e.began.value(),
+          .kept_for = e.kept_for.value()};
+    if (r.stay) return r;
+    terms t{e.copies.value(), e.least.value()};
+    for (auto const& id : e.declined)
+        if (node_id n; read_hex(id, n)) t.declined.insert(n);
+    for (auto const stay : e.dropped)
+        if (stay) t.dropped.insert(stay);
+    r.of_space = std::make_shared<terms const>(std::move(t));
+    return r;
+}
+
 void space_directory::mark_changed(std::string const& space) {
     changed_.insert(space);
     write_soon();
@@ -72,7 +116,11 @@ void space_directory::read_everything() {
     read_all<holder_entry>(roster_, row_of, while_running([this](boost::system::error_code ec, auto const& rows) {
                                if (ec)
                                    return read_again_->expires_after(directory_retry, [this] { read_everything(); });
-                               for (auto& [space, nodes] : std::exchange(holders_, {})) changed_.insert(space);
+                               changed_.merge(spaces());
+                               holders_.clear();
+                               kept_.clear();
+                               terms_.clear();
+                               space_of_terms_.clear();
                                entries_.clear();
                                unfilled_.clear();
                                beginners_.clear();
@@ -97,17 +145,43 @@ void space_directory::read_next_change() {
 }
 
 void space_directory::read(std::string const& key, row const& content) {
+    if (key.starts_with('/')) return read_terms(key, content);
     node_id n;
     if (!read_hex(std::string_view(key).substr(0, node_digits), n)) return;
     erase(n, key);
     auto& space = content.space;
     if (!content.stay || key != holder_key(n, space)) return;
     entries_[n][key] = space;
-    holders_[space][n] = content.stay;
+    if (content.kept_for) kept_[space][n] = {content.stay, content.kept_for};
+    list_unless_dropped(n, space, content.stay);
     if (!content.is_filled) unfilled_.emplace(n, space);
     if (content.has_begun) beginners_.emplace(n, space);
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
+}
+
+void space_directory::read_terms(std::string const& key, row const& content) {
+    auto const before = space_of_terms_.extract(key);
+    bool const is_valid = content.of_space && key == terms_key(content.space);
+    if (!before && !is_valid) return;
+    auto const& space = is_valid ? content.space : before.mapped();
+    terms_.erase(space);
+    if (is_valid) {
+        terms_[space] = content.of_space;
+        space_of_terms_[key] = space;
+    }
+    for (auto const& [n, copy] : kept(space)) list_unless_dropped(n, space, copy.stay);
+    changed_.insert(space);
+}
+
+void space_directory::list_unless_dropped(node_id const& n, std::string const& space, std::uint64_t stay) {
+    if (is_dropped(n, space)) return unlist(n, space);
+    holders_[space][n] = stay;
+}
+
+void space_directory::unlist(node_id const& n, std::string const& space) {
+    holders_[space].erase(n);
+    if (holders_[space].empty()) holders_.erase(space);
 }
 
 void space_directory::erase(node_id const& n, std::string const& key) {
@@ -117,10 +191,11 @@ void space_directory::erase(node_id const& n, std::string const& key) {
     if (of_node->second.empty()) entries_.erase(of_node);
     if (!entry) return;
     auto& space = entry.mapped();
-    holders_[space].erase(n);
+    unlist(n, space);
     unfilled_.erase({n, space});
     beginners_.erase({n, space});
-    if (holders_[space].empty()) holders_.erase(space);
+    if (auto const it = kept_.find(space); it != kept_.end() && it->second.erase(n) && it->second.empty())
+        kept_.erase(it);
     changed_.insert(space);
     if (n == self() && is_pending(space)) unwritten_.insert(space);
 }
@@ -139,28 +214,57 @@ void space_directory::has_read() {
 
 // ---- writing
 
-void space_directory::hold(std::string const& space, bool is_new_stay) {
-    want(space, {roster_->context().setup.chance->next() | 1, !is_new_stay});
+void space_directory::hold(std::string const& space, bool is_new_stay, std::uint64_t kept_for) {
+    want(space, {roster_->context().setup.chance->next() | 1, !is_new_stay, false, kept_for});
 }
 
 void space_directory::release(std::string const& space) { want(space, {}); }
 
 void space_directory::mark_filled(std::string const& space, std::uint64_t stay) {
-    change(type_, holder_key(self(), space), [this, space, stay](object* o) {
-        if (!o || !may_write_) {
-            changed_.insert(space);
-            return write_again_->expires_after(directory_retry, [this] { write_soon(); });
-        }
-        if (!o->live()) return;
-        auto const now = row_of(*static_cast<holder_entry const*>(std::as_const(*o).value()));
-        if (now.stay == stay && !now.is_filled) static_cast<holder_entry*>(o->value())->since_ms = 0;
+    change_own(space, [stay](row const& now, object& o) {
+        if (now.stay == stay && !now.is_filled) static_cast<holder_entry*>(o.value())->since_ms = 0;
     });
+}
+
+void space_directory::mark_opened(std::string const& space) {
+    change_own(space, [this](row const& now, object& o) {
+        if (now.kept_for && !is_dropped(self(), now.space)) static_cast<holder_entry*>(o.value())->kept_for = 0;
+    });
+}
+
+/// `how` is not called if the entry is gone.
+void space_directory::change_own(std::string const& space, std::function<void(row const&, object&)> how) {
+    change(type_, holder_key(self(), space), [this, space, how = std::move(how)](object* o) {
+        if (!o || !may_write_) return retry(space);
+        if (o->live()) how(row_of(*static_cast<holder_entry const*>(std::as_const(*o).value())), *o);
+    });
+}
+
+void space_directory::change_terms(std::string const& space, std::function<void(holder_entry&)> how,
+                                   std::function<void(bool)> then) {
+    change(type_, terms_key(space), [this, space, how = std::move(how), then = std::move(then)](object* o) {
+        if (!o || !may_write_) {
+            retry(space);
+        } else if (how) {
+            auto& entry = *static_cast<holder_entry*>(o->value());
+            entry.space = space; // each time, because another node may be erasing the terms
+            how(entry);
+        } else if (o->live()) {
+            roster_->turns().erase(*o);
+        }
+        if (then) then(o && may_write_);
+    });
+}
+
+void space_directory::retry(std::string const& space) {
+    changed_.insert(space);
+    write_again_->expires_after(directory_retry, [this] { write_soon(); });
 }
 
 void space_directory::want(std::string const& space, wish what) {
     auto [it, is_new] = wanted_.try_emplace(space, what);
     // The entry that is there now may be one that an earlier wish is about to replace.
-    if (!is_new) it->second = {what.stay, false, false};
+    if (!is_new) it->second = {what.stay, false, false, what.kept_for};
     unwritten_.insert(space);
     write_soon();
 }
@@ -184,9 +288,10 @@ void space_directory::write_soon() {
 }
 
 bool space_directory::is_fulfilled(std::string const& space, wish const& what) const {
-    auto& all = holders(space);
-    auto const own = all.find(self());
-    return own == all.end() ? !what.stay : what.is_any_stay_enough || own->second == what.stay;
+    auto const& all = holders(space);
+    std::uint64_t stay = all.contains(self()) ? all.at(self()) : 0;
+    if (is_dropped(self(), space)) stay = kept(space).at(self()).stay;
+    return stay == what.stay || (stay && what.is_any_stay_enough);
 }
 
 void space_directory::write() {
@@ -218,6 +323,7 @@ void space_directory::write(std::string const& space) {
         auto& entry = *static_cast<holder_entry*>(o->value());
         entry.space = space;
         entry.stay = it->second.stay;
+        if (entry.kept_for.value() != it->second.kept_for) entry.kept_for = it->second.kept_for;
         if (space.empty()) return;
         if (!holders(space).empty())
             entry.since_ms = roster_->context().setup.clock->wall_now().count();

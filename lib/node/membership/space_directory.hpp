@@ -4,6 +4,8 @@
 // The list consists of holder_entry objects in the roster's space (lib/space/core/members/roster.hpp). Each node writes
 // only its own. An entry names one stay: the time from taking a space until dropping it. When a node has listed all its
 // spaces, it writes an entry without a space. A node without that entry may hold any space.
+//
+// A space may also have terms, which any node writes: how many copies it wants, and which kept copies were dropped.
 // Cost     A change of one entry takes logarithmic time. A start reads all entries.
 // Threads  It runs on the executor of the node.
 #pragma once
@@ -15,6 +17,21 @@ namespace dunlin {
 class space_directory {
 public:
     using stays = std::map<node_id, std::uint64_t>;
+    struct terms {
+        std::uint32_t copies = 0, least = 0;
+        std::set<node_id> declined{};
+        std::set<std::uint64_t> dropped{};
+
+        /// How many copies the space should have, in a cluster with or without disposable members.
+        std::uint32_t wanted(bool is_disposable) const {
+            constexpr std::uint32_t usual = 3;
+            return std::max(least, copies || !is_disposable ? copies : usual);
+        }
+    };
+    struct kept_copy {
+        std::uint64_t stay = 0, kept_for = 0;
+    };
+    using kept_copies = std::map<node_id, kept_copy>;
 
     /// `on_current` is called each time the directory has caught up with the roster's space. This node is listed for a
     /// space only when `may_list` is true. Call write_waiting() if that may have changed.
@@ -39,13 +56,31 @@ public:
     /// Makes take_changed() name the space, and calls `on_current` soon.
     void mark_changed(std::string const& space);
     std::vector<node_id> nodes() const;
+    /// All that have entries or terms.
+    std::set<std::string> spaces() const;
+
+    bool has_terms() const { return !terms_.empty(); }
+    bool has_terms(std::string const& space) const { return terms_.contains(space); }
+    terms const& terms_of(std::string const& space) const;
+    /// The copies that no program has opened. Those that were dropped are among them, but not among the holders.
+    kept_copies const& kept(std::string const& space) const;
+    /// 0 unless that node has such a copy.
+    std::uint64_t kept_for(node_id const& n, std::string const& space) const;
+    bool is_dropped(node_id const& n, std::string const& space) const {
+        return terms_of(space).dropped.contains(kept_for(n, space));
+    }
 
     // ---- writing
     /// Lists this node as a holder. If `is_new_stay` is false, an existing entry is kept.
-    void hold(std::string const& space, bool is_new_stay);
+    void hold(std::string const& space, bool is_new_stay, std::uint64_t kept_for = 0);
     void release(std::string const& space);
     /// Makes is_filled() true for this node, unless that stay has ended. If it fails, the space counts as changed.
     void mark_filled(std::string const& space, std::uint64_t stay);
+    /// The same for a kept copy that the program has opened. One that was dropped stays so.
+    void mark_opened(std::string const& space);
+    /// A null change erases them. If it fails, `then` gets false, and the space counts as changed.
+    void change_terms(std::string const& space, std::function<void(holder_entry&)> how,
+                      std::function<void(bool)> then = {});
     /// True until the last hold() or release() of the space has been written and read back.
     bool is_pending(std::string const& space) const { return wanted_.contains(space); }
     /// Nothing is written before this call. Call it when this node is in the roster, and has caught up with it.
@@ -59,10 +94,13 @@ private:
         std::string space;
         std::uint64_t stay = 0; // 0: the object is absent
         bool is_filled = false, has_begun = false;
+        std::uint64_t kept_for = 0;
+        std::shared_ptr<terms const> of_space{}; // only in the terms of a space
     };
     struct wish {
         std::uint64_t stay = 0; // 0: no entry
         bool is_any_stay_enough = false, is_being_written = false;
+        std::uint64_t kept_for = 0;
     };
     std::shared_ptr<space_body> roster_;
     object_type& type_;
@@ -73,6 +111,9 @@ private:
     std::map<node_id, std::map<std::string, std::string>> entries_; // for each node: the space of each object key
     std::map<std::string, stays> holders_;
     std::set<std::pair<node_id, std::string>> unfilled_, beginners_;
+    std::map<std::string, kept_copies> kept_;
+    std::map<std::string, std::shared_ptr<terms const>> terms_;
+    std::map<std::string, std::string> space_of_terms_; // by object key
     std::set<std::string> changed_;
     std::map<std::string, wish> wanted_; // what the entries of this node must become
     std::set<std::string> unwritten_;    // the wishes that write() has to look at
@@ -85,10 +126,11 @@ private:
     template <class F> auto while_running(F f) { return while_alive(std::weak_ptr(alive_), std::move(f)); }
     void read_everything();
     void read_next_change();
-    static row row_of(holder_entry const& e) {
-        return {e.space.value(), e.stay.value(), e.since_ms.value() == 0, e.began.value()};
-    }
+    static row row_of(holder_entry const& e);
     void read(std::string const& key, row const& content);
+    void read_terms(std::string const& key, row const& content);
+    void list_unless_dropped(node_id const& n, std::string const& space, std::uint64_t stay);
+    void unlist(node_id const& n, std::string const& space);
     void erase(node_id const& n, std::string const& key);
     void has_read();
     void want(std::string const& space, wish what);
@@ -96,6 +138,8 @@ private:
     void write_soon();
     void write();
     void write(std::string const& space);
+    void retry(std::string const& space);
+    void change_own(std::string const& space, std::function<void(row const&, object&)> how);
     void change(object_type& type, std::string const& key, std::function<void(object*)> how);
 };
 

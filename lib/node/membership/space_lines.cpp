@@ -104,8 +104,24 @@ void space_lines::open_space(std::shared_ptr<space_body> const& s) {
 }
 
 void space_lines::opened(std::shared_ptr<space_body> const& s, bool is_new_stay) {
-    directory_.hold(s->name(), is_new_stay);
+    bool const has_stay = unopened_.erase(s->name()) || !is_new_stay;
+    directory_.hold(s->name(), !has_stay);
     open_space(s);
+}
+
+void space_lines::keep(std::string const& name, std::uint64_t kept_for) {
+    unopened_.insert(name);
+    directory_.hold(name, true, kept_for);
+}
+
+void space_lines::named(std::string const& name) {
+    check_kinds();
+    if (directory_.kept_for(file_.id(), name)) directory_.mark_changed(name);
+}
+
+void space_lines::dropped(std::string const& name) {
+    unopened_.erase(name);
+    directory_.release(name);
 }
 
 void space_lines::closed(std::string const& name) {
@@ -153,6 +169,7 @@ void space_lines::tell_holders() {
     if (std::ranges::any_of(changed, [](auto const& name) { return name.starts_with("dunlin"); })) on_change_();
     for (auto& name : changed) match_own_entry(name);
     unadmitted_.insert(changed.begin(), changed.end());
+    auto const with_new_holders = changed;
 
     holder_basis now{roster_.view(), roster_.members(), unlisted_nodes(), {}};
     for (auto& p : roster_.nodes())
@@ -165,16 +182,25 @@ void space_lines::tell_holders() {
     for (auto& name : changed) tell_holders(name);
     admit_holders();
     forget_departed();
+    on_holders(with_new_holders);
 }
 
 /// The directory and the file may disagree after the file was restored or lost, or after a crash during a drop.
 void space_lines::match_own_entry(std::string const& name) {
     if (directory_.is_pending(name) || misnamed_.contains(name)) return;
+    if (directory_.is_dropped(file_.id(), name)) { // the keeper deletes it
+        if (!spaces_.holds(name) && !spaces_.ended().is_unlisted_soon(name)) dropped(name);
+        return;
+    }
+    auto const kept_for = directory_.kept_for(file_.id(), name);
+    if (kept_for && spaces_.is_of_program(name)) directory_.mark_opened(name);
     bool const is_listed = directory_.holders(name).contains(file_.id());
     if (!is_listed && !spaces_.holds(name) && node_.settings.all_spaces()) return take_unless_sharded(name);
     if (is_listed == spaces_.holds(name)) return;
     if (!is_listed) return directory_.hold(name, true);
-    if (!name.starts_with("dunlin")) spaces_.take_up(name);
+    if (name.starts_with("dunlin") || spaces_.ended().is_unlisted_soon(name)) return;
+    // A copy that the file has lost needs a new stay, but remains a kept one.
+    kept_for && !unopened_.contains(name) ? keep(name, kept_for) : spaces_.take_up(name);
 }
 
 /// The record of a sharded space is written before any of its shards is listed.
@@ -264,14 +290,19 @@ void space_lines::name_copies(std::string const& name, cluster_view& view) const
     bool const is_young = directory_.is_young(name, all);
     for (auto const& n : all.proven)
         if (directory_.holders(name).contains(n) || (is_young && !all.keeps_nothing.contains(n))) view.proven.insert(n);
-    auto const could_keep = [&](node_id const& n) { return n != file_.id() && !all.keeps_nothing.contains(n); };
-    bool const gets_copies = node_.settings.disposable() && std::ranges::any_of(all.members, could_keep);
+    auto const& terms = directory_.terms_of(name);
+    auto const could_keep = [&](node_id const& n) {
+        return n != file_.id() && !all.keeps_nothing.contains(n) && (is_young || !terms.declined.contains(n));
+    };
+    bool const wants_copies = is_young || terms.wanted(!roster_.disposable().empty()) > 1;
+    bool const gets_copies = wants_copies && std::ranges::any_of(all.members, could_keep);
     view.replicated_copies = std::min(all.replicated_copies, gets_copies ? 2 : all.disks_of(view.members));
 }
 
 /// Removals count only filled holders (departures_holders.cpp). Shards have records of their own for that.
 void space_lines::await_filling(std::string const& name, space_peers& side) {
     if (directory_.is_filled(file_.id(), name) || name.starts_with("dunlin") || spaces_.is_shard(name)) return;
+    if (directory_.is_dropped(file_.id(), name)) return;
     std::map<node_id, bool> sources;
     for (auto const& [n, stay] : directory_.holders(name))
         if (n != file_.id()) sources[n] = directory_.is_filled(n, name);

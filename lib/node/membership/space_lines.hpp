@@ -22,16 +22,23 @@ public:
     space_lines(link_part const& base, departures& removals, node_roster& roster, shard_catalog const& catalog,
                 std::function<void()> on_change);
 
+    /// Called each time the directory is current, with the spaces that have changed.
+    std::function<void(std::set<std::string> const&)> on_holders = [](auto const&) {};
+
     space_directory& directory() { return directory_; }
     void start();
     /// For a node that was removed: peers that do not know of the removal yet must receive nothing more.
     void fall_silent();
+    /// Shuts out the spaces of the program that have the name of a sharded space.
+    void check_kinds();
+    /// Takes a space for the stay of another node. The entry comes first, or a crash could make it the program's.
+    void keep(std::string const& name, std::uint64_t kept_for);
 
     void opened(std::shared_ptr<space_body> const& s, bool is_new_stay) override;
     void closed(std::string const& name) override;
-    void dropped(std::string const& name) override { directory_.release(name); }
+    void dropped(std::string const& name) override;
     boost::system::error_code refusal_of(std::string const& space) const override;
-    void check_kinds() override;
+    void named(std::string const& name) override;
     bool has_other_holders(std::string const& space) const override;
     void send(std::string const& space, peer_number to, space_message&& content) override;
     void when_idle(std::string const& space, peer_number p) override;
@@ -65,6 +72,7 @@ private:
     std::set<std::string> unadmitted_; // the spaces whose holders the mesh has to be told
     std::set<std::string> misnamed_;   // spaces of this node that the cluster knows only as sharded ones
     std::set<std::string> untaken_;    // spaces of other nodes, whose kind was not known yet
+    std::set<std::string> unopened_;   // keep() has listed them
     bool open_ = false;                // the removed nodes are known, so the spaces may use the links
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 

@@ -27,6 +27,9 @@ public:
     /// True while the file has rows of a dropped space.
     bool is_clearing() const { return !uncleared_.empty() || !unlisted_soon_.empty(); }
 
+    /// True if the space was dropped, and the file may not say so yet.
+    bool is_unlisted_soon(std::string const& name) const { return unlisted_soon_.contains(name); }
+
     /// Takes over all spaces of the file that are not `open`.
     void found(file_content& content, std::map<std::string, std::shared_ptr<space_body>> const& open);
     void resume();

@@ -260,8 +260,10 @@ space space_set::named_by_program(std::string const& name, any_io_executor execu
                                                   (sharded_.contains(name) ? "a sharded space" : "a shard") +
                                                   " in this program, and no ordinary space; use sharded()"));
         if (is_open && name != "main" && !of_program_.contains(name))
-            boost::asio::post(node_.executor, node_.guarded([this] { links->check_kinds(); }));
+            boost::asio::post(node_.executor, node_.guarded([this, name] { links->named(name); }));
+        auto const going = letting_go_.erase(name) ? open_.at(name) : nullptr;
         lock.unlock();
+        if (going) going->ending().give_up();
         if (!is_open) {
             thread_check::scope const inside(*node_.threads);
             if (auto const why = holds(name) ? error_code() : links->refusal_of(name))
@@ -379,10 +381,30 @@ void space_set::start_space(std::shared_ptr<space_body> const& s, stored_space s
 // ---- ending one space
 
 void space_set::end(std::shared_ptr<space_body> const& s, std::optional<drop_options> drop, ending_answer done) {
+    begin_ending(s, {drop || !file_.store(), drop.value_or(drop_options()), {}, {}, {}}, !drop, std::move(done));
+}
+
+void space_set::let_go(body const& s, std::set<node_id> const& witnesses, ending_answer done) {
+    constexpr std::chrono::seconds patience{3}; // meanwhile the copy takes no entries
+    if (s->executor() == node_.executor) {
+        std::lock_guard const lock(mutex_);
+        letting_go_.insert(s->name());
+    }
+    auto const ended = node_.guarded([this, name = s->name(), done = std::move(done)](error_code ec) {
+        std::unique_lock lock(mutex_);
+        letting_go_.erase(name);
+        lock.unlock();
+        done(ec);
+    });
+    auto const terms = drop_options().copies_left(witnesses.size()).deadline(patience);
+    begin_ending(s, {true, terms, {}, {}, {}, witnesses}, false, ended);
+}
+
+void space_set::begin_ending(body const& s, space_ending::order what, bool is_close, ending_answer done) {
     thread_check::scope inside(*node_.threads);
     auto const it = open_.find(s->name());
     if (node_.state.has_ended()) return done(node_errc::stopped);
-    if (it == open_.end() || it->second != s) return done(drop ? node_errc::closed : boost::system::error_code());
+    if (it == open_.end() || it->second != s) return done(is_close ? error_code() : node_errc::closed);
     if (!node_.state.is(repair_stage::none))
         return done(
             reworded(node_errc::bad_call, "no space can be closed or dropped during a repair; try again later"));
@@ -390,8 +412,12 @@ void space_set::end(std::shared_ptr<space_body> const& s, std::optional<drop_opt
     auto answer = [done = std::make_shared<ending_answer>(std::move(done))](boost::system::error_code ec) {
         if (auto once = std::exchange(*done, nullptr)) once(ec);
     };
-    auto on_node = [to = node_.executor](auto f) { boost::asio::post(to, std::move(f)); };
-    space_ending::order what{drop || !file_.store(), drop.value_or(drop_options()), {}, {}, {}};
+    // The program may name a kept copy at any moment, and must not get one that has stopped.
+    bool const is_at_once = what.witnesses && s->executor() == node_.executor;
+    auto on_node = [to = node_.executor, is_at_once](auto f) {
+        if (is_at_once) return f();
+        boost::asio::post(to, std::move(f));
+    };
     what.refused =
         what.late = [on_node, answer](boost::system::error_code ec) { on_node([answer, ec] { answer(ec); }); };
     what.ended = [this, on_node, answer, drops = what.drops, weak = node_.body, &space = *s](stored_space held) {
@@ -409,6 +435,7 @@ void space_set::end(std::shared_ptr<space_body> const& s, std::optional<drop_opt
             node_.tasks.spawn(await_mark(drops), answer);
         });
     };
+    if (is_at_once) return s->ending().begin(std::move(what));
     boost::asio::post(s->executor(), [s, what = std::move(what)] { s->ending().begin(what); });
 }
 
@@ -428,6 +455,7 @@ void space_set::unlink(std::string const& name, std::uint32_t run) {
     links->closed(name);
     std::lock_guard lock(mutex_);
     of_program_.erase(name);
+    letting_go_.erase(name);
     auto s = std::move(open_.extract(name).mapped());
     auto const executor = s->executor();
     boost::asio::post(executor, [s = std::move(s)] {}); // a space must be destroyed on its own executor

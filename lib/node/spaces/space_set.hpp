@@ -20,8 +20,8 @@ struct space_links {
     virtual bool has_other_holders(std::string const&) const { return false; }
     /// Why the program cannot have an ordinary space of this name.
     virtual boost::system::error_code refusal_of(std::string const&) const { return {}; }
-    /// Shuts out the spaces of the program that have the name of a sharded space.
-    virtual void check_kinds() {}
+    /// The program has named a space that was open without it.
+    virtual void named(std::string const&) {}
     virtual void send(std::string const&, peer_number, space_message&&) {}
     virtual void when_idle(std::string const&, peer_number) {}
     virtual void renew(std::chrono::nanoseconds /*older_than*/) {}
@@ -76,6 +76,8 @@ public:
     void take_up(std::string const& name);
     /// Closes the space, or drops it with these options.
     void end(body const& s, std::optional<drop_options> drop, ending_answer done);
+    /// Drops a kept copy when these peers have confirmed it. If the program names the space before that, it stays.
+    void let_go(body const& s, std::set<node_id> const& witnesses, ending_answer done);
     /// From now on, all spaces but the roster refuse changes and reads.
     void shut_out(error_code why);
     /// The same for one open space, with an alarm.
@@ -116,8 +118,8 @@ private:
     node_context& node_;
     data_file& file_;
     by_name<body> open_;
-    std::mutex mutex_; // for these two sets and changes of open_, and for named() on other threads
-    std::set<std::string> of_program_, sharded_;
+    std::mutex mutex_; // for these three sets and changes of open_, and for named() on other threads
+    std::set<std::string> of_program_, sharded_, letting_go_;
     std::vector<body> silent_; // they cannot stop, because their executors do not run
     dunlin::first_syncs first_syncs_{node_, file_};
     ended_spaces ended_{node_, file_, first_syncs_, [this](std::string const& name) { links->dropped(name); }};
@@ -156,6 +158,7 @@ private:
     writer_id writer_for(std::string const& name);
     bool is_alone_in(std::string const& name) const { return file_.is_alone() && !links->has_other_holders(name); }
     any_io_executor usual_executor(std::string const& name) const;
+    void begin_ending(body const& s, space_ending::order what, bool is_close, ending_answer done);
     void unlink(std::string const& name, std::uint32_t run);
     awaitable<void> await_mark(bool is_drop);
     void divide_memory();

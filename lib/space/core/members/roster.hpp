@@ -73,15 +73,24 @@ struct holder_entry {              // object key: the node id, and a hash of the
     latest<std::uint64_t> stay;    // random, and never 0; new each time that the node takes the space
     latest<std::int64_t> since_ms; // when it did that, if the space had other holders; 0 once it has their data
     flag began;                    // the node is disposable, and knew no other holder when it took the space
+    /// Not 0 if the program of the node has not opened the space: the stay of a node that had (space_keeper.hpp).
+    latest<std::uint64_t> kept_for;
+
+    // Only in the terms of the space, whose key has "/" in place of the node id:
+    latest<std::uint32_t> copies, least; // what a program and the library have asked for, or 0
+    set<std::string> declined;           // hex ids of the members that have dropped it
+    set<std::uint64_t> dropped;          // the copies that are kept for these stays must be deleted
 };
-DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began)
+DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began, kept_for, copies, least, declined,
+                 dropped)
 
 /// Says that a node is leaving (lib/leave/leave.hpp). The node writes this object itself.
-struct leaving_entry {        // object key: the node id in hex
-    latest<std::string> heir; // the id in hex
-    set<std::string> spaces;  // the heir must open them
+struct leaving_entry {                         // object key: the node id in hex
+    latest<std::string> heir;                  // the id in hex
+    set<std::string> spaces;                   // the heir must open them
+    map<std::string, set<std::string>> takers; // hex id of another member -> the spaces that it must open
 };
-DUNLIN_OBJECT_AS("dunlin.leaving", leaving_entry, heir, spaces)
+DUNLIN_OBJECT_AS("dunlin.leaving", leaving_entry, heir, spaces, takers)
 
 struct removed_entry {                             // object key: the id of the removed node in hex
     latest<std::string> heir;                      // hex id of the node that gets the removed node's rights to spend

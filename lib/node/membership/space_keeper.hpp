@@ -1,0 +1,100 @@
+// Space keeper: gives each named space its number of copies. It takes the spaces for which the plan chooses this node
+// (lib/node/spaces/copy_plan.hpp). Such a *kept* copy is an ordinary replica, which the program has not opened.
+//
+// A kept copy goes again in two cases:
+//   surplus   Enough other members have the space, and each of them confirms that (lib/space/space_ending.hpp).
+//   dropped   The last node that has opened the space drops it with copies_left(0). See space_keeper_drop.cpp.
+// Cost     None while no space has terms and no member is disposable. Otherwise it looks at a space when its holders
+//          change, at all spaces when a member changes, and at the members once a second.
+// Threads  Used only on the executor of the node.
+#pragma once
+#include "../spaces/copy_plan.hpp"
+#include "node_parts.hpp"
+
+namespace dunlin {
+
+class space_keeper {
+public:
+    static constexpr std::uint32_t copies_max = 9;
+
+    explicit space_keeper(node_parts node) : node_(node) {}
+
+    /// Call it when the links have started.
+    void start();
+    /// Call it when the members may have changed.
+    void wake();
+
+    /// Stores the number in the cluster, if this node holds the space.
+    void ask(std::string const& space, std::uint32_t copies);
+    /// The same for the library's own needs. A smaller number of the program does not replace it.
+    void ask_at_least(std::string const& space, std::uint32_t copies);
+    /// The program's drop of a space.
+    void drop(space_set::body const& s, drop_options const& how, space_set::ending_answer done);
+
+    /// How many spaces should have two copies or more, and are on the disk of at most one running member.
+    std::size_t spaces_at_risk() const { return at_risk_.size(); }
+
+    // ---- for a leave (lib/leave/leave.hpp)
+    /// The nodes that are leaving or stopping want this node to take these spaces.
+    void inherit(std::set<std::string> spaces);
+    /// Notes how the members are now. Call it before the next two.
+    void look_at_members();
+    /// On how many disks the space is, including those of members that are leaving.
+    std::size_t copies_now(std::string const& space) const;
+    /// The running members that should have the space once this node has left. If it asks for no number, it keeps
+    /// `copies_before`, and the heir is the first to take it.
+    std::set<node_id> successors(std::string const& space, std::size_t copies_before, node_id const& heir) const;
+
+private:
+    struct request {
+        std::uint32_t copies = 0, least = 0;
+        bool is_new = false; // it replaces the number that the cluster has
+    };
+
+    node_parts const node_;
+    std::unique_ptr<timer> tick_;
+    keeping::members members_;
+    bool has_disposable_ = false;
+    std::map<node_id, instant> away_since_;
+    std::map<std::string, request> requests_;
+    std::set<std::string> changed_;              // look_at() is due
+    std::map<std::string, instant> settling_;    // it is due again at that time
+    std::set<std::string> missing_, bequeathed_; // to be taken: by the plan, or for a node that leaves
+    std::map<std::string, instant> filling_;     // the latest that were taken, and when
+    std::set<std::string> ending_;               // the keeper is dropping them
+    std::multiset<std::string> dropping_;        // the program is
+    std::set<std::string> at_risk_;
+    bool are_members_stale_ = true, is_ticking_ = false, detects_failures_ = false;
+
+    node_links& links() const { return *node_.members.links(); }
+    space_directory& directory() const { return links().lines.directory(); }
+    node_id const& self() const { return node_.file.id(); }
+    bool is_needed() const;
+    bool is_named(std::string const& space) const;
+    std::size_t copies_of(std::string const& space) const;
+    keeping::space_facts facts_of(std::string const& space) const;
+
+    void look(std::set<std::string> const& changed);
+    void tick();
+    void detect_failures(bool is_needed);
+    void store_request(std::string const& space);
+    void look_at(std::string const& space);
+    bool holds(std::string const& space) const;
+    bool has_source(keeping::space_facts const& space) const;
+    bool is_only_source(keeping::space_facts const& space, std::set<node_id> const& chosen) const;
+    void take_some();
+    void take(std::string const& space);
+    void let_go(std::string const& space, std::set<node_id> const& witnesses);
+
+    // space_keeper_drop.cpp
+    awaitable<void> drop_and_tell(space_set::body s, drop_options how);
+    std::set<std::uint64_t> stays_of_openers(std::string const& space) const;
+    awaitable<bool> decline(std::string space);
+    awaitable<void> end_kept_copies(std::string space, std::set<std::uint64_t> stays);
+    awaitable<void> change_terms(std::string space, std::function<void(holder_entry&)> how);
+    awaitable<void> tell_members(std::string space);
+    bool has_stale_terms(std::string const& space) const;
+    void tidy_terms(std::string const& space);
+};
+
+} // namespace dunlin

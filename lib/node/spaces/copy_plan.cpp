@@ -1,0 +1,86 @@
+#include "copy_plan.hpp"
+#include "../../../net/system/crypto.hpp"
+#include <algorithm>
+#include <tuple>
+
+namespace dunlin::keeping {
+
+namespace {
+/// In the order of choice. A program's own copy comes first, because it stays in any case.
+enum class claim : std::uint8_t { opened, kept, away, filling, favourite, none, declined };
+
+struct candidate {
+    node_id node;
+    member const* is;
+    claim has;
+    std::uint64_t lot;
+};
+
+/// Nothing if the member cannot have a copy that counts.
+std::optional<claim> claim_of(node_id const& n, member const& m, space_facts const& space) {
+    auto const held = space.holders.find(n);
+    bool const is_filled = held != space.holders.end() && held->second.is_filled;
+    if (m.is == presence::away && is_filled) return claim::away;
+    if (m.is != presence::running) return std::nullopt;
+    if (is_filled) return held->second.is_kept ? claim::kept : claim::opened;
+    if (held != space.holders.end()) return claim::filling;
+    if (space.declined.contains(n)) return m.takes ? std::optional(claim::declined) : std::nullopt;
+    if (n == space.favourite) return claim::favourite;
+    return m.takes ? std::optional(claim::none) : std::nullopt;
+}
+
+/// Node ids are random already, so they need no costly hash.
+std::uint64_t lot_of(node_id const& n, std::uint64_t hash_of_space) {
+    auto lot = hash_of_space;
+    for (char const byte : view_of(n)) lot = (lot ^ lot >> 29U ^ std::uint8_t(byte)) * 0x9e3779b97f4a7c15U;
+    return lot;
+}
+
+std::vector<candidate> ranked_candidates(members const& all, space_facts const& space) {
+    std::vector<candidate> ranked;
+    auto const hash = hash64(space.name);
+    for (auto const& [n, m] : all)
+        if (auto const has = claim_of(n, m, space)) ranked.push_back({n, &m, *has, lot_of(n, hash)});
+    std::ranges::sort(ranked, {}, [](candidate const& c) { return std::tie(c.has, c.lot, c.node); });
+    return ranked;
+}
+
+bool is_proven(member const& m) { return m.is == presence::running && !m.is_on_probation; }
+} // namespace
+
+std::set<node_id> choose_holders(members const& all, space_facts const& space) {
+    auto ranked = ranked_candidates(all, space);
+    std::set<node_id> chosen;
+    std::map<std::string_view, std::size_t> in_zone;
+    auto const choose = [&](candidate const one) {
+        chosen.insert(one.node);
+        if (!one.is->zone.empty()) ++in_zone[one.is->zone];
+        std::erase_if(ranked, [&](candidate const& c) { return c.is->disk == one.is->disk; });
+    };
+    // copies(2) waits for the disk of this member, so even one that has declined is better than none.
+    auto const proven = std::ranges::find_if(ranked, [](candidate const& c) { return is_proven(*c.is); });
+    if (space.is_young && proven != ranked.end()) choose(*proven);
+    std::erase_if(ranked, [](candidate const& c) { return c.has == claim::declined; });
+    while (chosen.size() < space.copies && !ranked.empty())
+        choose(*std::ranges::min_element(ranked, {}, [&](candidate const& c) { return in_zone[c.is->zone]; }));
+    return chosen;
+}
+
+bool is_surplus(members const& all, space_facts const& space, std::set<node_id> const& chosen, node_id const& n) {
+    auto const replaces = [&](node_id const& other) {
+        auto const held = space.holders.find(other);
+        return held != space.holders.end() && held->second.is_filled && is_proven(all.at(other));
+    };
+    return space.copies && space.holders.at(n).is_kept && all.contains(n) && all.at(n).is == presence::running &&
+           !chosen.contains(n) && std::ranges::all_of(chosen, replaces);
+}
+
+std::size_t running_copies(members const& all, space_facts const& space) {
+    std::set<std::string_view> disks;
+    for (auto const& [n, held] : space.holders)
+        if (auto const m = all.find(n); held.is_filled && m != all.end() && m->second.is == presence::running)
+            disks.insert(m->second.disk);
+    return disks.size();
+}
+
+} // namespace dunlin::keeping

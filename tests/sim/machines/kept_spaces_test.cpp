@@ -1,0 +1,539 @@
+// Named spaces keep their copies (docs/guides/spaces.md).
+#include "platform.hpp"
+#include <ctime>
+#include <dunlin/lib/node/membership/space_keeper.hpp>
+#include <malloc.h>
+#include <random>
+
+namespace machines {
+namespace {
+
+// Unlike matches::board, it has no bounded counter.
+struct invoice {
+    dunlin::counter total;
+};
+DUNLIN_OBJECT(invoice, total)
+
+using matches::drop_options;
+
+void bill(cluster& c, std::size_t i, std::string const& space, long amount, std::size_t copies = 1) {
+    c.run(i, [&](dunlin::node& n) -> awaitable<void> {
+        auto const s = n.space(space);
+        auto const one = co_await s.open<invoice>("first");
+        one->total += amount;
+        auto const r = s.seal();
+        co_await r.copies(copies);
+    });
+}
+long billed(cluster& c, std::size_t i, std::string const& space) {
+    return c.run(i, [&](dunlin::node& n) -> awaitable<long> {
+        auto const s = n.space(space);
+        auto const one = co_await s.open<invoice>("first");
+        co_return one->total.value();
+    });
+}
+void ask_for(cluster& c, std::size_t i, std::string const& space, std::uint32_t copies) {
+    c.run(i, [&](dunlin::node& n) -> awaitable<void> {
+        n.space(space, dunlin::space_options().copies(copies));
+        co_return;
+    });
+}
+error_code drop_all(cluster& c, std::size_t i, std::string const& space) {
+    return matches::drop(c, i, space, drop_options().copies_left(0));
+}
+void leave_cluster(cluster& c, std::size_t i) {
+    value_of(call<bool>(c, i, [](dunlin::node& n, auto done) { n.leave(20s, done); }));
+    c.stop(i);
+}
+
+dunlin::space_directory& directory_at(cluster& c, std::size_t i) {
+    return c.node(i).body()->members.links()->lines.directory();
+}
+/// The running nodes that have the data of the space. It opens nothing.
+numbers holders_of(cluster& c, std::string const& space) {
+    numbers all;
+    for (std::size_t i = 0; i < c.size(); ++i)
+        if (c.running(i) && c.node(i).body()->spaces.holds(space) &&
+            directory_at(c, i).is_filled(c.node(i).id(), space))
+            all.push_back(i);
+    return all;
+}
+std::size_t copies_of(cluster& c, std::string const& space) { return holders_of(c, space).size(); }
+std::size_t at_risk(cluster& c, std::size_t i) { return c.node(i).body()->keeper.spaces_at_risk(); }
+std::string tenant(int k) { return "tenant " + std::to_string(k); }
+
+struct tenants : cluster {
+    tenants(std::size_t nodes, std::uint64_t of_seed, adjuster const& adjust = {}) : cluster(nodes, of_seed, adjust) {
+        advance(3s);
+    }
+    /// Node 0 opens the space "t", and asks for the copies.
+    numbers begin_with(std::uint32_t copies) {
+        ask_for(*this, 0, "t", copies);
+        bill(*this, 0, "t", 7, copies);
+        advance(1s);
+        return holders_of(*this, "t");
+    }
+};
+
+// ---- the plan
+
+struct plan {
+    dunlin::keeping::members members;
+    dunlin::keeping::space_facts space{.name = "t", .copies = 3};
+
+    explicit plan(std::size_t count) {
+        for (std::size_t i = 0; i < count; ++i) members[id(i)].disk = host(i);
+    }
+    static dunlin::node_id id(std::size_t i) {
+        dunlin::node_id n;
+        EXPECT_TRUE(dunlin::read_hex(std::string(2 * sizeof n, char('0' + i)), n));
+        return n;
+    }
+    void keep_at(numbers const& some) {
+        for (auto const i : some) space.holders[id(i)] = {.is_filled = true, .is_kept = true};
+    }
+    numbers chosen() const {
+        numbers all;
+        for (auto const& n : choose_holders(members, space)) all.push_back(std::size_t(dunlin::hex_of(n)[0] - '0'));
+        return all;
+    }
+    numbers surplus() const {
+        numbers all;
+        for (std::size_t i = 0; i < members.size(); ++i)
+            if (space.holders.contains(id(i)) && is_surplus(members, space, choose_holders(members, space), id(i)))
+                all.push_back(i);
+        return all;
+    }
+};
+
+TEST(kept_plan, spreads_missing_copies_evenly_and_moves_no_others) {
+    plan p(9);
+    p.keep_at({0, 1});
+    std::map<std::size_t, int> taken;
+    for (int k = 0; k < 700; ++k) {
+        p.space.name = tenant(k);
+        for (auto const i : p.chosen()) ++taken[i];
+    }
+    for (std::size_t i = 0; i < 9; ++i) EXPECT_NEAR(taken[i], i < 2 ? 700 : 100, i < 2 ? 0 : 35) << i;
+}
+
+TEST(kept_plan, counts_disks_and_spreads_over_zones) {
+    plan p(5);
+    p.keep_at({0, 1, 2});
+    for (std::size_t const i : {1, 2}) p.members[plan::id(i)].disk = host(0);
+    EXPECT_EQ(running_copies(p.members, p.space), 1U);
+    EXPECT_EQ(p.chosen().at(1), 3U);
+    for (std::size_t i = 0; i < 5; ++i) p.members[plan::id(i)] = {.disk = host(i), .zone = i < 4 ? "a" : "b"};
+    EXPECT_EQ(p.chosen().back(), 4U);
+    EXPECT_EQ(p.surplus(), numbers());
+    p.keep_at({4});
+    EXPECT_EQ(p.surplus().size(), 1U);
+}
+
+TEST(kept_plan, relies_on_no_member_that_is_on_probation_or_away) {
+    plan p(2);
+    p.space.copies = 1;
+    p.keep_at({0, 1});
+    p.space.holders[plan::id(1)].is_kept = false;
+    EXPECT_EQ(p.surplus(), numbers{0});
+    p.members[plan::id(1)].is_on_probation = true;
+    EXPECT_EQ(p.surplus(), numbers());
+    p.members[plan::id(1)] = {.is = dunlin::keeping::presence::away, .disk = host(1)};
+    EXPECT_EQ(p.surplus(), numbers());
+}
+
+TEST(kept_plan, gives_a_young_space_a_member_that_is_past_probation) {
+    plan p(5);
+    p.keep_at({0, 1, 2});
+    for (std::size_t i = 0; i < 4; ++i) p.members[plan::id(i)].is_on_probation = true;
+    EXPECT_EQ(p.chosen(), (numbers{0, 1, 2}));
+    p.space.is_young = true;
+    EXPECT_EQ(p.chosen().back(), 4U);
+    p.space.copies = 1;
+    EXPECT_EQ(p.chosen(), numbers{4});
+    p.members[plan::id(4)].takes = false;
+    EXPECT_LT(p.chosen().at(0), 3U);
+}
+
+// ---- keeping
+
+TEST(kept_spaces, are_none_unless_somebody_asks) {
+    tenants c(3, seed(1));
+    bill(c, 0, "t", 7);
+    c.advance(1min);
+    EXPECT_EQ(holders_of(c, "t"), numbers{0});
+    EXPECT_FALSE(drop_all(c, 0, "t"));
+    EXPECT_FALSE(directory_at(c, 0).has_terms());
+    EXPECT_EQ(matches::status(c, 0).at("detects_failures"), false);
+}
+
+TEST(kept_spaces, refuse_a_wrong_number) {
+    tenants c(1, seed(2));
+    for (auto const& [space, copies, text] : {std::tuple("t", 0U, "not 0"), {"t", 10U, "not 10"}, {"main", 3U, "main"}})
+        try {
+            ask_for(c, 0, space, copies);
+            ADD_FAILURE() << text;
+        } catch (boost::system::system_error const& e) {
+            EXPECT_NE(std::string(e.what()).find(text), std::string::npos);
+        }
+    EXPECT_EQ(copies_of(c, "t"), 0U);
+}
+
+TEST(kept_spaces, are_restored_after_each_loss_without_the_node_that_asked) {
+    tenants c(5, seed(3));
+    ASSERT_EQ(c.begin_with(2).size(), 2U);
+    for (int k = 0; k < 3; ++k) {
+        c.crash(holders_of(c, "t").front());
+        c.advance(15s);
+        EXPECT_EQ(at_risk(c, holders_of(c, "t").at(0)), 1U);
+        c.advance(30s);
+        ASSERT_EQ(copies_of(c, "t"), 2U);
+        EXPECT_EQ(at_risk(c, holders_of(c, "t").at(0)), 0U);
+    }
+    EXPECT_EQ(billed(c, holders_of(c, "t").back(), "t"), 7);
+}
+
+TEST(kept_spaces, stay_where_they_are_at_a_restart_and_for_a_new_member) {
+    tenants c(5, seed(4));
+    auto const before = c.begin_with(3);
+    for (auto const i : before) {
+        c.stop(i);
+        c.advance(20s);
+        EXPECT_EQ(copies_of(c, "t"), 2U);
+        c.restart(i);
+        c.advance(3s);
+    }
+    c.restart(c.add());
+    c.advance(1min);
+    EXPECT_EQ(holders_of(c, "t"), before);
+}
+
+TEST(kept_spaces, go_when_they_are_surplus) {
+    tenants c(4, seed(5));
+    auto const first = c.begin_with(2);
+    c.stop(first[1]);
+    c.advance(1min);
+    c.restart(first[1]);
+    c.advance(20s);
+    EXPECT_EQ(copies_of(c, "t"), 2U);
+    ask_for(c, 0, "t", 1);
+    c.advance(20s);
+    EXPECT_EQ(holders_of(c, "t"), numbers{0});
+    c.node(0).body()->keeper.ask_at_least("t", 3);
+    c.advance(2s);
+    EXPECT_EQ(copies_of(c, "t"), 3U);
+}
+
+TEST(kept_spaces, stay_if_the_program_has_opened_them_or_they_may_have_rights) {
+    tenants c(3, seed(6));
+    c.begin_with(3);
+    ask_for(c, 0, "coins", 3);
+    matches::add_points(c, 0, "coins", 1);
+    EXPECT_EQ(billed(c, 1, "t"), 7);
+    c.advance(2s);
+    c.stop(1);
+    c.restart(1);
+    for (auto const* const space : {"t", "coins"}) ask_for(c, 0, space, 1);
+    c.advance(20s);
+    EXPECT_EQ(holders_of(c, "t"), (numbers{0, 1}));
+    EXPECT_EQ(copies_of(c, "coins"), 3U);
+}
+
+bool is_letting_go(cluster& c, std::size_t i) {
+    auto const& open = c.node(i).body()->spaces.all();
+    return open.contains("t") && open.at("t")->context().state.is(dunlin::run_stage::leaving);
+}
+
+TEST(kept_spaces, go_only_when_the_others_confirm_and_serve_a_program_that_opens_them_meanwhile) {
+    tenants c(2, seed(7));
+    c.begin_with(2);
+    ask_for(c, 0, "t", 1);
+    ASSERT_TRUE(c.time().run_until([&] { return is_letting_go(c, 1); }, 20s));
+    c.hold(0);
+    c.advance(1s);
+    bill(c, 1, "t", 1);
+    c.release(0);
+    c.advance(20s);
+    EXPECT_EQ(copies_of(c, "t"), 2U);
+    EXPECT_EQ(billed(c, 0, "t"), 8);
+}
+
+TEST(kept_spaces, do_not_rely_on_a_member_that_stops) {
+    for (std::uint64_t k = 0; k < 4; ++k) {
+        tenants c(2, seed(30 + k));
+        c.begin_with(2);
+        ask_for(c, 0, "t", 1);
+        ASSERT_TRUE(c.time().run_until([&] { return is_letting_go(c, 1); }, 20s));
+        auto& going = c.node(1).body()->spaces.at("t")->ending();
+        going.receive(c.node(1).body()->spaces.at("t")->gossip().contact().peers().at(0), dunlin::word::keep{1, 0, {}});
+        c.stop(0);
+        c.advance(20s);
+        EXPECT_EQ(holders_of(c, "t"), numbers{1});
+    }
+}
+
+TEST(kept_spaces, are_filled_from_a_space_that_was_closed_at_once) {
+    tenants c(3, seed(8));
+    bill(c, 0, "t", 7);
+    ask_for(c, 0, "t", 3);
+    ASSERT_FALSE(matches::close(c, 0, "t"));
+    c.advance(15s);
+    EXPECT_EQ(copies_of(c, "t"), 3U);
+}
+
+// ---- leaves and rollouts
+
+TEST(kept_spaces, keep_their_number_in_a_leave_although_nobody_has_asked) {
+    tenants c(5, seed(9));
+    for (std::size_t i = 0; i < 3; ++i)
+        for (int k = int(i); k < 3; ++k) bill(c, i, tenant(k), 1);
+    c.advance(2s);
+    ASSERT_FALSE(matches::close(c, 1, tenant(2)));
+    leave_cluster(c, 0);
+    for (int k = 0; k < 3; ++k) EXPECT_EQ(copies_of(c, tenant(k)), std::size_t(k + 1)) << k;
+    c.node(1).leave(20s, [](error_code) {});
+    leave_cluster(c, 2);
+    c.advance(5s);
+    c.stop(1);
+    EXPECT_GE(copies_of(c, tenant(0)), 1U);
+    for (int k = 1; k < 3; ++k) EXPECT_EQ(holders_of(c, tenant(k)), (numbers{3, 4})) << k;
+    EXPECT_EQ(billed(c, 4, tenant(2)), 3);
+}
+
+TEST(kept_spaces, leave_the_rights_of_a_leaving_member_with_a_holder) {
+    tenants c(6, seed(10));
+    for (int k = 0; k < 6; ++k) {
+        ask_for(c, 0, tenant(k), 1);
+        matches::edit(c, 0, tenant(k), [](matches::board& b) { b.coins.deposit(5); });
+    }
+    leave_cluster(c, 0);
+    c.advance(20s);
+    auto const has_all = [&](std::size_t i) {
+        for (int k = 0; k < 6; ++k)
+            if (!c.node(i).body()->spaces.holds(tenant(k))) return false;
+        return true;
+    };
+    EXPECT_TRUE(std::ranges::any_of(numbers{1, 2, 3, 4, 5}, has_all));
+}
+
+TEST(kept_spaces, survive_a_crash_after_each_step_of_a_rollout) {
+    for (std::size_t const size : {3, 5}) {
+        platform c(seed(11), disposable, shards(2, 3));
+        c.install(size);
+        for (int k = 0; k < 12; ++k) bill(c, 0, tenant(k), k, 3);
+        for (std::size_t step = 0; step < size; ++step) {
+            c.replace_oldest();
+            for (int k = 0; k < 12; ++k) ASSERT_EQ(copies_of(c, tenant(k)), 3U) << step << " " << k;
+        }
+        c.lose(c.live.back());
+        for (int k = 0; k < 12; ++k) EXPECT_EQ(billed(c, c.live.front(), tenant(k)), k);
+    }
+}
+
+TEST(kept_spaces, begin_to_move_when_a_disposable_member_announces_its_stop) {
+    platform c(seed(12), disposable, shards(2, 3));
+    c.install(4);
+    bill(c, 0, "t", 7, 3);
+    c.node(0).prepare_stop();
+    c.advance(2s);
+    EXPECT_EQ(copies_of(c, "t"), 4U);
+}
+
+TEST(kept_spaces, stay_while_a_worker_of_a_disposable_machine_restarts) {
+    tenants c(4, seed(13), [](std::size_t i, dunlin::options& o) { o.disposable(true).disk(host(i < 2 ? 0 : i)); });
+    auto const before = c.begin_with(2);
+    ASSERT_EQ(before.size(), 2U);
+    c.stop(0);
+    c.advance(10s);
+    EXPECT_EQ(holders_of(c, "t"), numbers{before.at(1)});
+}
+
+TEST(kept_spaces, of_a_newcomer_get_a_copy_on_an_old_machine) {
+    platform c(seed(14), disposable, shards(2, 3));
+    c.install(3);
+    c.advance(10min);
+    auto const fresh = c.start(3);
+    for (int k = 0; k < 8; ++k) {
+        ask_for(c, fresh[0], tenant(k), 1);
+        bill(c, fresh[0], tenant(k), k);
+    }
+    c.advance(20s);
+    for (auto const i : fresh) c.lose(i);
+    for (int k = 0; k < 8; ++k) EXPECT_EQ(copies_of(c, tenant(k)), 1U) << k;
+}
+
+// ---- drops
+
+TEST(kept_spaces, do_not_return_to_a_node_that_has_dropped_them) {
+    tenants c(4, seed(15));
+    c.begin_with(3);
+    ASSERT_FALSE(matches::drop(c, 0, "t"));
+    c.advance(5s);
+    EXPECT_EQ(holders_of(c, "t"), (numbers{1, 2, 3}));
+    c.stop(0);
+    c.restart(0);
+    c.crash(1);
+    c.advance(2min);
+    EXPECT_EQ(holders_of(c, "t"), (numbers{2, 3}));
+    EXPECT_EQ(billed(c, 0, "t"), 7);
+}
+
+void expect_no_trace(cluster& c) {
+    c.advance(20s);
+    for (std::size_t i = 0; i < c.size(); ++i) {
+        EXPECT_FALSE(c.node(i).body()->spaces.holds("t")) << i;
+        EXPECT_FALSE(directory_at(c, i).spaces().contains("t")) << i;
+    }
+}
+
+TEST(kept_spaces, go_with_the_last_node_that_has_opened_them) {
+    tenants c(4, seed(16));
+    auto const second = c.begin_with(3).back();
+    EXPECT_EQ(billed(c, second, "t"), 7);
+    ASSERT_FALSE(drop_all(c, 0, "t"));
+    c.advance(5s);
+    EXPECT_EQ(holders_of(c, "t"), (numbers{1, 2, 3}));
+    ASSERT_FALSE(drop_all(c, second, "t"));
+    EXPECT_EQ(billed(c, 0, "t"), 0);
+    c.advance(10s);
+    EXPECT_EQ(holders_of(c, "t"), numbers{0}) << "the number has ended with the space";
+    ASSERT_FALSE(drop_all(c, 0, "t"));
+    expect_no_trace(c);
+}
+
+TEST(kept_spaces, go_if_two_nodes_drop_at_once_or_the_copies_are_on_their_way) {
+    for (std::uint64_t k = 0; k < 8; ++k) {
+        tenants c(4, seed(40 + k));
+        ask_for(c, 0, "t", 4);
+        ask_for(c, 1, "t", 4);
+        c.advance(k * k * 4ms);
+        matches::begin_drop(c, 0, "t", drop_options().copies_left(0));
+        matches::begin_drop(c, 1, "t", drop_options().copies_left(0));
+        expect_no_trace(c);
+    }
+}
+
+TEST(kept_spaces, go_at_members_that_were_away_and_spare_a_later_space) {
+    for (bool const is_cut_off : {false, true}) {
+        tenants c(4, seed(17));
+        c.begin_with(4);
+        is_cut_off ? c.partition({0, 1}, {2, 3}) : (c.crash(2), c.stop(3));
+        ASSERT_FALSE(drop_all(c, 0, "t"));
+        ask_for(c, 0, "t", 4);
+        bill(c, 0, "t", 100, 2);
+        c.advance(3min);
+        is_cut_off ? c.heal() : (c.restart(2), c.restart(3));
+        if (!is_cut_off) ask_for(c, 3, "t", 4); // before the node has heard of the drop
+        c.advance(2min);
+        EXPECT_EQ(copies_of(c, "t"), 4U);
+        for (std::size_t i = 0; i < 4; ++i) EXPECT_EQ(billed(c, i, "t"), 100) << i;
+        EXPECT_TRUE(directory_at(c, 0).terms_of("t").dropped.empty());
+    }
+}
+
+TEST(kept_spaces, that_were_dropped_hold_up_no_removal) {
+    platform c(seed(18), disposable, shards(2, 3));
+    c.install(3);
+    bill(c, 0, "t", 7, 3);
+    c.advance(1s);
+    c.lose(2);
+    ASSERT_FALSE(drop_all(c, 0, "t"));
+    c.advance(8min);
+    EXPECT_EQ(roster_size(c, 0), 2U);
+    EXPECT_FALSE(directory_at(c, 0).spaces().contains("t"));
+}
+
+// ---- histories
+
+void random_history(std::uint64_t of_seed) {
+    constexpr int spaces = 6;
+    platform c(of_seed, disposable, shards(2, 3));
+    c.install(4);
+    std::mt19937_64 dice(of_seed);
+    auto const any = [&] { return c.live.at(dice() % c.live.size()); };
+    std::map<std::string, long> totals;
+    for (int step = 0; step < 24; ++step) {
+        auto const space = tenant(int(dice() % spaces));
+        auto const i = any();
+        switch (dice() % 8) {
+        case 0: // a machine is replaced
+            c.start(1);
+            c.retire({i});
+            break;
+        case 1: // or lost
+            c.lose(i);
+            c.start(1);
+            c.advance(1min);
+            break;
+        case 2:
+            c.kill(i);
+            c.advance(dice() % 60 * 1s);
+            c.restart(i);
+            c.await_ready({i});
+            break;
+        case 3:
+            ask_for(c, i, space, std::uint32_t(2 + dice() % 3));
+            break;
+        case 4:
+            c.advance(dice() % 8 * 1min);
+            break;
+        default:
+            bill(c, i, space, 1, 2);
+            ++totals[space];
+        }
+        c.advance(dice() % 2000 * 1ms);
+    }
+    c.advance(1min);
+    for (auto const& [space, total] : totals) {
+        auto const asked = directory_at(c, any()).terms_of(space).copies;
+        EXPECT_GE(copies_of(c, space), asked ? asked : 3) << space;
+        EXPECT_EQ(billed(c, any(), space), total) << space;
+    }
+    EXPECT_EQ(at_risk(c, any()), 0U);
+}
+
+TEST(kept_spaces, lose_nothing_in_a_random_history) { random_history(seed(19)); }
+
+TEST(heavy_kept_spaces, lose_nothing_in_random_histories) {
+    for (std::uint64_t k = 0; k < 25 && !HasFailure(); ++k) random_history(seed(100 + k));
+}
+
+/// Returns the CPU time of all nodes for the stop, in seconds.
+double hand_over_many(int count) {
+    platform c(seed(20), disposable, shards(2, 3));
+    c.install(3);
+    auto const cpu = [] { return double(std::clock()) / CLOCKS_PER_SEC; };
+    c.run(0, [&](dunlin::node& n) -> awaitable<void> {
+        for (int k = 0; k < count; ++k) {
+            auto const s = n.space(tenant(k));
+            auto const one = co_await s.open<invoice>("first");
+            one->total += k;
+        }
+    });
+    for (auto const until = c.time().now() + 2min; c.time().now() < until && (c.advance(2s), at_risk(c, 0));) {}
+    c.advance(10s);
+    c.start(1);
+    auto const began = c.time().now();
+    auto const cpu_before = cpu();
+    c.stop(0);
+    auto const cpu_time = cpu() - cpu_before;
+    std::chrono::duration<double> const time = c.time().now() - began;
+    std::cout << count << " spaces: " << time.count() << " s, and " << cpu_time << " s of CPU time\n";
+    EXPECT_LT(time, 15s);
+    for (int k = 0; k < count; ++k)
+        if (copies_of(c, tenant(k)) != 3) return ADD_FAILURE() << k, cpu_time;
+    c.advance(30s);
+    EXPECT_EQ(roster_size(c, 3), 3U);
+    EXPECT_TRUE(matches::status(c, 3).at("being_removed").as_array().empty());
+    EXPECT_EQ(billed(c, 3, tenant(count - 1)), count - 1);
+    return cpu_time;
+}
+
+TEST(heavy_kept_spaces, of_ten_thousand_tenants_are_handed_over_in_time) {
+    auto const few = hand_over_many(getenv("FEW") ? atoi(getenv("FEW")) : 1000);
+    if (getenv("FEW")) return;
+    EXPECT_LT(hand_over_many(10'000), 20 * few);
+}
+
+} // namespace
+} // namespace machines
