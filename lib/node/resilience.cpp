@@ -1,5 +1,6 @@
 #include "resilience.hpp"
 #include "../../net/explain.hpp"
+#include "membership/space_keeper.hpp"
 #include "node_body.hpp"
 
 namespace dunlin {
@@ -39,6 +40,8 @@ std::string why_one_loss_away(node_body& node, node_stats const& s) {
         if (auto const count = std::ranges::count_if(one.shards, is_alone); count && one.copies > 1)
             return std::to_string(count) + " shards of '" + printable(one.name) + "' are on only one machine";
     }
+    if (auto const count = node.keeper.spaces_at_risk())
+        return std::to_string(count) + " spaces are on only one machine";
     return {};
 }
 
