@@ -13,7 +13,7 @@ add_subdirectory(${SOURCE} dunlin EXCLUDE_FROM_ALL)
 # A release with a gateway (0.2 and later) compiles in larger batches, and the node does not need its simulator.
 if(TARGET dunlin_gateway)
   get_target_property(sources dunlin_lib SOURCES)
-  list(FILTER sources EXCLUDE REGEX "/lib/sim/[^/]+$")
+  list(FILTER sources EXCLUDE REGEX "/lib/sim/[^/]+$|/dunlin_lib_simulator\\.cpp$")
   set_target_properties(dunlin_lib PROPERTIES SOURCES "${sources}")
   set_target_properties(dunlin_crdt dunlin_net dunlin_lib PROPERTIES UNITY_BUILD_BATCH_SIZE 64)
 endif()

@@ -20,6 +20,8 @@ struct format {
     bool has_services() const { return has_texts() && release != "0.2"; }
     /// Unique fields, cascades and stored indexes.
     bool has_rules() const { return has_services() && release != "0.3"; }
+    /// Also constraints, search indexes and disposable machines.
+    bool has_transactions() const { return has_rules() && release != "0.4"; }
     friend void PrintTo(format const& f, std::ostream* out) { *out << "format " << f.number << " of " << f.commit; }
 };
 
@@ -73,6 +75,7 @@ protected:
     dunlin::test::temporary_folder folder_;
     std::string old_, today_;
     std::vector<std::string> arguments_; // of each node
+    environment settings_;               // of each node, beside those of start()
 
     struct member {
         std::string name;
@@ -108,12 +111,13 @@ protected:
         for (auto& other : members_)
             if (&other != &m) join += other.port.address() + ",";
         // So little log that whoever comes later is given the space as state.
-        environment const set{{"DUNLIN_DATA", folder_.file(m.name + ".db")},
-                              {"DUNLIN_LISTEN", m.port.address()},
-                              {"DUNLIN_JOIN", join},
-                              {"DUNLIN_KEY_FILE", folder_.file("key")},
-                              {"DUNLIN_NAME", m.name},
-                              {"DUNLIN_LOG_BUDGET", "65536"}};
+        environment set{{"DUNLIN_DATA", folder_.file(m.name + ".db")},
+                        {"DUNLIN_LISTEN", m.port.address()},
+                        {"DUNLIN_JOIN", join},
+                        {"DUNLIN_KEY_FILE", folder_.file("key")},
+                        {"DUNLIN_NAME", m.name},
+                        {"DUNLIN_LOG_BUDGET", "65536"}};
+        set.insert(set.end(), settings_.begin(), settings_.end());
         auto words = arguments_;
         words.insert(words.begin(), file);
         m.runs.emplace(words, set, folder_.file(m.name + ".log"));
@@ -591,6 +595,178 @@ TEST_P(upgrade_with_rules, unique_values_cascades_and_indexes_hold_in_both_direc
 }
 
 INSTANTIATE_TEST_SUITE_P(all, upgrade_with_rules, testing::ValuesIn(formats_where(&format::has_rules)),
+                         name_of_release);
+
+/// The questions are those of 0.5/node.cpp.
+class upgrade_with_transactions : public upgrade_with_rules {
+protected:
+    static constexpr int credit = 1000; // of the guest ada, before her first payment
+    int paid_ = 0;
+    std::map<std::string, std::string> results_; // of payments, by their ids
+
+    static void tell(member& m, std::string const& line) { EXPECT_EQ(m.runs->ask(line), "done") << line; }
+    /// All nodes take from one guest at once. So they conflict, and each must see what the one before has left.
+    void pay_at_all(std::string const& round) {
+        std::set<std::string> left, wanted;
+        for (auto& m : members_) m.runs->say("pay ada till-" + m.name + " 1 " + round + m.name);
+        for (auto& m : members_) {
+            left.insert(results_[round + m.name] = m.runs->line());
+            wanted.insert(std::to_string(credit - ++paid_));
+        }
+        EXPECT_EQ(left, wanted);
+        for (auto& m : members_) {
+            for (auto const& [id, result] : results_) EXPECT_EQ(m.runs->ask("pay ada again 1 " + id), result) << id;
+            EXPECT_EQ(m.runs->ask("pay ada overdrawn " + std::to_string(credit)), "dunlin.crdt.invalid_value");
+            EXPECT_EQ(m.runs->ask("money"), std::to_string(credit - paid_) + " " + std::to_string(paid_)) << m.name;
+        }
+    }
+    /// All nodes try at once to create an object with one unique value. Returns the key of the winner.
+    std::string race(std::string const& what, std::string const& round, std::string const& values) {
+        for (auto& m : members_) m.runs->say(what + " " + round + m.name + " " + values);
+        std::vector<std::string> winners;
+        for (auto& m : members_) {
+            auto const said = m.runs->line();
+            if (said == "done")
+                winners.push_back(round + m.name);
+            else
+                EXPECT_EQ(said, "dunlin.node.taken") << what << " at " << m.name;
+        }
+        EXPECT_EQ(winners.size(), 1U) << what;
+        return winners.at(0);
+    }
+    /// Calls `check(round)` after each step of an upgrade of three nodes, and of its rollback.
+    template <class F> void upgrade_and_roll_back(F check) {
+        for (std::size_t round = 0; round < 6 && !HasFailure(); ++round) {
+            SCOPED_TRACE("round " + std::to_string(round));
+            auto& m = members_[round % 3];
+            if (round % 3 == 1)
+                m.runs->kill(); // the other version then replays its log
+            else
+                m.runs->quit();
+            start(m, round < 3 ? today_ : old_);
+            for (auto& one : members_) expect_soon(one, "ready", "yes");
+            check(round);
+        }
+    }
+};
+
+TEST_P(upgrade_with_transactions, both_versions_commit_in_one_order) {
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    expect_at_all("ready", "yes");
+    tell(members_[0], "arrive ada ada@example.org " + std::to_string(credit));
+    pay_at_all("before");
+    upgrade_and_roll_back([&](std::size_t round) { pay_at_all(std::to_string(round)); });
+
+    restart(members_[0], today_);
+    EXPECT_EQ(members_[0].runs->ask("work"), "working");
+    for (auto& m : members_) expect_soon(m, "ran till-" + m.name, "<a>");
+    for (auto const* undone : {"ran again", "ran overdrawn"}) EXPECT_EQ(members_[0].runs->ask(undone), "<>");
+}
+
+TEST_P(upgrade_with_transactions, constraints_hold_in_both_directions) {
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    expect_at_all("ready", "yes");
+    for (auto const* line :
+         {"arrive ada Ada@example.org 0", "build hut Hut", "book kept hut 1 ada", "review kept ada 9"})
+        tell(members_[0], line);
+    upgrade_and_roll_back([&](std::size_t round) {
+        auto const node = [&](std::size_t k) -> member& { return members_[(round + k) % 3]; };
+        auto const name = std::to_string(round);
+        expect_at_all("arrive late ada@EXAMPLE.org 0", "dunlin.node.taken");
+        expect_at_all("book late hut 1 ada", "dunlin.node.taken");
+        expect_at_all("review late ada 9", "dunlin.node.taken");
+
+        // The round before has freed the address and the pair.
+        auto const guest = race("arrive", name, "Guest@example.org 0");
+        expect_at_all("guest GUEST@example.org", guest + " 0");
+        tell(node(0), "build tent Tent");
+        race("book", name, "tent 1 " + guest);
+        auto const review = race("review", name, guest + " " + name);
+        expect_at_all("reviewer " + review, "<" + guest + ">");
+        expect_at_all("demolish tent", "dunlin.node.is_protected");
+        tell(node(1), "depart " + guest);
+        expect_at_all("bookings", "<kept>");
+        expect_at_all("reviewer " + review, "<>");
+        tell(node(2), "demolish tent");
+        expect_at_all("reviewer kept", "<ada>");
+    });
+}
+
+TEST_P(upgrade_with_transactions, each_version_keeps_the_search_indexes_of_the_other) {
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    expect_at_all("ready", "yes");
+    for (auto const* line : {"arrive ada a 9", "build hut Straße of Ada", "review praise ada 9 ADA slept well"})
+        tell(members_[0], line);
+    EXPECT_EQ(members_[1].runs->ask("pay ada bar 1"), "8");
+    expect_at_all("search ada", "<hut praise bar>");
+    upgrade_and_roll_back([&](std::size_t round) {
+        auto const node = [&](std::size_t k) -> member& { return members_[(round + k) % 3]; };
+        auto const indexes = run(built() / "dunlin", "indexes " + node(0).port.address()); // before a query builds them
+        for (auto const* field : {"title", "body"}) EXPECT_NE(indexes.find(field), std::string::npos) << indexes;
+        expect_at_all("search ad", "<hut praise bar>");
+        expect_at_all("search STRASSE ada", "<hut>");
+
+        auto const word = "word" + std::to_string(round);
+        tell(node(0), "arrive " + word + " " + word + " 1");
+        tell(node(0), "build tent " + word);
+        tell(node(1), "review r" + word + " ada " + std::to_string(round) + " " + word);
+        EXPECT_EQ(node(2).runs->ask("pay " + word + " t" + word + " 1"), "0");
+        expect_at_all("search " + word, "<tent r" + word + " t" + word + ">");
+        tell(node(1), "demolish tent");
+        expect_at_all("search " + word, "<r" + word + " t" + word + ">");
+    });
+}
+
+/// The steps of docs/operating/disposable.md. Releases may differ in which machine gets a shard or a vote, and when. So
+/// this test looks only at data and decisions.
+TEST_P(upgrade_with_transactions, disposable_machines_are_replaced_and_rolled_back) {
+    settings_ = {{"DUNLIN_DISPOSABLE", "1"}};
+    for (auto const* name : {"a", "b", "c"}) add(name, old_);
+    expect_at_all("ready", "yes");
+    add_at_all();
+    tell(members_[0], "arrive ada ada@example.org " + std::to_string(credit));
+    pay_at_all("before");
+    // Nobody else opens these spaces until they are read. So they must travel from machine to machine.
+    for (auto const* line : {"keep forth old", "keep forth-and-back old"}) tell(members_[0], line);
+
+    std::set<std::string> numbers;
+    std::map<std::string, std::string> holders;
+    auto const decide = [&](std::string const& round) {
+        holders[round] = members_.back().name;
+        EXPECT_EQ(members_.back().runs->ask("claim " + round + " " + holders[round]), holders[round]);
+        for (auto& m : members_) {
+            for (auto const& [name, holder] : holders) EXPECT_EQ(m.runs->ask("claim " + name + " late"), holder);
+            auto const number = m.runs->ask("number");
+            EXPECT_TRUE(!number.starts_with("dunlin") && numbers.insert(number).second) << number;
+        }
+    };
+    auto const replace_oldest = [&](std::string const& name, std::string const& program) {
+        SCOPED_TRACE("machine " + name);
+        add(name, program);
+        expect_soon(members_.back(), "ready", "yes");
+        members_.front().runs->quit();
+        for (auto const* ending : {".db", ".db-wal", ".db.identity"})
+            fs::remove(folder_.file(members_.front().name + ending));
+        members_.pop_front();
+
+        expect_at_all("meters", all_meters());
+        for (auto const& said : add_at(members_.back(), 1)) EXPECT_FALSE(said.starts_with("dunlin")) << said;
+        ++level_;
+        decide(name);
+        pay_at_all(name);
+    };
+    decide("before");
+    for (auto const* name : {"d", "e", "f"}) ASSERT_NO_FATAL_FAILURE(replace_oldest(name, today_));
+    expect_soon(members_.back(), "kept forth", "<old>");
+    tell(members_.front(), "keep back new");
+    for (auto const* name : {"g", "h", "i"}) ASSERT_NO_FATAL_FAILURE(replace_oldest(name, old_));
+    expect_at_all("meters", all_meters());
+    for (auto const* question : {"kept forth", "kept forth-and-back"}) expect_at_all(question, "<old>");
+    expect_at_all("kept back", "<new>");
+    for (auto& m : members_) m.runs->kill(); // at a stop, the last one may wait for a successor
+}
+
+INSTANTIATE_TEST_SUITE_P(all, upgrade_with_transactions, testing::ValuesIn(formats_where(&format::has_transactions)),
                          name_of_release);
 
 } // namespace
