@@ -30,7 +30,7 @@
 #   quick      in the quick build, before each commit
 #   extended   in the quick build, in .ci/run: what takes much longer to compile than to run, like the programs of the manual
 #   long_PART  in the quick build, as that part of the long tests (tests/run.sh): suites named heavy_*, and slow programs
-#   upgrades   in the quick build, in .ci/run: clusters with nodes of earlier releases
+#   upgrades   in the quick build, in .ci/run: clusters with nodes of the last release
 #   packaging  installations, which make their own builds
 #   sanitized  only under ASan: tests that look for invalid memory accesses
 # Each label has a target of the same name, which builds its tests. The GoogleTest programs of quick, extended and long_points
@@ -40,7 +40,7 @@ include(GoogleTest)
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
 foreach(label quick extended upgrades packaging sanitized test_programs
-    long_simulator long_suites long_points long_processes long_benchmarks long_tidy long_includes)
+    long_simulator long_suites long_points long_processes long_old_releases long_benchmarks long_tidy long_includes)
   add_custom_target(${label})
 endforeach()
 

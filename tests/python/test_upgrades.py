@@ -1,7 +1,11 @@
-"""Workers of an earlier release and of today share one folder, as during a reload of a server."""
+"""Workers of an earlier release and of today share one folder, as during a reload of a server.
+
+The old workers are those of the last release. With DUNLIN_OLD_RELEASES=1, they are those of each release before it.
+"""
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 
@@ -11,12 +15,13 @@ from conftest import PROGRAMS, TOP, eventually
 SETTINGS = dict(os.environ)  # before a fixture removes DUNLIN_CACHE
 ROWS = re.findall(r"\| (\d+) \| `(\w+)` \| `([^`]+)` \|", (TOP / "CONTRIBUTING.md").read_text())
 RELEASES = [row for row in ROWS if (TOP / "tests/released" / row[2] / "folder-3").exists()]
+RELEASES = RELEASES[:-1] if SETTINGS.get("DUNLIN_OLD_RELEASES") else RELEASES[-1:]
 
 
 class Worker:
-    def __init__(self, program, package):
-        settings = os.environ | ({"PYTHONPATH": str(package)} if package else {})
-        command = [sys.executable, "-B", program, "serve", "state"]
+    def __init__(self, program, package, folder, variables):
+        settings = os.environ | variables | ({"PYTHONPATH": str(package)} if package else {})
+        command = [sys.executable, "-B", program, "serve", folder]
         self.process = subprocess.Popen(command, env=settings, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         assert self.process.stdout.readline() == "started\n"
         assert ("/released/" in self.ask("dunlin._native.__file__")) == bool(package)
@@ -30,7 +35,16 @@ class Worker:
         assert self.process.returncode == 0
 
 
-@pytest.fixture(params=RELEASES, ids=lambda row: row[2])
+def since(release):
+    """For a test that runs the folder.py of this release. Later releases run that program too."""
+    first = [row[2] for row in ROWS].index(release)
+    rows = [row for row in RELEASES if row in ROWS[first:]]
+    if not rows:
+        return lambda _: None  # pytest would count a test without parameters as skipped
+    return pytest.mark.parametrize("start_worker", rows, ids=lambda row: row[2], indirect=True)
+
+
+@pytest.fixture
 def start_worker(request):
     number, commit, release = request.param
     source, built = TOP / "tests/released" / release, PROGRAMS / "released" / f"format-{number}-{commit}"
@@ -40,8 +54,9 @@ def start_worker(request):
     assert status == 0
     started = []
 
-    def start(*, is_old):
-        started.append(Worker(source / "folder.py", built / "python" if is_old else None))
+    def start(program_of, *, is_old, folder="state", **variables):
+        program = source.parent / program_of / "folder.py"
+        started.append(Worker(program, built / "python" if is_old else None, folder, variables))
         return started[-1]
 
     yield start
@@ -72,11 +87,66 @@ def work_together(workers, name):
         assert worker.ask("check()") == "None"
 
 
+@since("0.4")
 def test_three_workers_are_upgraded_one_by_one(start_worker):
-    workers = [start_worker(is_old=True) for _ in range(3)]
+    workers = [start_worker("0.4", is_old=True) for _ in range(3)]
     assert workers[0].ask("write()") == "None"
     for number in range(3):
         workers[number].stop()
-        workers[number] = start_worker(is_old=False)
+        workers[number] = start_worker("0.4", is_old=False)
         work_together(workers, f"round{number}")
     assert workers[0].ask("change()") == "None"
+
+
+def transact_together(workers, name):
+    """Each pays from one new guest, and meets the constraints. Afterwards, the folder has the same objects as before."""
+    guest = f"node.get(Guest, '{name}')"
+    assert workers[0].ask(f"node.create(Guest, '{name}', email='{name}', credit=9).credit") == "9"
+    assert workers[1].ask(f"node.create(Cabin, id=9, title='{name}').id") == "9"
+    assert workers[2].ask(f"node.create(Booking, cabin=9, night=1, guest='{name}').night") == "1"
+    for count, worker in enumerate(workers, 1):
+        pay = f"node.transact(lambda: {guest}.pay('{name}', 1), id='{name} {count}', timeout=60)"
+        assert [one.ask(pay) for one in (worker, *workers)] == [str(9 - count)] * 4
+        assert worker.ask(f"node.create(Guest, email='{name.upper()}')") == "Taken"
+        assert worker.ask("node.create(Booking, cabin=9, night=1, guest='ada')") == "Taken"
+        assert worker.ask("node.erase(node.get(Cabin, 9))") == "Protected"
+    all_show(workers, f"search('{name}')", [9, name])
+    for worker, erased in zip(workers, (guest, "node.get(Cabin, 9)", f"node.get(Till, '{name}')"), strict=True):
+        assert worker.ask(f"node.transact(lambda: node.erase({erased}), timeout=60)") == "None"
+    all_show(workers, f"search('{name}')", [])
+    for worker in workers:
+        assert worker.ask("check()") == "None"
+
+
+@since("0.5")
+def test_workers_with_transactions_are_upgraded_and_rolled_back(start_worker):
+    workers = [start_worker("0.5", is_old=True) for _ in range(3)]
+    assert workers[0].ask("write()") == "None"
+    for number in range(6):
+        workers[number % 3].stop()
+        workers[number % 3] = start_worker("0.5", is_old=number >= 3)
+        transact_together(workers, f"round{number}")
+    assert workers[0].ask("change()") == "None"
+
+
+@since("0.5")
+def test_disposable_machines_are_replaced_and_rolled_back(start_worker):
+    machines = []
+
+    def add(folder, *, is_old):
+        join = ",".join(one.ask("node.address").strip("'") for one in machines)
+        variables = {"DUNLIN_DISPOSABLE": "1", "DUNLIN_LISTEN": "127.0.0.1:0", "DUNLIN_JOIN": join}
+        machines.append(start_worker("0.5", is_old=is_old, folder=folder, **variables))
+        all_show(machines, "node.is_ready", True)
+
+    for number in range(3):
+        add(f"machine{number}", is_old=True)
+    assert machines[0].ask("write()") == "None"
+    assert machines[0].ask("node.space('tenant').create(Memo, 'one', text='kept').text") == "'kept'"
+    for number in range(6):
+        add(f"machine{number + 3}", is_old=number >= 3)
+        machines.pop(0).stop()
+        shutil.rmtree(f"machine{number}")
+        transact_together(machines, f"round{number}")
+    all_show(machines, "node.space('tenant').get(Memo, 'one').text", "kept")
+    assert machines[0].ask("change()") == "None"
