@@ -5,7 +5,7 @@
 #
 # Files are found by their folder and name, so a new source, test, benchmark or example needs no line here.
 cmake_minimum_required(VERSION 3.25)
-project(dunlin VERSION 0.5.0 LANGUAGES CXX)
+project(dunlin VERSION 0.6.0 LANGUAGES CXX)
 
 # As a subproject, dunlin uses the settings of the parent project and a unity build. Its tests and its program are not built.
 if(PROJECT_IS_TOP_LEVEL)
