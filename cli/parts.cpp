@@ -9,6 +9,7 @@
 #include <fstream>
 #include <iostream>
 #include <list>
+#include <span>
 #include <unistd.h>
 
 namespace cli {
@@ -254,42 +255,69 @@ class cluster_reader {
         return all;
     }
 
-    /// A space stays in `unheld`, and causes a warning, unless it was merged.
-    void add_spaces_of(std::string const& worker, lone_node& target, offered_part& first) {
-        auto wanted = missing_spaces(first);
-        if (wanted.empty()) return;
-        connection node(worker, key_);
-        offered_part part;
-        try {
-            part = ask_for_part(node);
-        } catch (std::runtime_error const& e) {
-            warnings_.emplace_back(e.what());
-            return;
+    /// Erases the spaces that the part has. Returns true if there were any.
+    static bool erase_held(std::set<std::string>& spaces, offered_part const& part) {
+        std::set const unheld(part.unheld.begin(), part.unheld.end());
+        return std::erase_if(spaces, [&](std::string const& space) { return !unheld.contains(space); }) > 0;
+    }
+
+    /// The other workers of the folder, and then the members that the first node reaches.
+    std::vector<std::string> other_addresses() {
+        auto all = workers_;
+        auto const status = first_.json({"status", "quick"});
+        for (auto const& n : status.at("roster").as_array()) {
+            auto const address = plain_text(n.at("address"));
+            if (n.at("member") == true && n.at("node") != status.at("node") && !address.empty() &&
+                !away_.contains(plain_text(n.at("node"))) && std::ranges::find(all, address) == all.end())
+                all.push_back(address);
         }
+        return all;
+    }
+
+    /// Adds parts until they have the ordinary spaces that the first one lacks.
+    void ask_for_spaces(std::vector<std::pair<connection*, offered_part>>& all, std::list<connection>& others) {
+        auto missing = missing_spaces(all.front().second);
+        for (auto const& one : all) erase_held(missing, one.second);
+        for (auto const& address : missing.empty() ? std::vector<std::string>() : other_addresses()) {
+            if (missing.empty()) break;
+            if (std::ranges::count(others, address, &connection::address)) continue;
+            try {
+                auto& other = others.emplace_back(address, key_);
+                if (auto part = ask_for_part(other); erase_held(missing, part))
+                    all.emplace_back(&other, std::move(part));
+                else
+                    others.pop_back();
+            } catch (std::runtime_error const& e) { warnings_.emplace_back(e.what()); }
+        }
+    }
+
+    /// A space stays in `unheld`, and causes a warning, unless it was merged.
+    void add_spaces_of(connection& node, offered_part& part, lone_node& target, offered_part& first) {
+        auto wanted = missing_spaces(first);
         for (auto const& space : part.unheld) wanted.erase(space);
         if (wanted.empty()) return;
         with_copy_of(node, part, [&](std::string const& database) {
             lone_node source(database, target);
             hold_still(source);
             if (auto const space = merge_into(target, source, wanted))
-                throw std::runtime_error(worker + ": the space '" + *space + "' cannot be copied; try again");
+                throw std::runtime_error(node.address() + ": the space '" + *space + "' cannot be copied; try again");
             source.require_sound();
-            for (auto const& space : wanted) {
-                if (!source->body()->spaces.holds(space)) continue;
-                std::erase(first.unheld, space);
-                first.unreached[space] = part.unreached[space];
-            }
+            std::erase_if(wanted, [&](std::string const& space) { return !source->body()->spaces.holds(space); });
+            std::erase_if(first.unheld, [&](std::string const& space) { return wanted.contains(space); });
+            for (auto const& space : wanted) first.unreached[space] = part.unreached[space];
         });
     }
 
-    void fetch_with_spaces_of_workers(offered_part& part, piece_taker const& take) {
-        with_copy_of(first_, part, [&](std::string const& database) {
+    /// Gives the file of the first part the ordinary spaces that only the other parts have.
+    void merge_spaces(std::vector<std::pair<connection*, offered_part>>& all) {
+        auto& first = all.front().second;
+        with_copy_of(first_, first, [&](std::string const& database) {
             lone_node target(database, dunlin::machine_clock().wall_now());
             auto const closed = hold_still(target);
-            for (auto const& worker : workers_) add_spaces_of(worker, target, part);
+            for (auto& [node, part] : std::span(all).subspan(1)) add_spaces_of(*node, part, target, first);
             finish_merge(target, closed);
-            part.head.bytes = std::filesystem::file_size(database);
-            read_in_pieces(database, [&](dunlin::bytes_view piece) { take(piece, part.head); });
+            first.head.bytes = std::filesystem::file_size(database);
+            std::filesystem::copy_file(database, first.file, std::filesystem::copy_options::overwrite_existing);
         });
     }
 
@@ -297,10 +325,7 @@ class cluster_reader {
         auto& head = part.head;
         std::erase_if(head.sharded, [&](auto const& one) { return left_out_.contains(one.first); });
         cover_.add(head.sharded);
-        if (&node == &first_ && !workers_.empty() && !missing_spaces(part).empty())
-            fetch_with_spaces_of_workers(part, take);
-        else
-            fetch_pieces(node, part, take);
+        fetch_pieces(node, part, take);
         note_gaps(node, part);
         return ended(head);
     }
@@ -366,9 +391,8 @@ class cluster_reader {
         return cover_.gain_of(part.head.sharded) ? std::optional(part) : std::nullopt;
     }
 
-    /// All parts begin during one pause of the transactions, so that each of these is in the backup whole or not at
-    /// all.
-    void fetch_together(offered_part const& first, piece_taker const& take, part_ender const& ended) {
+    /// With transactions, all parts begin during one pause, so that each of these is in the backup whole or not at all.
+    void fetch_together(offered_part const& first, bool is_paused, piece_taker const& take, part_ender const& ended) {
         std::vector all{std::pair(&first_, first)};
         std::list<connection> others;
         auto const before = cover_;
@@ -379,15 +403,18 @@ class cluster_reader {
         for (cover(first.head.sharded); !cover_.gap().empty();)
             if (auto const part = ask_other(others.emplace_back(next_member(), key_)))
                 cover(all.emplace_back(&others.back(), *part).second.head.sharded);
-        first_.ask({"pause", "end"});
+        auto const with_shards = all.size();
+        ask_for_spaces(all, others);
+        if (is_paused) first_.ask({"pause", "end"});
         cover_ = before;
-        if (std::ranges::any_of(
-                all, [&](auto const& one) { return !first.position || one.second.position != first.position; }))
+        auto const is_apart = [&](auto const& one) { return !first.position || one.second.position != first.position; };
+        if (is_paused && std::ranges::any_of(all, is_apart))
             warnings_.emplace_back("the commits could not be paused for long enough, so the copy may have only a part "
                                    "of some transactions; make it again");
         private_folder const folder;
         if (all.size() > 1) fetch_ahead(all, folder);
-        for (auto& [node, part] : all)
+        if (all.size() > 1 && !missing_spaces(first).empty()) merge_spaces(all);
+        for (auto& [node, part] : std::span(all).first(with_shards))
             if (!fetch(*node, part, take, ended)) break;
     }
 
@@ -405,12 +432,16 @@ public:
 
     /// Returns the warnings.
     std::vector<std::string> run(piece_taker const& take, part_ender const& ended) {
-        bool const is_paused = !ask_for_records(first_).empty() && first_.ask({"pause", "begin"}).text == "true";
+        auto const* const how = ask_for_records(first_).empty() ? "gather" : "begin";
+        bool const is_paused = first_.ask({"pause", how}).text == "true";
         auto part = ask_for_part(first_);
         away_ = part.unreached["main"];
         leave_stale_shards(first_, part);
         choose_spaces(part);
-        is_paused ? fetch_together(part, take, ended) : fetch_in_turn(part, take, ended);
+        if (is_paused || !missing_spaces(part).empty())
+            fetch_together(part, is_paused, take, ended);
+        else
+            fetch_in_turn(part, take, ended);
         std::ranges::copy(gaps_.warnings(), std::back_inserter(warnings_));
         return warnings_;
     }

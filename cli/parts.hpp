@@ -1,5 +1,5 @@
 // Parts: the data files of a backup or an export. Without sharded spaces there is one. Otherwise further parts come
-// from other members, until each shard is in exactly one. All other spaces are those of the first part.
+// from other members, until each shard is in exactly one. All other spaces are merged into the first part.
 #pragma once
 #include "asking.hpp"
 #include <dunlin/lib/backup/backup_file.hpp>
@@ -17,7 +17,7 @@ using part_reader = std::function<void(piece_taker const& take, part_ender const
 /// The path - stands for standard input, which is first copied to TMPDIR.
 part_reader parts_of_backup(std::string path, std::string only = {});
 /// At its end, it writes to standard error what the parts may lack, and sets `warnings` to the same. The first
-/// part also gets the ordinary spaces that only the nodes at `workers` hold.
+/// part also gets the ordinary spaces that only other members hold. The nodes at `workers` are asked first.
 part_reader parts_of_cluster(std::string address, key_source key, std::string only = {},
                              std::vector<std::string>* warnings = nullptr, std::vector<std::string> workers = {});
 /// One part, with all that this node has.

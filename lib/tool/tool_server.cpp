@@ -23,7 +23,7 @@ constexpr table_row command_table[] = {
     {"lend", 0, lend_file},
     {"lend", 1, lend_file}, // id
     {"metrics", 0, metrics},
-    {"pause", 1, pause_commits},              // "begin" or "end"
+    {"pause", 1, pause_commits},              // "begin", "gather" or "end"
     {"transactional", 2, make_transactional}, // space, type
     {"purge", 1, purge},                      // "begin" or "report"
     {"release", 0, release},

@@ -20,10 +20,20 @@ awaitable<std::string> make_transactional(request const& r) {
 }
 
 /// Answers whether the cluster has transactions.
+/// True if a backup needs parts of other members, even without shards.
+static bool lacks_spaces(node_body& node) {
+    auto const is_lacking = [&](auto const& one) {
+        return !one.first.empty() && !one.first.starts_with("dunlin") && !node.spaces.holds(one.first);
+    };
+    return node.members.links() && std::ranges::any_of(node.members.links()->lines.directory().all(), is_lacking);
+}
+
 awaitable<std::string> pause_commits(request const& r) {
+    bool const gathers = r.words[1] == "gather";
+    if (gathers && !lacks_spaces(r.node())) co_return "false";
     auto const commits = r.node().context.commits();
     std::shared_ptr<void> paused;
-    if (commits && r.words[1] == "begin") paused = co_await commits->pause();
+    if (commits && (gathers || r.words[1] == "begin")) paused = co_await commits->pause();
     if (r.words[1] != "ask") r.server().paused_commits = paused;
     co_return commits ? "true" : "false";
 }

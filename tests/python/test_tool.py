@@ -152,8 +152,9 @@ def test_a_running_folder_gives_the_spaces_of_all_workers(worker):
     first, second = worker(), worker()
     first.visit("page", space="a")
     second.visit("page", space="b")
-    eventually(lambda: answer("backup", "state/0.slot", "backup")["warnings"])
-    assert answer("backup", "state", "backup")["warnings"] == []
+    for source in ("state/0.slot", "state"):  # the second worker is found as a member, or by its slot
+        eventually(lambda source=source: answer("backup", source, "backup")["objects"] == 2)
+        assert answer("backup", source, "backup")["warnings"] == []
     assert visits("backup") == visits("state") == {("a", "page"): 1, ("b", "page"): 1}
     assert visits("state", "--space=b") == {("b", "page"): 1}
 
