@@ -39,7 +39,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     spaces.on_unique_field = [this] { decisions.foresee(); };
     context.commits = [this] { return spaces.has_transactions() ? decisions.feed() : nullptr; };
     members.on_shards = [this] { shards_changed(); };
-    members.has_decisions = [this] { return !decisions.figures().value_or(decision_stats()).voters.empty(); };
+    members.voters = [this] { return decisions.figures().value_or(decision_stats()).voters; };
 }
 
 node_body::~node_body() { drop(); }

@@ -230,13 +230,14 @@ bool departures::outranks_absent() const {
     return view.is_known && has_all_proven(view, node_.expected_machines());
 }
 
-/// Of the disks. Members that have stopped in order do not count.
+/// Of the disks. Members that have stopped in order, or are ending, do not count.
 bool departures::reaches_majority() const {
     auto const& view = roster_space_->context().cluster;
     if (outranks_absent()) return true;
     if (is_cut_off_from_proven(view, node_.expected_machines())) return false;
     auto running = members_;
     for (auto const& n : attendance_.stopped()) running.erase(n);
+    for (auto const& n : view.ending) running.erase(n);
     auto reached = running;
     for (auto const& n : view.absent) reached.erase(n);
     return view.is_known && 2 * view.disks_of(reached) > view.disks_of(running);
@@ -245,7 +246,7 @@ bool departures::reaches_majority() const {
 void departures::warn_if_cut_off() {
     constexpr char const* cause = "cut off";
     if (!node_.settings.disposable() || !node_.has_file() || !node_.state.is(node_health::sound)) return;
-    if (reaches_majority()) return node_.alarm(end_of_alarm(alarm_kind::membership, cause));
+    if (is_stopping_ || reaches_majority()) return node_.alarm(end_of_alarm(alarm_kind::membership, cause));
     node_alarm a("this disposable node reaches no majority of the members. If they are running, they will remove this "
                  "node and never receive its new changes; repair the network, or take this node out of service",
                  severity::error, cause, 20s);
@@ -253,17 +254,34 @@ void departures::warn_if_cut_off() {
     node_.alarm(std::move(a));
 }
 
+/// True if decisions stand still, and could go on only if this node came back.
+bool departures::is_needed_voter(node_id const& n) const {
+    auto const all = voters();
+    auto const& view = roster_space_->context().cluster;
+    auto const runs = [&](node_id const& one) { return members_.contains(one) && !view.absent.contains(one); };
+    return std::ranges::count(all, n) && 2 * std::ranges::count_if(all, runs) <= std::ssize(all);
+}
+
+/// A member that is ending has said that it goes, so it is no side of a partition.
+bool departures::may_remove_disposable(node_id const& n, bool is_on_larger_side) const {
+    bool const is_ending = roster_space_->context().cluster.ending.contains(n);
+    return (is_on_larger_side || is_ending || outranks_absent()) && reaches_majority() && !is_needed_voter(n);
+}
+
 void departures::remove_silent() {
     std::chrono::milliseconds most = time_span<std::chrono::milliseconds>(node_.settings.remove_after());
     if (most == 0s && disposable_.empty()) return;
-    auto const& on_probation = roster_space_->context().cluster.on_probation;
     if (spaces_.at("main")->gossip().lacks_first_state()) return; // the silent nodes may have the only data
     roster_space_->gossip().check_suspension();
     // Remove nobody while this node lacks entries of its peers. These entries may show that a silent node is back.
     if (!roster_space_->machine().linked().empty() && !roster_space_->gossip().contact().hears_somebody())
         return wake(retry);
-    for (auto& n : attendance_.gone(now(), most == 0s ? disposable_silence : most, outranks_absent())) {
-        bool const may_go = disposable_.contains(n) || on_probation.contains(n) ? reaches_majority() : most != 0s;
+    auto const time = most == 0s ? disposable_silence : most;
+    auto const outnumbered = attendance_.gone(now(), time);
+    for (auto& n : attendance_.gone(now(), time, true)) {
+        bool const is_disposable = disposable_.contains(n) || roster_space_->context().cluster.on_probation.contains(n);
+        bool const may_go =
+            is_disposable ? may_remove_disposable(n, outnumbered.contains(n)) : most != 0s && outnumbered.contains(n);
         if (may_go && ids_.contains(n) && leaving_.insert(n).second) node_.tasks.spawn(remove_unasked(n));
     }
 }

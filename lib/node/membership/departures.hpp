@@ -43,6 +43,7 @@ public:
     std::function<void(node_id const& by)> on_own_removal;
     std::function<void()> on_removing_self;
     std::function<void()> on_silence; // called now and then while a node is silent
+    std::function<std::vector<node_id>()> voters;
 
     /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
     /// After that it follows their changes, until it is interrupted.
@@ -111,6 +112,8 @@ private:
     void write_lines();
     void remove_silent();
     bool outranks_absent() const;
+    bool is_needed_voter(node_id const& n) const;
+    bool may_remove_disposable(node_id const& n, bool is_on_larger_side) const;
     bool reaches_majority() const;
     void warn_if_cut_off();
     awaitable<void> remove_unasked(node_id n);

@@ -90,6 +90,7 @@ void membership::start_links() {
     });
     links_->departures.on_own_removal = [this](node_id const& by) { was_removed(by); };
     links_->departures.on_removing_self = [this] { shut_out(); };
+    links_->departures.voters = voters;
     net.on_removed(links_->departures.on_own_removal);
     net.start();
     if (!address().empty()) node_.alarms.own_place = address();

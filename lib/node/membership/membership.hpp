@@ -43,8 +43,9 @@ public:
     std::function<void()> on_change;
     /// The catalog has changed.
     std::function<void()> on_shards;
+    std::function<std::vector<node_id>()> voters;
     /// True if the cluster has decided something. Like data, that binds this node to it.
-    std::function<bool()> has_decisions;
+    bool has_decisions() const { return !voters().empty(); }
 
     cluster_keys& keys() { return keys_; }
     shard_catalog& catalog() { return catalog_; }

@@ -222,11 +222,32 @@ TEST(disposable_machines, keep_their_data_if_all_stop) {
 TEST(disposable_machines, are_removed_after_a_crash_unless_they_are_last_holders) {
     platform c(seed(12), disposable, shards(2, 3));
     c.install(5);
+    c.node(0).space("single", dunlin::space_options().copies(1));
+    matches::add_points(c, 0, "single", 3);
+    c.advance(30s);
     c.lose(4);
-    c.lose(0); // only it has the named space
-    c.advance(8min);
+    c.advance(90s);
+    c.lose(0);
+    c.advance(10min);
     EXPECT_EQ(roster_size(c, 1), 4U);
     c.restart(0);
+    c.advance(10s);
+    c.expect_everything();
+    EXPECT_EQ(matches::points(c, 1, "single"), 3);
+}
+
+TEST(disposable_machines, are_not_removed_while_decisions_wait_for_them) {
+    platform c(seed(24), disposable, shards(2, 3));
+    c.install(5);
+    auto const leader = decider(c);
+    auto const voters = figures(c, leader).voters;
+    numbers away;
+    for (auto const i : c.live)
+        if (away.size() < 2 && std::ranges::count(voters, c.node(i).id())) away.push_back(i);
+    for (auto const i : away) c.lose(i);
+    c.advance(10min);
+    EXPECT_EQ(roster_size(c, c.live.front()), 5U);
+    c.restart(away.front());
     c.advance(10s);
     c.expect_everything();
 }

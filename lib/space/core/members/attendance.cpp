@@ -88,7 +88,7 @@ std::set<node_id> attendance::silent(ms now, ms for_so_long) const {
     return list;
 }
 
-std::set<node_id> attendance::gone(ms now, ms most, bool outranks) const {
+std::set<node_id> attendance::gone(ms now, ms most, bool on_any_side) const {
     std::set<node_id> list;
     auto turn = std::chrono::minutes(std::min(rank(), 10));
     // Shortly after its start this node removes nobody, because its links are still being made.
@@ -112,7 +112,7 @@ std::set<node_id> attendance::gone(ms now, ms most, bool outranks) const {
         // If this node has few links, it may not know that the silent node is back. So it removes that node only if it
         // still reaches more than half as many nodes as the record of the silence counts (`others`).
         larger = larger && 2 * here() > std::min<std::uint64_t>(p.in_roster.others, all_.size());
-        if (larger || outranks) list.insert(n);
+        if (larger || on_any_side) list.insert(n);
     }
     return list;
 }

@@ -54,8 +54,8 @@ public:
     /// The nodes from which nobody has heard for at least `for_so_long`.
     std::set<node_id> silent(ms now, ms for_so_long) const;
     /// The nodes that have been silent for at least `most`, and that this node must remove now. If the network may be
-    /// cut, only the larger side removes nodes, or one that `outranks` the other whatever its size.
-    std::set<node_id> gone(ms now, ms most, bool outranks = false) const;
+    /// cut, only the larger side removes nodes. With `on_any_side`, the caller judges that itself.
+    std::set<node_id> gone(ms now, ms most, bool on_any_side = false) const;
 
 private:
     struct presence {
