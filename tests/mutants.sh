@@ -340,6 +340,29 @@ decide    lease_counts_from_the_reply            sim_tests   owners.*
 decide    lease_outlasts_a_sleep                 sim_tests   owners.*
 decide    job_runs_before_it_is_saved            sim_tests   jobs.*
 decide    job_goes_on_without_ownership          sim_tests   jobs.*
+rollouts  newcomer_has_no_probation              sim_tests   probation.*
+rollouts  probation_outlasts_the_rollout         sim_tests   probation.*
+rollouts  probation_forgets_a_reload             sim_tests   probation.*
+rollouts  probation_passes_while_cut_off         sim_tests   a_failed_release.*
+rollouts  dead_newcomers_outnumber_the_proven    sim_tests   a_failed_release.*
+rollouts  newcomers_remove_the_proven            sim_tests   a_failed_release.*
+rollouts  newcomers_confirm_each_other           sim_tests   a_failed_release.*
+rollouts  replicated_ignores_an_absent_member    sim_tests   replicated.*
+rollouts  shard_is_left_to_a_newcomer            sim_tests   a_failed_release.*
+rollouts  young_shard_has_no_guard               sim_tests   a_failed_release.*
+rollouts  shard_stays_with_stand_ins             sim_tests   a_failed_release.*
+rollouts  rollback_has_no_stand_in               sim_tests   a_rollback.*
+rollouts  newcomer_votes_before_a_proven_member  sim_tests   disposable_voters.*
+rollouts  reload_passes_the_vote_to_a_newcomer   sim_tests   a_reload.*
+rollouts  newcomers_add_votes                    sim_tests   disposable_voters.*
+rollouts  two_voters_stay_two                    sim_tests   disposable_voters.*
+rollouts  one_voter_becomes_two                  sim_tests   disposable_voters.*
+leave     nothing_moves_before_the_stop          sim_tests   a_terminated_machine.*
+leave     last_machine_ends_at_once              sim_tests   the_last_machines.*
+leave     reload_leaves                          sim_tests   a_reload.*
+leave     stop_keeps_the_last_copy               sim_tests   any_stop.*
+rollouts  ending_member_is_a_side                sim_tests   a_terminated_machine.*
+rollouts  needed_voter_is_removed                sim_tests   disposable_machines.are_not*
 LIST
 }
 

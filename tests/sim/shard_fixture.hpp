@@ -43,6 +43,7 @@ public:
     dunlin::shard_options terms;
     std::map<std::size_t, offers> at;
     int begun = 0, ended = 0; // runs of `act`
+    std::function<void(std::size_t, dunlin::node&)> declares_more;
 
     fleet(std::size_t nodes, std::uint64_t of_seed, dunlin::shard_options o, adjuster const& adjust = join_first,
           dunlin::thresholds const& t = {})
@@ -56,6 +57,7 @@ public:
             players.declare<sensor>();
             at.insert_or_assign(i, offers{players, players.function("add", add_points), players.function("act", acts),
                                           players.function("put", put_sensor)});
+            if (declares_more) declares_more(i, n);
         });
         for (std::size_t i = 0; i < nodes; ++i) restart(i);
     }

@@ -1,0 +1,275 @@
+// A release that fails loses nothing, and neither does a machine that has little time (docs/operating/disposable.md).
+#include "rollouts.hpp"
+
+namespace machines::probations {
+namespace {
+
+using home = rollouts::home;
+
+dunlin::cluster_view const& view_at(cluster& c, std::size_t i) { return c.node(i).body()->members.view(); }
+bool is_on_probation(cluster& c, std::size_t i) { return view_at(c, i).on_probation.contains(c.node(i).id()); }
+bool votes(cluster& c, std::size_t i) { return std::ranges::count(figures(c, i).voters, c.node(i).id()) > 0; }
+
+void separate(cluster& c, numbers const& some, numbers const& others) {
+    for (auto const a : some)
+        for (auto const b : others) {
+            c.wire().block(host(a), host(b));
+            c.wire().block(host(b), host(a));
+        }
+}
+
+awaitable<void> replicate(dunlin::space in) {
+    dunlin::ref<player> const p = co_await in.open<player>("p");
+    p->score += 1;
+    dunlin::receipt const change = in.seal();
+    co_await change.replicated(2s);
+}
+bool replicates(rollouts& c, std::size_t i, std::string const& space = "main") {
+    return !c.failure(i, replicate(c.node(i).space(space))).first;
+}
+
+// ---- who is on probation
+
+TEST(probation, is_only_for_newcomers_and_ends_by_itself) {
+    rollouts c(seed(1), 3, 1min);
+    c.found();
+    EXPECT_TRUE(view_at(c, 0).on_probation.empty());
+    c.start(1);
+    c.advance(50s);
+    EXPECT_EQ(view_at(c, 0).on_probation, std::set{c.node(3).id()});
+    EXPECT_EQ(c.held(0) + c.held(1) + c.held(2), 24U);
+    EXPECT_GT(c.held(3), 0U);
+    c.advance(20s);
+    EXPECT_TRUE(view_at(c, 0).on_probation.empty());
+    ASSERT_RESTS(c);
+}
+
+TEST(probation, begins_again_after_a_crash_but_not_after_a_reload) {
+    rollouts c(seed(2), 1, 1min);
+    c.found();
+    c.start(1);
+    for (int k = 0; k < 3; ++k) {
+        c.advance(40s);
+        c.kill(1);
+        c.restart(1);
+    }
+    c.advance(40s);
+    EXPECT_TRUE(is_on_probation(c, 1));
+    c.reload(1);
+    c.advance(30s);
+    EXPECT_FALSE(is_on_probation(c, 1));
+    EXPECT_EQ(roster_size(c, 0), 2U);
+}
+
+TEST(probation, ends_with_a_finished_rollout_so_that_the_next_release_may_fail) {
+    rollouts c(seed(3), 3);
+    c.found();
+    c.roll_out(1, [] { return ending::stops; });
+    c.advance(2s);
+    auto const fresh = c.launch(3);
+    c.work(15s);
+    for (auto const i : fresh) c.lose(i);
+    c.expect_decisions(c.live.front());
+    c.expect_ledger(c.live.front());
+}
+
+// ---- a failed release
+
+TEST(a_failed_release, takes_no_data_and_no_vote_with_it_and_is_removed) {
+    for (std::size_t const machines : {1, 3}) {
+        rollouts c(seed(4), machines, 5min, shards(32, 2));
+        c.found();
+        auto const fresh = c.launch(4);
+        c.work(20s);
+        for (auto const i : fresh) EXPECT_FALSE(votes(c, i));
+        for (auto const i : fresh) c.lose(i);
+        c.expect_decisions(0);
+        c.expect_ledger(0);
+        c.calm_down();
+        EXPECT_EQ(answer_to(c, 0, {"health"}), R"({"ready":true,"problems":[]})");
+    }
+}
+
+TEST(a_failed_release, leaves_what_it_has_confirmed_in_a_new_class) {
+    rollouts c(seed(5), 3);
+    c.found();
+    c.has_badges = true;
+    auto const fresh = c.start(3);
+    for (auto const i : fresh) {
+        for (int k = 0; k < 8; ++k) EXPECT_TRUE(c.write_now(i, home::badges));
+    }
+    for (auto const i : fresh) c.lose(i);
+    c.expect_ledger(c.start(1).front());
+}
+
+TEST(a_failed_release, confirms_nothing_and_removes_nobody_while_it_is_cut_off) {
+    rollouts c(seed(6), 3, 1min);
+    c.found();
+    c.is_writing = false;
+    auto const fresh = c.start(4);
+    c.advance(5s);
+    separate(c, {0, 1, 2}, fresh);
+    EXPECT_FALSE(c.write_now(3, home::main));
+    EXPECT_TRUE(c.write_now(0, home::main));
+    c.advance(12min);
+    EXPECT_EQ(roster_size(c, 3), 7U);
+    EXPECT_EQ(roster_size(c, 0), 3U);
+}
+
+TEST(a_rollback, keeps_the_shards_of_a_class_that_it_lacks) {
+    for (std::size_t const machines : {1, 3}) {
+        rollouts c(seed(7), machines);
+        c.has_badges = true;
+        c.found();
+        auto const helper = c.start(1).front();
+        for (int k = 0; k < 16; ++k) EXPECT_TRUE(c.write_now(0, home::badges));
+        c.retire({helper});
+        c.has_badges = false;
+        for (int k = 0; k < 2; ++k) c.roll_out(1, [] { return ending::stops; });
+        c.advance(5s);
+        EXPECT_EQ(answer_to(c, c.live.back(), {"health"}), R"({"ready":true,"problems":[]})");
+        if (machines > 1) c.lose(c.live.front());
+        c.has_badges = true;
+        c.expect_ledger(c.start(1).front());
+    }
+}
+
+TEST(a_leave, passes_shards_to_a_member_whose_program_lacks_their_class) {
+    platform c(seed(8), without_options);
+    c.install(2);
+    c.before_start([](std::size_t, dunlin::node&) {});
+    auto const heir = c.start(1).front();
+    c.stop(1);
+    c.restart(1); // its file has shards, which its program no longer names
+    for (std::size_t const i : {0, 1}) {
+        value_of(call<bool>(c, i, [](dunlin::node& n, auto done) { n.leave(20s, done); }));
+        c.stop(i);
+    }
+    auto const add = c.node(heir).sharded("players", c.terms).function("add", add_points);
+    EXPECT_EQ(c.await(heir, add("p1", 0, 0)), 1);
+}
+
+// ---- votes
+
+TEST(disposable_voters, go_from_one_to_three_but_not_to_two) {
+    rollouts c(seed(9), 1, 20s);
+    c.found();
+    c.start(1);
+    c.advance(40s);
+    EXPECT_EQ(figures(c, 0).voters, std::vector{c.node(0).id()});
+    c.start(1);
+    c.advance(10s);
+    EXPECT_EQ(figures(c, 0).voters.size(), 1U);
+    c.advance(30s);
+    EXPECT_EQ(figures(c, 0).voters.size(), 3U);
+}
+
+TEST(disposable_voters, prefer_a_proven_member_to_a_newcomer) {
+    rollouts c(seed(10), 4);
+    c.found();
+    auto const fresh = c.start(3);
+    c.retire({decider(c)});
+    c.advance(5s);
+    for (auto const i : fresh) EXPECT_FALSE(votes(c, i));
+    EXPECT_EQ(figures(c, c.live.front()).voters.size(), 3U);
+}
+
+TEST(disposable_voters, are_three_again_when_the_successor_of_an_evicted_one_is_there) {
+    rollouts c(seed(11), 3);
+    c.found();
+    c.retire({0});
+    EXPECT_TRUE(health_says(c, 1, "loss of another machine"));
+    c.start(1);
+    c.advance(5s);
+    EXPECT_EQ(answer_to(c, 1, {"health"}), R"({"ready":true,"problems":[]})");
+    c.lose(1);
+    c.expect_decisions(2);
+}
+
+TEST(a_reload, is_no_leave_and_gives_a_newcomer_no_vote) {
+    rollouts c(seed(12), 1);
+    c.found();
+    auto const id = c.node(0).id();
+    c.start(1);
+    c.advance(5s);
+    auto const began = c.time().now();
+    c.reload(0);
+    EXPECT_LT(c.time().now() - began, 3s);
+    c.advance(5s);
+    c.lose(1);
+    EXPECT_EQ(c.node(0).id(), id);
+    c.expect_decisions(0);
+}
+
+// ---- SIGTERM
+
+TEST(a_terminated_machine, serves_on_and_has_handed_over_when_it_is_killed) {
+    rollouts c(seed(13), 3);
+    c.found();
+    auto const old = c.live;
+    c.await_successors(c.launch(3));
+    for (auto const i : old) c.terminate(i, ending::never_drains);
+    c.pass(10s);
+    EXPECT_TRUE(c.is_ready(0));
+    for (auto const in : {home::main, home::players}) EXPECT_TRUE(c.write_now(0, in));
+    EXPECT_TRUE(c.run(0, [&](dunlin::node&) { return c.at.at(0).players.open<player>("p"); }));
+    c.expect_decisions(0);
+    c.await_ends();
+    c.expect_decisions(c.live.front());
+    c.expect_ledger(c.live.front());
+}
+
+TEST(a_terminated_machine, is_removed_by_its_only_successor) {
+    for (std::uint64_t k = 0; k < 4; ++k) { // ties between two nodes depend on their ids
+        rollouts c(seed(20 + k), 1);
+        c.found();
+        c.roll_out(1, [] { return ending::never_drains; });
+        c.calm_down();
+    }
+}
+
+TEST(the_last_machines, wait_for_a_successor) {
+    for (std::size_t const machines : {1, 3}) {
+        platform c(seed(14), [machines](std::size_t, dunlin::options& o) { o.expect(machines).disposable(true); });
+        c.install(machines);
+        auto const old = c.live;
+        for (auto const i : old) c.node(i).stop([](error_code) {});
+        c.advance(15s);
+        c.start(1);
+        c.advance(5s);
+        c.retire(old);
+        c.expect_everything();
+        EXPECT_EQ(roster_size(c, c.live.back()), 1U);
+    }
+}
+
+// ---- a second machine
+
+TEST(replicated, waits_only_for_a_machine_that_is_past_probation) {
+    rollouts c(seed(15), 1, 1min);
+    c.found();
+    c.is_writing = false;
+    EXPECT_TRUE(replicates(c, 0));
+    c.start(1);
+    c.advance(5s);
+    EXPECT_TRUE(replicates(c, 1));
+    separate(c, {0}, {1});
+    EXPECT_TRUE(replicates(c, 0));
+    EXPECT_FALSE(replicates(c, 1));
+    c.heal();
+    c.advance(3min);
+    EXPECT_TRUE(replicates(c, 0));
+    c.lose(1);
+    EXPECT_FALSE(replicates(c, 0));
+}
+
+TEST(health, is_silent_about_a_loss_where_fewer_than_three_machines_are_expected) {
+    for (std::size_t const machines : {1, 2}) {
+        rollouts c(seed(16), machines);
+        c.found();
+        EXPECT_EQ(answer_to(c, 0, {"health"}), R"({"ready":true,"problems":[]})");
+    }
+}
+
+} // namespace
+} // namespace machines::probations
