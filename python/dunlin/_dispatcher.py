@@ -193,6 +193,7 @@ class Dispatcher:
     def __init__(self, program_loop: asyncio.AbstractEventLoop | None) -> None:
         self.mailbox = _native.Mailbox()
         self.on_links: Callable[[], object] = lambda: None  # see _native.watch_links
+        self.on_sigterm: Callable[[], object] = lambda: None  # see _native.wake_at_sigterm
         self._program_loop = program_loop
         self._handlers: list[tuple[Handler, _Pool]] = []
         self._running: dict[int, _Call] = {}
@@ -251,8 +252,10 @@ class Dispatcher:
     def _read(self, number: int, *rest: Any) -> None:
         if not number:
             _write_log(*rest)
-        elif number < 0:
+        elif number == -1:
             self.on_links()
+        elif number == -2:
+            self.on_sigterm()
         elif rest[1] is not None:
             handler, pool = self._handlers[number - 1]
             self._begin(handler, pool, *rest)

@@ -13,6 +13,7 @@ from collections.abc import Callable
 from types import ModuleType
 from typing import Any
 
+from . import _native
 from ._errors import Error
 
 _LAST = "dunlin, at the end"
@@ -32,9 +33,8 @@ def _call_before(owner: object, name: str, hook: Callable[..., object]) -> None:
 class Hosts:
     """`stop_all` logs what has failed, and returns it."""
 
-    def __init__(self, stop_all: Callable[[], Error | None], catch_sigterm: Callable[[], None]) -> None:
+    def __init__(self, stop_all: Callable[[], Error | None]) -> None:
         self._stop_all = stop_all
-        self._catch_sigterm = catch_sigterm
         self._unhooked: dict[str, Callable[[ModuleType], None]] = {
             "_signal": self._hook_signal,
             "celery.worker": self._hook_celery,
@@ -60,14 +60,14 @@ class Hosts:
         self._stop_all()
 
     def _hook_signal(self, module: Any) -> None:
-        """Python takes the handler of the C++ half for SIG_DFL, and restores that. signal.signal calls this module."""
+        """Python does not know the handlers of the C++ half, and replaces them. signal.signal calls this module."""
         original = module.signal
 
         @functools.wraps(original)
         def set_and_catch(number: int, handler: object) -> object:
             before = original(number, handler)
-            if number == signal.SIGTERM and handler == signal.SIG_DFL:
-                self._catch_sigterm()
+            if number == signal.SIGTERM:
+                _native.sigterm_handler_changed()
             return before
 
         module.signal = set_and_catch

@@ -19,7 +19,9 @@ from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
 from ._gathering import gather
 from ._hosts import Hosts
+from ._servers import is_worker
 from ._shard_changes import ShardChanges
+from ._shutdown import Shutdown
 from ._slots import Slot
 from ._stand_ins import StandIns
 from ._waiting import Lasting, Pause, Steps, only, steady_time, wait
@@ -30,6 +32,7 @@ N = TypeVar("N")
 Setup = Callable[[_native.Node, Dispatcher], object]
 _CONFIRM_WITHIN = 5
 _OWN_STOP_WITHIN = 8  # the handover of the node may take 20 s, and most platforms kill a process after 30
+_OTHERS_STOP_WITHIN = 3  # unless they wait for a successor, as the last worker then does too
 _WAIT_FOR_SERVER = 30
 _WAIT_FOR_DATA = 20  # gunicorn kills a worker that is silent for 30 s
 # By process. A child must neither stop nor drop what it shares with its parent, such as the epoll of a loop.
@@ -89,14 +92,21 @@ def _unmark_when_synced(node: _native.Node, slot: Slot, dispatcher: Dispatcher, 
 
 
 def _let_others_leave(node: _native.Node, folder: Folder, stand_ins: StandIns, until: float) -> Steps[None]:
-    """The last worker of a disposable folder does that for all members but its own, which leaves when it stops."""
+    """The last worker of a disposable folder does that for all members but its own, which leaves when it stops.
+
+    If no other machine runs, it opens their files, so that a successor can fetch their data.
+    """
     try:
-        if not node.would_leave_with_disk() or not folder.stops_last():
+        if not folder.stops_last():
             return
+        if not node.would_leave_with_disk():
+            until = min(until, steady_time() + _OTHERS_STOP_WITHIN)
         while len(folder.survey()[1]) > 1 + len(stand_ins.nodes()) and steady_time() < until:
             yield Pause(0.01)
         if node.would_leave_with_disk():
             yield from stand_ins.leave(until)
+        else:
+            stand_ins.open_all()
     except (Error, OSError, RuntimeError) as failure:  # Python may refuse a new thread while it ends
         log.warning("some members of this folder have not left, so their files may have the last copies: %s", failure)
 
@@ -118,6 +128,7 @@ class Life:
         self._setups: list[Setup] = []
         self._shard_setups: list[Setup] = []
         self._stand_ins: StandIns | None = None
+        self._shutdown: Shutdown | None = None
         self._locks: dict[object, threading.RLock] = {}
         self._boards: dict[str, Board] = {}
         self._was_stopped = False
@@ -219,18 +230,26 @@ class Life:
         if not node:
             return
         stopping, stand_ins, until = None, self._stand_ins, steady_time() + _OWN_STOP_WITHIN
+        folder, shutdown = self._folder, self._shutdown
         try:
             try:
                 has_left = node.has_left()
                 unsaved = None if has_left else (yield from self._confirm(node))
-                if stand_ins and not unsaved:
-                    if self._folder and not has_left:
-                        yield from _let_others_leave(node, self._folder, stand_ins, until)
+                if shutdown and not has_left:
+                    yield from shutdown.before_stop()
+                if stand_ins and folder and not unsaved:
+                    ends_disk = folder.is_ending and node.is_disposable()
+                    if not has_left:
+                        if ends_disk:
+                            yield from _let_others_leave(node, folder, stand_ins, until)
                         stand_ins.open_crashed()
-                    yield from stand_ins.stop(until)
+                    # The members of the last machine wait for a successor together.
+                    yield from stand_ins.stop(0 if ends_disk and not node.would_leave_with_disk() else until)
             finally:  # also if the caller gives up
                 if undoes_atomic:
                     _native.undo_atomic()
+                if shutdown and folder and not folder.is_ending:
+                    node.prepare_restart()
                 stopping = node.stop()
             if stand_ins and not unsaved:
                 yield from stand_ins.stop()
@@ -252,12 +271,6 @@ class Life:
         finally:
             if dispatcher and not self.node:
                 dispatcher.join()
-
-    def catch_sigterm(self) -> None:
-        """Each start catches the signal if it has no handler. To a node that runs, it does nothing else."""
-        if (node := self.node) and not self._was_stopped:
-            with contextlib.suppress(Error):
-                node.start()
 
     def _expects_disk(self, node: _native.Node) -> bool:
         """A script may have joined servers that have no file either."""
@@ -287,10 +300,11 @@ class Life:
 
     def _start(self, waited: float) -> None:
         self._texts, self._folder = ({}, None) if _is_testing else self._outside_tests
+        _hosts.hook()
+        _native.watch_sigterm(is_worker())  # it may come during the wait for a slot
         texts = self._folder.enter(waited) if self._folder else self._texts
         if texts is None:
             return
-        _hosts.hook()
         self._dispatcher = Dispatcher(running_loop())
         node = _native.make_node(texts, self._numbers | {"save_at_members": self._is_script and "join" in texts}, self._dispatcher.mailbox)
         for setup in self._setups:
@@ -304,6 +318,7 @@ class Life:
                 wait(_meet_server(node, join, max(_WAIT_FOR_SERVER, self._numbers.get("sync_deadline", 0))))
             self.after_start(node)
         except BaseException:
+            node.prepare_restart()
             wait(only(node.stop()))  # parts still hold the node, which must let go of its file and port
             raise
         self.node = node
@@ -313,6 +328,7 @@ class Life:
         stand_ins = self._stand_ins = StandIns(folder, node, functools.partial(self._make_stand_in, running_loop()))
         if slot := folder.slot:
             slot.publish(node.address())
+            self._shutdown = Shutdown(node, folder, dispatcher)
         if folder.is_first:
             stand_ins.open_all()
             if "join" not in self._texts:  # otherwise, the rest of the cluster has got their last changes
@@ -347,7 +363,7 @@ class Life:
             self._dispatcher.close()
         if self in _running_here():
             _running_here().remove(self)
-        self.node = self._dispatcher = self._stand_ins = None
+        self.node = self._dispatcher = self._stand_ins = self._shutdown = None
         self._boards = {}
         self.shard_changes = ShardChanges()
 
@@ -413,9 +429,4 @@ def _at_exit() -> None:
     _stop_all()
 
 
-def _catch_sigterm() -> None:
-    for life in _running_here().copy():
-        life.catch_sigterm()
-
-
-_hosts = Hosts(_stop_all, _catch_sigterm)
+_hosts = Hosts(_stop_all)

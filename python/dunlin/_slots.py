@@ -9,6 +9,7 @@
     1.wanted    a new worker waits for the stand-in to end (_stand_ins.py)
     1.leaving   its member may have removed itself, so it is of no use to a worker
     1.stopping  its worker is stopping, and the folder is disposable
+    1.sigterm   the last of its workers that has got SIGTERM, which may outlive its node (_shutdown.py)
     1.db.peers  addresses of the cluster that the folder has left. With it, a new node joins and founds no other
 """
 
@@ -109,6 +110,11 @@ def _text_of(path: Path) -> str:
         return ""
 
 
+class Process(NamedTuple):
+    number: int
+    start: float
+
+
 class Holder(NamedTuple):
     address: str = ""  # empty while its node starts or ends
     parent: int = 0
@@ -127,7 +133,7 @@ class Slot:
         self._lock: IO[str] | None = None
         self._opened: os.stat_result | None = None  # the data file of its node
 
-    def path(self, kind: Literal["db", "copy", "slot", "home", "new", "spare", "wanted", "leaving", "stopping"]) -> Path:
+    def path(self, kind: Literal["db", "copy", "slot", "home", "new", "spare", "wanted", "leaving", "stopping", "sigterm"]) -> Path:
         return self._folder / f"{self.number}.{kind}"
 
     # ---- its data
@@ -220,6 +226,16 @@ class Slot:
                 _replace_text(self._lock, "")
         release(self._lock)
         self._lock = None
+
+    def note_sigterm(self) -> None:
+        with contextlib.suppress(OSError), open_private(self.path("sigterm")) as file:  # the disk may be full
+            _replace_text(file, json.dumps(Process(os.getpid(), process_start())))
+
+    def last_terminated(self) -> Process | None:
+        try:
+            return Process(*json.loads(_text_of(self.path("sigterm"))))
+        except (ValueError, TypeError):
+            return None
 
     def has_crashed(self) -> bool:
         """For a free slot: its last holder has not freed it."""

@@ -40,7 +40,8 @@ def leave_stage(node: _native.Node) -> str:
 
 
 class _StandIn:
-    def __init__(self, slot: Slot, make: Callable[[], tuple[_native.Node, Dispatcher]]) -> None:
+    def __init__(self, folder: Folder, slot: Slot, make: Callable[[], tuple[_native.Node, Dispatcher]]) -> None:
+        self._folder = folder
         self.slot = slot
         self.node: _native.Node | None = None  # while it runs
         self.must_end = False
@@ -54,7 +55,7 @@ class _StandIn:
             at_the_end.callback(self.slot.free)
             node, dispatcher = make()
             at_the_end.callback(dispatcher.close)
-            at_the_end.callback(node.stop)
+            at_the_end.callback(self._stop, node)
             failure = None
             try:
                 yield from self._result(node.start())
@@ -65,12 +66,20 @@ class _StandIn:
             except (Error, OSError) as caught:
                 failure = caught
             self.node = None
-            yield from self._result(node.stop())
+            yield from self._result(self._stop(node))
             if node.has_left():
                 log.info("no worker has needed '%s', so its member has left the cluster", self.slot.file())
                 self.slot.erase()
             elif failure:
                 raise failure
+
+    def _ends_with_machine(self) -> bool:
+        return self._folder.is_ending and self.slot.is_home() and not self.slot.path("wanted").exists()
+
+    def _stop(self, node: _native.Node) -> _native.Operation:
+        if not self._ends_with_machine():
+            node.prepare_restart()
+        return node.stop()
 
     def _report_own_file(self, node: _native.Node) -> None:
         """Other alarms would repeat those of the worker."""
@@ -80,10 +89,12 @@ class _StandIn:
 
     def _serve(self, node: _native.Node) -> _Polled:
         due = steady_time() + (0 if self.slot.path("leaving").exists() else _LEAVE_AFTER)
-        is_home = self.slot.is_home()
+        is_home, is_prepared = self.slot.is_home(), False
         while not self._is_recalled():
             if not node.is_live():
                 raise error("stopped", "its node was removed or has an unusable file, so it is started again")
+            if self._folder.had_sigterm and not is_prepared and (is_prepared := self._ends_with_machine()):
+                node.prepare_stop()
             if is_home and self.must_leave:
                 due = 0
             if steady_time() >= due:
@@ -102,6 +113,8 @@ class _StandIn:
     def _may_leave(self, node: _native.Node) -> bool:
         if leave_stage(node) in ("unconfirmed", "left"):
             return True
+        if self._folder.had_sigterm:  # the workers of a reload may be slow to start
+            return False
         has_twin = any("dunlin.net.copied" in alarm["text"] for alarm in json.loads(node.status())["alarms"])
         return not (self.slot.number == 0 or has_twin or node.must_keep_rights())
 
@@ -292,5 +305,5 @@ class StandIns:
         def make() -> tuple[_native.Node, Dispatcher]:
             return self._make_node(self._folder.options(slot, held))
 
-        self._all.append(_StandIn(slot, make))
+        self._all.append(_StandIn(self._folder, slot, make))
         self.advance()

@@ -9,6 +9,7 @@
     alone         the workers have a port that other machines could use, but know only each other
 """
 
+import contextlib
 import itertools
 import json
 import math
@@ -23,6 +24,7 @@ from ._dispatcher import log
 from ._errors import error
 from ._slots import (
     Holder,
+    Process,
     Slot,
     open_private,
     process_start,
@@ -61,6 +63,8 @@ class Folder:
     def __init__(self, path: Path, texts: dict[str, str], workers: int | None) -> None:
         self.slot: Slot | None = None
         self.is_first = False  # no other worker ran at `enter`
+        self.had_sigterm = False
+        self.is_ending = False  # its machine is being shut down (_shutdown.py)
         self._path = path
         self._texts = texts
         self._workers = workers
@@ -121,6 +125,7 @@ class Folder:
         if self.slot:
             self.slot.free()
         self.slot = None
+        self.had_sigterm = self.is_ending = False
         release(self._last)
         self.admit_next()
 
@@ -156,11 +161,32 @@ class Folder:
         """How many run beside this one."""
         return len(_workers_in(self.survey()[1])) - bool(self.slot)
 
+    def note_sigterm(self) -> None:
+        if (slot := self.slot) and not self.had_sigterm:
+            slot.note_sigterm()
+            self.had_sigterm = True
+
+    def note_stop(self) -> None:
+        if slot := self.slot:
+            with contextlib.suppress(OSError):  # the disk may be full
+                slot.path("stopping").touch(0o600)
+
+    def terminated(self) -> set[Process]:
+        """The workers that have got SIGTERM. Some may have ended long ago."""
+        return {one for slot in itertools.chain(*self.survey()) if (one := slot.last_terminated())}
+
+    def staying_holders(self) -> list[Holder]:
+        """Those of other slots that are no stand-ins, do not stop, and have not got SIGTERM."""
+        return [
+            holder
+            for slot, holder in self.survey()[1].items()
+            if not (self.slot and slot.number == self.slot.number)
+            and not (holder.is_stand_in or slot.path("stopping").exists())
+            and slot.last_terminated() != (holder.process, holder.start)
+        ]
+
     def stops_last(self) -> bool:
-        """Says that this worker stops. If all of them do, one gets True."""
-        if not self.slot:
-            return False
-        self.slot.path("stopping").touch(0o600)
+        """If all workers have called `note_stop`, one of them gets True."""
         if any(not (holder.is_stand_in or slot.path("stopping").exists()) for slot, holder in self.survey()[1].items()):
             return False
         self._last = open_private(self._path / "last")

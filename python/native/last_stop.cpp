@@ -6,6 +6,7 @@
 #include <future>
 #include <map>
 #include <pthread.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #ifdef __ELF__
@@ -22,11 +23,15 @@ namespace {
 /// A forked child makes its own.
 struct started_nodes {
     engine& of;
-    std::map<node const*, held<node>> all{}; // needs the engine's lock
-    std::atomic<bool> has_any = false;
+    std::map<node const*, held<node>> all{};   // needs the engine's lock
+    std::map<node const*, mailbox> watchers{}; // likewise
+    std::atomic<bool> has_any = false, had_sigterm = false;
+    std::atomic<bool> is_replaced = false; // a server may start another process in place of this one
     std::array<int, 2> sigterm_pipe{-1, -1};
 };
 std::atomic<started_nodes*> of_this_process = nullptr;
+std::atomic<void (*)(int)> programs_handler = nullptr;
+constexpr char unhandled = '!', handled = '?'; // what the pipe says of a SIGTERM
 std::atomic<std::chrono::seconds> longest_grace{std::chrono::seconds(1)};
 
 void report_unsaved(std::string const& why) {
@@ -44,6 +49,7 @@ void stop_and_wait(started_nodes& nodes) {
             auto const done = [pending, kept = one.second](boost::system::error_code failed) {
                 if (failed) report_unsaved(failed.message());
             };
+            if (nodes.is_replaced) one.second.get().prepare_restart();
             one.second.get().stop(boost::asio::bind_executor(nodes.of.executor(), done));
         }
     });
@@ -52,36 +58,83 @@ void stop_and_wait(started_nodes& nodes) {
         report_unsaved("it has not stopped within " + std::to_string(limit.count()) + " s");
 }
 
+/// It returns in the first process of a container, which the signal does not end.
 void die_of_sigterm() {
     std::signal(SIGTERM, SIG_DFL);
     ::kill(::getpid(), SIGTERM);
 }
 
-void on_sigterm(int) {
+void on_unhandled_sigterm(int) {
     auto* const nodes = of_this_process.load();
-    if (!nodes || !nodes->has_any || ::write(nodes->sigterm_pipe[1], "!", 1) != 1) die_of_sigterm();
+    if (!nodes || !nodes->has_any || ::write(nodes->sigterm_pipe[1], &unhandled, 1) != 1) die_of_sigterm();
+}
+
+void on_handled_sigterm(int number) {
+    int const error = errno;
+    if (auto* const nodes = of_this_process.load(); nodes && !nodes->had_sigterm.exchange(true))
+        std::ignore = ::write(nodes->sigterm_pipe[1], &handled, 1);
+    errno = error;
+    programs_handler.load()(number);
+}
+
+void wake(mailbox const& watcher) {
+    watcher.put([] { return nb::make_tuple(-2); });
+}
+
+void follow_pipe(started_nodes& nodes) {
+    for (char sign = 0; ::read(nodes.sigterm_pipe[0], &sign, 1) == 1;) {
+        if (sign == unhandled) {
+            stop_and_wait(nodes);
+            die_of_sigterm();
+            if (::getpid() == 1) ::_exit(128 + SIGTERM);
+            return;
+        }
+        boost::asio::post(nodes.of.executor(), [&nodes] {
+            for (auto const& one : nodes.watchers) wake(one.second);
+        });
+    }
+}
+
+/// It needs the GIL.
+started_nodes& own_nodes() {
+    if (auto* const nodes = of_this_process.load()) return *nodes;
+    std::unique_ptr<started_nodes> made(new started_nodes{engine::current()});
+    if (::pipe(made->sigterm_pipe.data()) != 0)
+        throw boost::system::system_error(errno, boost::system::generic_category());
+    for (int const end : made->sigterm_pipe) ::fcntl(end, F_SETFD, FD_CLOEXEC);
+    thread_without_signals([&nodes = *made] { follow_pipe(nodes); }).detach();
+    return *(of_this_process = made.release());
 }
 
 /// A handler in Python would not run while the main thread is in a long call, and other libraries would see it.
-void catch_unhandled_sigterm(started_nodes& nodes) {
+void catch_unhandled_sigterm() {
     struct sigaction action {};
     ::sigaction(SIGTERM, nullptr, &action);
-    if (action.sa_handler != SIG_DFL && action.sa_handler != on_sigterm) return;
-    if (::getpid() == 1) return; // the signal does not end the first process of a container
-    if (nodes.sigterm_pipe[0] < 0) {
-        if (::pipe(nodes.sigterm_pipe.data()) != 0)
-            throw boost::system::system_error(errno, boost::system::generic_category());
-        for (int const end : nodes.sigterm_pipe) ::fcntl(end, F_SETFD, FD_CLOEXEC);
-        thread_without_signals([&nodes] {
-            char sign = 0;
-            if (::read(nodes.sigterm_pipe[0], &sign, 1) != 1) return;
-            stop_and_wait(nodes);
-            die_of_sigterm();
-        }).detach();
-    }
-    action.sa_handler = on_sigterm;
+    if (action.sa_handler != SIG_DFL) return;
+    action.sa_handler = on_unhandled_sigterm;
     action.sa_flags = SA_RESTART;
     ::sigaction(SIGTERM, &action, nullptr);
+}
+
+/// Puts on_handled_sigterm() in front of the program's handler. A handler that a library in C has installed over one of
+/// ours is left alone, because the two might call each other for ever.
+void watch_handled_sigterm(bool is_from_python) {
+    struct sigaction action {};
+    ::sigaction(SIGTERM, nullptr, &action);
+    auto const present = action.sa_handler;
+    if ((action.sa_flags & SA_SIGINFO) || present == SIG_DFL || present == SIG_IGN || present == on_handled_sigterm ||
+        present == on_unhandled_sigterm)
+        return;
+    if (!is_from_python && programs_handler && present != programs_handler) return;
+    programs_handler = present;
+    action.sa_handler = on_handled_sigterm;
+    ::sigaction(SIGTERM, &action, nullptr);
+}
+
+bool is_listening(int descriptor) {
+    int answer = 0;
+    socklen_t size = sizeof answer;
+    return ::getsockopt(descriptor, SOL_SOCKET, SO_ACCEPTCONN, &answer, &size) == 0 && answer;
 }
 
 [[gnu::destructor]] void stop_at_exit() {
@@ -98,21 +151,41 @@ void prepare_last_stop() {
     Py_AtExit(stop_at_exit);
 }
 
+void bind_sigterm(nb::module_& m) {
+    m.def("watch_sigterm", [](bool is_replaced) {
+        own_nodes().is_replaced = is_replaced;
+        watch_handled_sigterm(false);
+    });
+    m.def("sigterm_handler_changed", [] {
+        auto const* const nodes = of_this_process.load();
+        if (nodes && nodes->has_any) catch_unhandled_sigterm();
+        if (nodes) watch_handled_sigterm(true);
+    });
+    m.def("wake_at_sigterm", [](held<node> const& n, mailbox const& box) {
+        auto& nodes = own_nodes();
+        n.read([&](node const& it) { nodes.watchers.insert_or_assign(&it, box); });
+        if (nodes.had_sigterm) wake(box);
+    });
+    m.def("had_sigterm", [] { return of_this_process && of_this_process.load()->had_sigterm; });
+    m.def("is_listening", is_listening);
+}
+
 void allow_for_jobs(std::chrono::milliseconds stop_grace) {
     longest_grace = std::max(longest_grace.load(), std::chrono::ceil<std::chrono::seconds>(stop_grace));
 }
 
 void stop_at_the_end(held<node> const& started) {
-    if (!of_this_process) of_this_process = new started_nodes{started.its_engine()};
-    auto& nodes = *of_this_process.load();
-    catch_unhandled_sigterm(nodes);
+    auto& nodes = own_nodes();
+    catch_unhandled_sigterm();
     nodes.all.emplace(&started.get(), started);
     nodes.has_any = true;
 }
 
 void forget_at_the_end(held<node> const& stopped) {
     auto* const nodes = of_this_process.load();
-    if (nodes && nodes->all.erase(&stopped.get())) nodes->has_any = !nodes->all.empty();
+    if (!nodes) return;
+    nodes->watchers.erase(&stopped.get());
+    if (nodes->all.erase(&stopped.get())) nodes->has_any = !nodes->all.empty();
 }
 
 } // namespace dunlin::python

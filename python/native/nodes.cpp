@@ -141,6 +141,12 @@ bool must_keep_rights(node const& it) {
 void bind_life(nb::class_<any_node>& c) {
     c.def("start", start_node)
         .def("stop", stop_node)
+        .def("prepare_stop", [](any_node const& n) { outside_atomics(n, [](node& it) { it.prepare_stop(); }); })
+        .def("prepare_restart", [](any_node const& n) { outside_atomics(n, [](node& it) { it.prepare_restart(); }); })
+        .def("is_disposable",
+             [](any_node const& n) {
+                 return n.read([](node const& it) { return it.body()->context.settings.disposable(); });
+             })
         .def("leave", leave_cluster)
         .def("is_live", [](any_node const& n) { return live_answer(n.read(std::mem_fn(&node::readiness))).ok; })
         .def("meet", meet_node)

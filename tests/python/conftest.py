@@ -35,6 +35,16 @@ def free_port(wanted=0):
     return held.getsockname()[1]
 
 
+def first_of_three_free_ports():
+    port = free_port()
+    try:
+        free_port(port + 1)
+        free_port(port + 2)
+    except OSError:
+        return None
+    return port
+
+
 def pytest_unconfigure():
     RESERVED.close()
 

@@ -27,7 +27,7 @@ def members(node):
 
 
 @pytest.fixture
-def worker():
+def worker(monkeypatch):
     with contextlib.ExitStack() as stack:
 
         def one(folder, **options):
@@ -36,6 +36,7 @@ def worker():
             return node
 
         yield one
+        monkeypatch.setattr("dunlin._shutdown.Shutdown._machine_ends", lambda _: False)  # or it waits for a successor
 
 
 @pytest.mark.parametrize("at_once", [1, 3])
@@ -82,6 +83,7 @@ signal.pause()"""
 
 
 def test_the_last_disposable_folder_keeps_its_data(worker):
+    """It waits for a successor in vain, which takes 20 s."""
     workers = [worker("a", disposable=True) for _ in range(2)]
     for one in workers:
         one.open(Odometer, "m").total += 1

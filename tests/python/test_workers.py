@@ -9,7 +9,14 @@ from pathlib import Path
 
 import dunlin
 import pytest
-from conftest import PROGRAMS, eventually, free_port, listens, run_script
+from conftest import (
+    PROGRAMS,
+    eventually,
+    first_of_three_free_ports,
+    free_port,
+    listens,
+    run_script,
+)
 from dunlin._slots import process_start
 from dunlin._workers import Folder
 
@@ -53,16 +60,6 @@ def members(node):
 
 def files(folder="state"):
     return sorted(file.name for file in Path(folder).glob("*.db"))
-
-
-def first_of_three_free_ports():
-    port = free_port()
-    try:
-        free_port(port + 1)
-        free_port(port + 2)
-    except OSError:
-        return None
-    return port
 
 
 def stand_ins(node):

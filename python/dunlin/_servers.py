@@ -1,0 +1,81 @@
+"""Servers: finds out whether the gunicorn or uvicorn above this worker keeps running.
+
+Both send their workers SIGTERM at a reload as well as at a shutdown, and tell them nothing else. These signs differ:
+
+    other workers     At a reload, the new workers are forked before the old ones get SIGTERM. A server that has too
+                      many workers keeps the others. At a shutdown, all get SIGTERM.
+    gunicorn's ports  Its master closes them before it sends SIGTERM, but only at a shutdown.
+
+`uvicorn --reload` gives no sign, because it starts the new worker after the old one has ended.
+"""
+
+import contextlib
+import multiprocessing
+import os
+import sys
+from pathlib import Path
+
+from . import _native
+from ._slots import Process
+
+
+def is_under_gunicorn() -> bool:
+    """A program that a worker starts inherits only the variable."""
+    return "gunicorn.arbiter" in sys.modules and os.environ.get("SERVER_SOFTWARE", "").startswith("gunicorn")
+
+
+def _uvicorn_config() -> object:
+    """None unless uvicorn has started this process, for `--workers` or `--reload`."""
+    config = getattr(multiprocessing.current_process(), "_kwargs", {}).get("config")
+    return config if isinstance(config, getattr(sys.modules.get("uvicorn"), "Config", ())) else None
+
+
+def is_worker() -> bool:
+    """True if a server replaces this process when it ends."""
+    return is_under_gunicorn() or _uvicorn_config() is not None
+
+
+def _sockets_of(process: int) -> dict[str, int]:
+    """Their names and descriptors. Those of another user's process cannot be read."""
+    found = {}
+    with contextlib.suppress(OSError):
+        for entry in Path(f"/proc/{process}/fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                if (name := os.readlink(entry)).startswith("socket:"):
+                    found[name] = int(entry.name)
+    return found
+
+
+def _shows_processes() -> bool:
+    """False without Linux, and if /proc belongs to another namespace."""
+    return os.path.realpath("/proc/self") == f"/proc/{os.getpid()}"
+
+
+class Server:
+    """Make it while the server runs."""
+
+    def __init__(self) -> None:
+        self._master = os.getppid()
+        self._ports: set[str] = set()
+        if is_under_gunicorn() and _shows_processes():
+            own = _sockets_of(os.getpid())
+            self._ports = {name for name in _sockets_of(self._master) if name in own and _native.is_listening(own[name])}
+
+    def hides_its_plans(self) -> bool:
+        return not _shows_processes() or bool(getattr(_uvicorn_config(), "should_reload", False))
+
+    def keeps_its_ports(self) -> bool:
+        return bool(self._ports) and self._ports <= _sockets_of(self._master).keys()
+
+    def other_workers(self) -> set[Process]:
+        """Also those that have no node so far. As process 1, a master has the daemons of its container as children too."""
+        found = set()
+        for number in (int(name) for name in os.listdir("/proc") if name.isdecimal() and int(name) != os.getpid()):
+            with contextlib.suppress(OSError, ValueError):  # it has just ended
+                _, parent, group = Path(f"/proc/{number}/stat").read_bytes().rpartition(b")")[2].split()[:3]
+                if (int(parent), int(group)) != (self._master, os.getpgrp()):
+                    continue
+                is_helper = b"multiprocessing.resource_tracker" in Path(f"/proc/{number}/cmdline").read_bytes()
+                if not is_helper and (start := _native.process_start(number)) is not None:
+                    found.add(Process(number, start))
+        return found
