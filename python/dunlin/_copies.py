@@ -13,7 +13,7 @@ from pathlib import Path
 
 from . import _native
 from ._dispatcher import log
-from ._errors import Error, error
+from ._errors import Error
 from ._siblings import result_by
 from ._slots import Slot, open_private, sync, sync_folder, text_made_once
 from ._waiting import steady_time
@@ -27,8 +27,8 @@ _LENDERS_MAX = 3
 _NO_ROOM = (errno.ENOSPC, errno.EDQUOT)
 
 
-class SlotFreed(Exception):
-    """A worker has ended during the copy, so its slot is the quicker way."""
+class OtherSlot(Exception):
+    """The worker looks for a slot again: another worker has ended during the copy, or the disk has no room for one."""
 
 
 def _space_for(source: Slot) -> int:
@@ -64,7 +64,7 @@ def _copy_pages(source: Path, target: Path, size: int, is_needless: Callable[[],
                 wanted -= count
             sync(new.fileno())  # one long sync at the end would hold up the commits of the others
             if left > _PIECE and is_needless():
-                raise SlotFreed
+                raise OtherSlot
 
 
 def _borrow(link: _native.Sibling, source: Slot, own: Slot, folder: Folder) -> None:
@@ -102,10 +102,10 @@ def fill_new_slot(node: _native.Node, folder: Folder) -> _native.Sibling | None:
                 return link
         except (Error, OSError) as failure:
             if getattr(failure, "errno", None) in _NO_ROOM:
-                raise error(
-                    "disk_full",
+                folder.note_no_room(
                     f"a further worker needs its own copy of '{source.file()}', and so {_space_for(source) / 1e6:,.1f} MB "
-                    "of free space; make room, run fewer workers, or give a script workers=0",
-                ) from None
+                    "of free space; make room, run fewer workers, or give a script workers=0"
+                )
+                raise OtherSlot from None
             log.debug("'%s' cannot be copied: %s", source.file(), failure)
     return None

@@ -14,7 +14,7 @@ from typing import Generic, TypeVar
 
 from . import _native
 from ._board import USUAL_WAIT, Board, missing_after_wait, suffix_of
-from ._copies import SlotFreed, fill_new_slot
+from ._copies import OtherSlot, fill_new_slot
 from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
 from ._gathering import gather
@@ -198,7 +198,7 @@ class Life:
             if not self.node:
                 self._is_busy = True
                 try:
-                    with contextlib.suppress(SlotFreed):
+                    with contextlib.suppress(OtherSlot):
                         self._start(waited)
                 finally:
                     self._is_busy = False

@@ -9,10 +9,12 @@ Both send their workers SIGTERM at a reload as well as at a shutdown, and tell t
 `uvicorn --reload` gives no sign, because it starts the new worker after the old one has ended.
 """
 
+import asyncio
 import contextlib
 import multiprocessing
 import os
 import sys
+import threading
 from pathlib import Path
 
 from . import _native
@@ -22,6 +24,12 @@ from ._slots import Process
 def is_under_gunicorn() -> bool:
     """A program that a worker starts inherits only the variable."""
     return "gunicorn.arbiter" in sys.modules and os.environ.get("SERVER_SOFTWARE", "").startswith("gunicorn")
+
+
+def gunicorn_times_this_wait() -> bool:
+    """True in a hook, at import, and in a request to a sync worker. gunicorn replaces the worker if it stays silent."""
+    is_main = threading.current_thread() is threading.main_thread()
+    return is_under_gunicorn() and is_main and asyncio._get_running_loop() is None
 
 
 def _uvicorn_config() -> object:

@@ -22,6 +22,7 @@ from typing import IO
 from . import _native
 from ._dispatcher import log
 from ._errors import error
+from ._servers import gunicorn_times_this_wait
 from ._slots import (
     Holder,
     Process,
@@ -40,6 +41,7 @@ _WAIT_FOR_OLD_WORKERS = 0.5
 _WAIT_FOR_OLD_PORTS = 10  # a firewall may keep other machines from the port of a new slot
 _WAIT_FOR_STAND_IN = 10
 _WAIT_FOR_SLOT = 30
+_COPY_AGAIN_AFTER = 5  # if the disk had no room
 _WAIT_FOR_COPIES = 600  # workers that start together make theirs in turn
 _OF_A_SLOT = re.compile(r"\d+\.db|.*\.removed-\d+")
 
@@ -74,6 +76,7 @@ class Folder:
         self._wanted: int | None = None
         self._has_warned_of_copy = False
         self._copy_seen = -math.inf
+        self._no_room, self._no_room_at = "", -math.inf  # why and when a copy has failed
         self._passed_over: set[int] = set()  # free slots that did not suit
 
     def file(self, name: str) -> Path:
@@ -103,6 +106,10 @@ class Folder:
         if any(self._path.glob("*.copy")) and waited < _WAIT_FOR_COPIES:
             self._copy_seen = steady_time()
         waited = min(waited, steady_time() - self._copy_seen)
+        if waited > _WAIT_FOR_SLOT and self._lacks_room():
+            if gunicorn_times_this_wait():  # the error of a worker that boots would end the whole server
+                return None
+            raise error("disk_full", self._no_room)
         if waited > _WAIT_FOR_SLOT and self._workers == 0:
             raise error(
                 "timed_out",
@@ -116,6 +123,12 @@ class Folder:
                 "the number of processes",
             )
         return None
+
+    def note_no_room(self, why: str) -> None:
+        """For some seconds, `enter` takes only a slot that has data."""
+        if steady_time() > self._no_room_at + _WAIT_FOR_SLOT:
+            log.warning("this worker waits for the slot of another: %s", why)
+        self._no_room, self._no_room_at = why, steady_time()
 
     def admit_next(self) -> None:
         release(self._starting)
@@ -245,6 +258,9 @@ class Folder:
         else:
             (self._path / "alone").unlink(missing_ok=True)
 
+    def _lacks_room(self) -> bool:
+        return steady_time() < self._no_room_at + _COPY_AGAIN_AFTER
+
     def _is_exposed(self) -> bool:
         is_local = self._texts.get("listen", "").startswith(("127.", "[::1]:", "localhost:"))
         return self._names_port() and ("announce" in self._texts or not is_local)
@@ -297,6 +313,8 @@ class Folder:
             return None
         patience = _WAIT_FOR_OLD_PORTS if self._needs_named_ports() else _WAIT_FOR_OLD_WORKERS
         if is_reload and self._workers is None and waited < patience:
+            return None
+        if workers and self._lacks_room():
             return None
         return next((slot for slot in free if not slot.has_data()), None)
 

@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from collections import Counter
 from pathlib import Path
 
@@ -96,13 +97,30 @@ def test_a_purge_during_a_copy_covers_it(worker, after_copy, start):
     assert subprocess.run(["grep", "-rl", "private lane", "state"], check=False).returncode == 1
 
 
-def test_without_room_only_the_new_worker_fails(worker, monkeypatch):
-    def refuse(*_):
-        raise OSError(errno.ENOSPC, "full")
+def no_room(*_):
+    raise OSError(errno.ENOSPC, "full")
 
+
+@pytest.mark.parametrize("is_under_gunicorn", [False, True])
+def test_without_room_a_new_worker_waits_for_the_slot_of_an_old_one(worker, monkeypatch, caplog, is_under_gunicorn):
+    sell(first := worker())
+    member = first.id
+    monkeypatch.setattr(_copies, "_copy_piece", no_room)
+    if is_under_gunicorn:  # there it does not give up
+        monkeypatch.setattr("dunlin._servers.is_under_gunicorn", lambda: True)
+        monkeypatch.setattr("dunlin._workers._WAIT_FOR_SLOT", 0.1)
+    old = threading.Thread(target=lambda: (eventually(lambda: "waits for the slot" in caplog.text), time.sleep(0.5), first.stop()))
+    old.start()
+    second = worker()
+    old.join()
+    assert (second.id, second.get(Stall, "a").sales) == (member, 1)
+
+
+def test_without_room_only_the_new_worker_fails(worker, monkeypatch):
     sell(first := worker())
     with monkeypatch.context() as full:
-        full.setattr(_copies, "_copy_piece", refuse)
+        full.setattr(_copies, "_copy_piece", no_room)
+        full.setattr("dunlin._workers._WAIT_FOR_SLOT", 0.2)
         with pytest.raises(dunlin.Error, match="needs its own copy.*MB of free space"):
             worker()
     assert not [*Path("state").glob("1.db*"), *Path("state").glob("*.copy")]
