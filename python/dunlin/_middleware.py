@@ -2,7 +2,7 @@
 
 import contextlib
 import re
-from collections.abc import Awaitable, Callable, Iterable, MutableMapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, MutableMapping
 from contextvars import ContextVar
 from typing import Any, NamedTuple, TypeAlias
 
@@ -10,11 +10,14 @@ from . import _native
 from ._arguments import Duration, require_argument, seconds, text
 from ._board import TOKEN_LIFE, USUAL_WAIT, missing_after_wait, suffix_of
 from ._dispatcher import log
+from ._errors import Error
 from ._node import Node
+from ._receipt import waits_for_second_machine
 from ._shard_changes import begin_request
-from ._waiting import Lasting, Steps, await_, wait
+from ._waiting import Lasting, Steps, await_, steady_time, wait
 
 _SAVE_WITHIN = 30
+_REPLICATE_WITHIN = 10  # gunicorn kills a worker that is silent for 30 s
 _TOKEN = "[A-Za-z0-9_-]{1,64}"
 
 _PUBLIC = re.compile(r"(?:^|,)\s*(?:public\s*(?:$|,)|s-maxage=0*[1-9])", re.IGNORECASE)
@@ -37,13 +40,14 @@ class _Request:
     """Tells whether a request may have changed something. Several middlewares of one request share its mark."""
 
     def __init__(self, method: str) -> None:
-        self._is_safe = method in _SAFE_METHODS
+        self.is_safe = method in _SAFE_METHODS
+        self.is_answered = False
         self._unmarked = _native.unmarked_changes()
         self._mark = _mark.get(bytearray()) or bytearray(1)
         self._before = _mark.set(self._mark)
 
     def may_have_written(self) -> bool:
-        return not self._is_safe or self._mark != b"\0" or _native.unmarked_changes() != self._unmarked
+        return not self.is_safe or self._mark != b"\0" or _native.unmarked_changes() != self._unmarked
 
     def close(self) -> None:
         """A task that it has begun may live on, and work for other requests."""
@@ -56,13 +60,30 @@ def _cache_control_in(headers: Iterable[tuple[Any, Any]]) -> str:
     return ",".join(value for name, value in texts if name.lower() == "cache-control")
 
 
+@contextlib.contextmanager
+def _keeping_exception() -> Iterator[None]:
+    """For the wait after an exception of the application, which its own failure must not replace."""
+    try:
+        yield
+    except Error as failure:
+        log.warning("a request has raised an exception, and its changes are not confirmed: %s", failure)
+
+
 class _Middleware:
     """What does not depend on the server's interface."""
 
     def __init__(
-        self, app: Any, node: Node, *, saved: bool = False, timeout: Duration = USUAL_WAIT, space: str = "main"
+        self,
+        app: Any,
+        node: Node,
+        *,
+        saved: bool = False,
+        replicated: bool | None = None,
+        timeout: Duration = USUAL_WAIT,
+        space: str = "main",
     ) -> None:
-        """With `saved`, an answer waits until the changes are on the disk.
+        """With `saved`, an answer waits until the changes are on the disk. With `replicated`, it also waits for the disk
+        of a second machine, as `Receipt.replicated` does. The default of `replicated` comes from DUNLIN_REPLICATED.
 
         A request waits up to `timeout` seconds for the earlier changes of its client in `space`, and then goes on.
         """
@@ -71,6 +92,7 @@ class _Middleware:
         self._life = node._life
         self._space = node.space(text(space, "space"))
         self._is_saved = saved
+        self._is_replicated = waits_for_second_machine("replicated", replicated)
         self._timeout = seconds(timeout)
         self._name = space
         self._header = f"dunlin-token{suffix_of(space)}"
@@ -90,15 +112,19 @@ class _Middleware:
 
     def _end(self, begun: _Begun, request: _Request, cache_control: Callable[[], str]) -> Steps[_Headers]:
         """The headers for the answer. A shared cache would not keep a public one with a cookie."""
-        token = begun.token
+        token, request.is_answered = begun.token, True
         if self._life.node and request.may_have_written():
             space = self._space._now()
             token = (receipt := space.seal()).token()
         request.close()  # its answer may be a stream that lasts for hours
         if token in ("", begun.token):
+            if self._is_replicated:
+                yield from self._replicate(request, None)
             return [self._set_cookie("", 0)] if begun.drops_cookie and not _PUBLIC.search(cache_control()) else []
         space.push()
-        if self._is_saved:
+        if self._is_replicated:
+            yield from self._replicate(request, receipt)
+        elif self._is_saved:
             saving = receipt.saved()
             yield Lasting(saving, _SAVE_WITHIN)
             saving.result()
@@ -108,6 +134,19 @@ class _Middleware:
             except OSError as failure:  # the change is made, so its answer must not fail
                 log.warning("the other workers may not show a change at once: %s", failure)
         return [(self._header, token)] + ([] if _PUBLIC.search(cache_control()) else [self._set_cookie(token, TOKEN_LIFE)])
+
+    def _replicate(self, request: _Request, receipt: _native.Receipt | None) -> Steps[None]:
+        """A change in a shard is only on the disk of one holder when its call returns."""
+        until, changes = steady_time() + _REPLICATE_WITHIN, self._life.shard_changes
+        if receipt:
+            yield receipt.copies(_native.SECOND_MACHINE, _REPLICATE_WITHIN)
+        if (own := changes.own_places()) or not request.is_safe:
+            yield from changes.copies(own, _native.SECOND_MACHINE, until)
+
+    def _end_without_answer(self, begun: _Begun, request: _Request) -> Steps[None]:
+        """After an exception. A handler further out may still confirm the changes, and later requests must see them."""
+        if not request.is_answered:
+            yield from self._end(begun, request, lambda: "")
 
     def _set_cookie(self, token: str, life: int) -> tuple[str, str]:
         return "set-cookie", f"{self._header}={token}; Max-Age={life}; Path=/; HttpOnly; SameSite=Lax"
@@ -136,7 +175,13 @@ class AsgiMiddleware(_Middleware):
         with contextlib.closing(_Request(scope.get("method", ""))) as request:
             if scope["type"] == "websocket":
                 request.close()
-            await self._app(scope, receive, send_with_token)
+            try:
+                await self._app(scope, receive, send_with_token)
+            except Exception:
+                if scope["type"] == "http":
+                    with _keeping_exception():
+                        await await_(self._end_without_answer(begun, request))
+                raise
 
 
 class WsgiMiddleware(_Middleware):
@@ -149,6 +194,34 @@ class WsgiMiddleware(_Middleware):
         def start_with_token(status: str, headers: _Headers, *failure: object) -> object:
             return start_response(status, [*headers, *wait(self._end(begun, request, lambda: _cache_control_in(headers)))], *failure)
 
+        def after_exception() -> None:
+            with _keeping_exception():
+                wait(self._end_without_answer(begun, request))
+
         with contextlib.closing(_Request(environ.get("REQUEST_METHOD", ""))) as request:
-            answer: Iterable[bytes] = self._app(environ, start_with_token)
-        return answer
+            try:
+                answer: Iterable[bytes] = self._app(environ, start_with_token)
+            except Exception:
+                after_exception()
+                raise
+        return answer if request.is_answered else _Unstarted(answer, after_exception)
+
+
+class _Unstarted:
+    """The answer of a WSGI application that calls `start_response` only when the server iterates, as a generator does."""
+
+    def __init__(self, answer: Iterable[bytes], after_exception: Callable[[], None]) -> None:
+        self._answer = answer
+        self._after_exception = after_exception
+
+    def __iter__(self) -> Iterator[bytes]:
+        try:
+            for piece in self._answer:  # noqa: UP028 (`yield from` would close the answer a second time)
+                yield piece
+        except Exception:
+            self._after_exception()
+            raise
+
+    def close(self) -> None:
+        if close := getattr(self._answer, "close", None):
+            close()

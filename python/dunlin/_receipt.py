@@ -1,13 +1,14 @@
 """Receipts, and the atomics that give them."""
 
 import math
+import os
 import sys
 import threading
 from types import FrameType, TracebackType
 from typing import Any, Self
 
 from . import _native
-from ._arguments import Duration, count_of, seconds
+from ._arguments import Duration, count_of, seconds, shown
 from ._errors import error
 from ._life import running_loop
 from ._shard_changes import ShardChanges
@@ -21,6 +22,17 @@ from ._waiting import (
     wait,
     wait_for,
 )
+
+
+def waits_for_second_machine(name: str, value: object) -> bool:
+    """The value of an argument or a setting. If that is None, DUNLIN_REPLICATED decides."""
+    if value is None:
+        if (text := os.environ.get("DUNLIN_REPLICATED", "").strip()) not in ("", "0", "1"):
+            raise error("bad_option", f"DUNLIN_REPLICATED {shown(text)} is not 0 or 1")
+        return text == "1"
+    if value not in (False, True):
+        raise error("bad_option", f"{name}={shown(value)}: pass True or False")
+    return bool(value)
 
 
 class Receipt:
@@ -69,10 +81,19 @@ class Receipt:
         """Waits until the changes are on `count` disks. After `timeout` seconds it raises TimedOut, and they stay."""
         return self._on_disks(count_of(count, "count"), None if timeout is None else seconds(timeout))
 
+    def _replicated(self, timeout: Duration | None = 5) -> Steps[None]:
+        """Waits until the changes are on this disk, and on that of a second machine if the cluster has one.
+
+        A machine on probation does not count, and an unreachable one does. After `timeout` seconds it raises TimedOut,
+        and the changes stay.
+        """
+        return self._on_disks(_native.SECOND_MACHINE, None if timeout is None else seconds(timeout))
+
     def _on_disks(self, count: int, timeout: float | None) -> Steps[None]:
         yield self._made().copies(count, timeout)
 
     copies, acopies = twins(_copies)
+    replicated, areplicated = twins(_replicated)
 
 
 class ReceiptWithShards(Receipt):

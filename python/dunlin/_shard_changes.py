@@ -25,8 +25,13 @@ class _Change:
     key: str
     token: str
     is_spread: bool  # all holders that take calls have it
-    copies: int = 0  # that were confirmed
-    settled_for_others: int = 0  # the same, but perhaps the space keeps fewer
+    confirmed: frozenset[int] = frozenset()  # the counts of copies for which a wait has succeeded
+    settled_for_others: frozenset[int] = frozenset()  # the same, but perhaps the space keeps fewer
+
+    def has(self, count: int, *, is_own: bool) -> bool:
+        """SECOND_MACHINE may mean one copy or two, so it covers no other count."""
+        counts = self.confirmed if is_own else self.settled_for_others
+        return not count or count in counts or any(count < other != _native.SECOND_MACHINE for other in counts)
 
 
 class _Thread(threading.local):
@@ -77,11 +82,12 @@ class ShardChanges:
         """A holder that is lost fails only the requests that it has served."""
         since = steady_time() - TOKEN_LIFE
         changes = ((one, own.get(place, -math.inf) > since) for place, one in self._last.copy().items())
-        lacking = [(one, is_own) for one, is_own in changes if count > (one.copies if is_own else one.settled_for_others)]
+        lacking = [(one, is_own) for one, is_own in changes if not one.has(count, is_own=is_own)]
         for first in range(0, len(lacking), _WAITS_MAX):
             some, left = lacking[first : first + _WAITS_MAX], max(until - steady_time(), 0)
             waits = [one.space.copies(one.key, one.token, count, left, is_own) for one, is_own in some]
             for (one, is_own), wait in zip(some, waits, strict=True):
                 if (yield wait):
-                    one.settled_for_others = max(one.settled_for_others, count)
-                    one.copies = count if is_own else one.copies
+                    one.settled_for_others |= {count}
+                    if is_own:
+                        one.confirmed |= {count}

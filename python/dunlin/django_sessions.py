@@ -24,14 +24,16 @@ from django.contrib.sessions.backends.base import CreateError, SessionBase, Upda
 from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
-from . import Expiry, Map, Node, NotFound, Object, Taken, _life, field
+from . import Expiry, Map, Node, NotFound, Object, Receipt, Taken, _life, field
 from ._board import USUAL_WAIT, missing_after_wait
+from ._receipt import waits_for_second_machine
 from ._slots import sync_folder
 from ._waiting import wait
 
 __all__ = ["DjangoLogOuts", "DjangoSession", "SessionStore"]
 
 _SETTING = "DUNLIN_SESSION_NODE"
+_REPLICATED = "DUNLIN_SESSION_REPLICATED"
 _ADVICE = f"set {_SETTING} to the dotted path of the site's dunlin.Node, such as 'mysite.store.node'"
 _FOR_ONE_NODE = ("DUNLIN_DATA", "DUNLIN_LISTEN", "DUNLIN_JOIN", "DUNLIN_FOUNDERS")
 _SAVE_WITHIN = 10  # gunicorn kills a worker that is silent for 30 s
@@ -111,6 +113,7 @@ class _Entry:
     """What is stored for one session key, after a wait for the changes of the other workers."""
 
     def __init__(self, session_key: str) -> None:
+        self._is_replicated = not _is_testing() and waits_for_second_machine(_REPLICATED, getattr(settings, _REPLICATED, None))
         self._node = node = _started_node()
         self._key = hashlib.sha256(session_key.encode(errors="surrogatepass")).hexdigest()
         folder, self._board = node._life.folder, node._life.board("main")
@@ -177,9 +180,10 @@ class _Entry:
         return bool(self._tombstone and self._tombstone.exists()) or self._key in self._log_outs().unknown
 
     def _publish(self) -> None:
-        space, receipt = self._node._now(), self._node.receipt()
+        space = self._node._now()
+        receipt = Receipt(space.seal())  # without the site's changes in shards
         space.push()  # the change travels while the disk works
-        receipt.saved(_SAVE_WITHIN)
+        (receipt.replicated if self._is_replicated else receipt.saved)(_SAVE_WITHIN)
         if self._board:
             self._board.post(space)
 

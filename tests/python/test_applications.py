@@ -1,6 +1,7 @@
 """What a web application needs: middleware, response models, test fixtures and checked queries (docs/guides/python_web.md)."""
 
 import asyncio
+import contextlib
 import json
 import re
 import subprocess
@@ -13,7 +14,7 @@ from pathlib import Path
 import dunlin
 import pydantic
 import pytest
-from conftest import TOP, run_script
+from conftest import TOP, eventually, run_script
 from fastapi import FastAPI
 
 
@@ -143,6 +144,110 @@ def test_an_answer_that_has_waited_for_the_disk_outlasts_a_kill():
     """
     run_script(script)
     assert run_script('print(dunlin.Node(data="state").open(Page, "home").visits)') == "1"
+
+
+def await_members(node):
+    eventually(lambda: sum(one["member"] for one in node.status()["roster"]) == 2)
+
+
+def writes_and_raises(kind, node, **options):
+    """A request to such a route. It returns when the exception has left the middleware."""
+
+    def route(*_):
+        node.open(Line, "one").count += 1
+        raise LookupError
+
+    async def asgi_route(*_):
+        route()
+
+    def generator(*_):
+        yield route()
+
+    with pytest.raises(LookupError):
+        if kind == "asgi":
+            call_asgi(dunlin.AsgiMiddleware(asgi_route, node, **options), "POST", "/")
+        else:
+            list(dunlin.WsgiMiddleware({"wsgi": route, "generator": generator}[kind], node, **options)({}, None))
+
+
+@pytest.mark.parametrize("kind", ["asgi", "wsgi", "generator"])
+def test_a_route_that_writes_and_raises_waits_too(pair, kind, monkeypatch, caplog):
+    first, second = pair
+    await_members(first)
+    writes_and_raises(kind, first, replicated=True)
+    assert second.get(Line, "one").count == 1 and Path("a/written").read_text().strip()
+    second.stop()
+    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    writes_and_raises(kind, first, replicated=True)
+    assert "its changes are not confirmed" in caplog.text
+
+
+@sites
+@pytest.mark.parametrize(
+    ("options", "variables", "waits"),
+    [
+        ({"replicated": True}, {}, True),
+        ({}, {"DUNLIN_REPLICATED": "1"}, True),
+        ({"replicated": False}, {"DUNLIN_REPLICATED": "1"}, False),
+        ({"saved": True}, {"DUNLIN_DISPOSABLE": "1"}, False),
+    ],
+)
+def test_an_answer_can_wait_for_a_second_machine(pair, site, monkeypatch, options, variables, waits):
+    first, second = pair
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
+    call = site(first, **options)
+    await_members(first)
+    call("POST")
+    second.stop()
+    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    with pytest.raises(dunlin.TimedOut) if waits else contextlib.nullcontext():
+        call("POST")
+    assert call("GET")[0] == 2
+
+
+@sites
+def test_the_workers_of_the_only_machine_need_no_second_one(site, monkeypatch):
+    monkeypatch.setenv("DUNLIN_REPLICATED", "1")
+    with dunlin.Node(data="state") as first, dunlin.Node(data="state"):
+        site(first)("POST")
+        asyncio.run(first.receipt().areplicated())
+    node = dunlin.Node(data="state")
+    call = site(node)
+    with dunlin.fresh_nodes():
+        call("POST")
+    monkeypatch.setenv("DUNLIN_REPLICATED", "yes")
+    with pytest.raises(dunlin.BadValue, match="DUNLIN_REPLICATED 'yes' is not 0 or 1"):
+        site(node)("GET")
+
+
+def test_the_wait_for_a_second_machine_covers_shards(pair, monkeypatch):
+    def class_at(node):
+        class Meter(dunlin.Object, sharded=node.sharded("meters", shards=1)):
+            note: str
+
+        return Meter
+
+    def app(environ, start_response):
+        if environ["REQUEST_METHOD"] == "POST":
+            first.create(meter)
+        start_response("200 OK", [])
+
+    first, second = pair
+    meter, _ = class_at(first), class_at(second)
+    wrapped = dunlin.WsgiMiddleware(app, first, replicated=True)
+    first.create(meter)
+    first.receipt().copies(2, 60)
+    wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
+    first.receipt().replicated(60)
+    second.stop()
+    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    with pytest.raises(dunlin.TimedOut):
+        wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
+    first.receipt().copies(1)
+    with pytest.raises(dunlin.TimedOut):
+        first.receipt().replicated(0.1)
+    wrapped({"REQUEST_METHOD": "GET"}, lambda *_: None)
 
 
 # ---- atomics

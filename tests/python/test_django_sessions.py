@@ -180,6 +180,22 @@ def test_a_log_out_before_its_log_in_has_arrived_reaches_other_machines(worker):
     assert a(f"s.cycle_key(); s.get('user'), user({late!r}), user({stays!r})") == (None, None, "ada")
 
 
+@pytest.mark.parametrize(
+    ("setting", "variable", "waits"), [(None, "", False), (None, "1", True), (True, "", True), (False, "1", False)]
+)
+def test_a_log_in_can_wait_for_a_second_machine(worker, setting, variable, waits):
+    Path("settings.py").write_text(f"{SETTINGS}DUNLIN_SESSION_REPLICATED = {setting}")
+    address = f"127.0.0.1:{free_port()}"
+    a = worker(DUNLIN_DATA="a", DUNLIN_LISTEN=address, DUNLIN_REPLICATED=variable)
+    first = a("log_in()")
+    b = worker(DUNLIN_DATA="b", DUNLIN_JOIN=address)
+    eventually(lambda: b(f"user({first!r})") == "ada")
+    eventually(lambda: a("sum(one['member'] for one in engine._node().status()['roster'])") == 2)
+    assert a("user(log_in())") == "ada"
+    b.send_signal(signal.SIGSTOP)
+    assert a(f"engine._SAVE_WITHIN = {0.2 if waits else 60}; user(log_in())").startswith("TimedOut" if waits else "ada")
+
+
 def test_made_up_cookies_take_bounded_room_until_their_log_outs_expire(worker):
     a = worker()
     made_up = (f"made up {n}" for n in range(5000))

@@ -28,6 +28,7 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_FOUNDERS",
                                       "DUNLIN_EXPECT",
                                       "DUNLIN_DISPOSABLE",
+                                      "DUNLIN_REPLICATED", // only Python reads it
                                       "DUNLIN_KEY_FILE",
                                       "DUNLIN_NAME",
                                       "DUNLIN_MEMORY",
