@@ -15,8 +15,10 @@ from typing import Any
 
 from . import _native
 from ._errors import Error
+from ._servers import note_recycling
 
 _LAST = "dunlin, at the end"
+_CELERY_RECYCLES = 0x9B  # billiard.pool.EX_RECYCLE
 
 
 def _call_before(owner: object, name: str, hook: Callable[..., object]) -> None:
@@ -49,9 +51,6 @@ class Hosts:
         if multiprocessing.parent_process() and not any(t.name == _LAST for t in threading.enumerate()):
             threading.Thread(target=self._stop_after_other_threads, name=_LAST, daemon=False).start()
 
-    def _stop(self, *_: object, **__: object) -> None:
-        self._stop_all()
-
     def _stop_after_other_threads(self) -> None:
         """A child of multiprocessing may end without atexit, but it waits for its threads."""
         threading.main_thread().join()
@@ -82,10 +81,16 @@ class Hosts:
             try:
                 return send(*arguments, **named)
             finally:
+                if named.get("exitcode") == _CELERY_RECYCLES:
+                    note_recycling()
                 self._stop_all()
 
+        def before_exec(*_: object) -> None:
+            note_recycling()
+            self._stop_all()
+
         signals.worker_process_shutdown.send = send_and_stop
-        _call_before(os, "execv", self._stop)
+        _call_before(os, "execv", before_exec)
 
     def _hook_rq(self, rq: ModuleType) -> None:
         """RQ runs each job in a process of its own, the work horse, and has no hook for its end."""

@@ -20,6 +20,8 @@ from pathlib import Path
 from . import _native
 from ._slots import Process
 
+_is_recycled = False
+
 
 def is_under_gunicorn() -> bool:
     """A program that a worker starts inherits only the variable."""
@@ -38,9 +40,15 @@ def _uvicorn_config() -> object:
     return config if isinstance(config, getattr(sys.modules.get("uvicorn"), "Config", ())) else None
 
 
+def note_recycling() -> None:
+    """For a host that says itself that it replaces this process (_hosts.py)."""
+    global _is_recycled
+    _is_recycled = True
+
+
 def is_worker() -> bool:
     """True if a server replaces this process when it ends."""
-    return is_under_gunicorn() or _uvicorn_config() is not None
+    return _is_recycled or is_under_gunicorn() or _uvicorn_config() is not None
 
 
 def _sockets_of(process: int) -> dict[str, int]:

@@ -126,6 +126,21 @@ def test_celery(broker, host, pool):
     assert saved_after_sigterm(process) == 15
 
 
+def test_a_child_that_celery_recycles_does_not_leave(broker, host):
+    Path("done").touch()
+    run_script("import celery_tasks\nfor _ in range(3): celery_tasks.add.delay()")
+    with dunlin.Node(data="peer", listen="127.0.0.1:0") as peer:
+        options = ["--concurrency=1", "--max-tasks-per-child=2", "--without-mingle"]
+        process = host("-m", "celery", "-A", "celery_tasks", "worker", *options, DUNLIN_DISPOSABLE="1", DUNLIN_JOIN=peer.address)
+        member = eventually(lambda: Path("state/0.db.identity").exists() and Path("state/0.db.identity").read_text())
+        eventually(lambda: len(Path("done").read_text()) == 3)
+        assert Path("state/0.db.identity").read_text() == member
+        process.terminate()
+        process.wait(60)
+        eventually(lambda: len(peer.status()["roster"]) == 1)
+        assert peer.get(Page, "home").visits == 3
+
+
 def work_off(host, kind, **settings):
     url = f"unix://{Path('redis').absolute()}"
     return host("-m", "rq.cli", "worker", "--burst", "--url", url, "-w", f"rq_workers.{kind}", **settings)
