@@ -88,7 +88,7 @@ def _unmark_when_synced(node: _native.Node, slot: Slot, dispatcher: Dispatcher, 
         if lender:
             lender.close()
     else:
-        dispatcher.call_later(1, lambda: _unmark_when_synced(node, slot, dispatcher, lender))
+        dispatcher.call_later(0.1, lambda: _unmark_when_synced(node, slot, dispatcher, lender))
 
 
 def _let_others_leave(node: _native.Node, folder: Folder, stand_ins: StandIns, until: float) -> Steps[None]:

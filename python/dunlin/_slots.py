@@ -29,6 +29,7 @@ from ._errors import Error
 
 _LOOPBACK = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}
 _STAND_IN = -1
+_FILLING_PAUSES_FOR = 2  # seconds, at most
 
 _open_files: weakref.WeakSet[IO[str]] = weakref.WeakSet()
 _loaded = time.time()
@@ -148,6 +149,13 @@ class Slot:
             return self.file().stat().st_size > 0
         except FileNotFoundError:
             return False
+
+    def is_being_filled(self) -> bool:
+        """False for a new member that gets nothing, because its cluster does not answer or is not founded yet."""
+        with contextlib.suppress(FileNotFoundError):
+            written = max(Path(f"{self.file()}{suffix}").stat().st_mtime for suffix in ("", "-wal"))
+            return self.path("new").exists() and abs(time.time() - written) < _FILLING_PAUSES_FOR
+        return False
 
     def identity(self) -> str:
         return _text_of(Path(f"{self.file()}.identity")).strip()

@@ -40,6 +40,7 @@ _SAME_START = 2  # seconds between the starts of workers that a server has start
 _WAIT_FOR_OLD_WORKERS = 0.5
 _WAIT_FOR_OLD_PORTS = 10  # a firewall may keep other machines from the port of a new slot
 _WAIT_FOR_STAND_IN = 10
+_WAIT_FOR_FIRST_FILE = 15  # to copy it costs far less than to fetch the objects again
 _WAIT_FOR_SLOT = 30
 _COPY_AGAIN_AFTER = 5  # if the disk had no room
 _WAIT_FOR_COPIES = 600  # workers that start together make theirs in turn
@@ -316,6 +317,8 @@ class Folder:
             return None
         if workers and self._lacks_room():
             return None
+        if waited < _WAIT_FOR_FIRST_FILE and len(held) == 1 and any(slot.is_being_filled() for slot in held):
+            return None
         return next((slot for slot in free if not slot.has_data()), None)
 
     def _ask_for_one(self, slots: list[Slot]) -> None:
@@ -332,7 +335,7 @@ class Folder:
             slot.take_peers_of(Slot(self._path, 0))
         if is_first:
             self._warn_of_unused_files()
-        elif not slot.has_data():
+        if not slot.has_data() and (not is_first or "join" in self._texts):
             slot.path("new").touch(0o600)
 
     def _warn_of_unused_files(self) -> None:

@@ -97,6 +97,15 @@ def test_a_purge_during_a_copy_covers_it(worker, after_copy, start):
     assert subprocess.run(["grep", "-rl", "private lane", "state"], check=False).returncode == 1
 
 
+def test_the_workers_of_a_new_machine_copy_the_file_of_the_first(worker, after_copy):
+    with dunlin.Node(data="old", listen="127.0.0.1:0") as old:
+        for key in range(3000):
+            old.create(Stall, str(key), street="a lane")
+        after_copy(lambda: None)
+        _, second = worker(join=old.address), worker(join=old.address)
+        assert second.get(Stall, "7").street == "a lane"
+
+
 def no_room(*_):
     raise OSError(errno.ENOSPC, "full")
 
