@@ -306,6 +306,8 @@ class Folder:
         # The first worker has nobody to get data from, so any file is better than none.
         if workers or any(slot.has_data() for slot in allowed):
             free = allowed
+        if workers and self._names_port() and free and free[0].number == 0 and not (free[0].has_data() or self._lacks_room()):
+            return free[0]  # its member has left, so no stand-in opens the port that other machines are given
         if filled := [s for s in free if s.has_data() and not (workers and s.path("leaving").exists())]:
             return min(filled, key=lambda s: (s.path("leaving").exists(), s.path("new").exists()))
         stand_ins = [slot for slot, holder in held.items() if holder not in workers and suits(slot)]

@@ -180,6 +180,15 @@ def test_a_reload_needs_no_further_port_and_a_restart_returns_to_the_named_ones(
         eventually(lambda: files() == ["0.db", "1.db"])
 
 
+def test_the_named_port_opens_again_after_its_member_has_left(worker):
+    listen = f"127.0.0.1:{eventually(first_of_three_free_ports)}"
+    first, *others = [worker(listen=listen) for _ in range(3)]
+    first.leave(60)
+    for node in others:
+        node.stop()
+    assert listen in [worker(listen=listen).address for _ in range(2)]
+
+
 def test_the_number_of_workers_bounds_the_named_ports(worker):
     for node in [worker(), worker()]:
         node.stop()
