@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
+from typing import TypeVar
 
 from machines import Machine, Programs, PythonMachine, wait_until_none
 from processes import PATIENCE, Failure, clean_environment, run_tool
@@ -15,6 +16,7 @@ from relays import Relays
 from routine_checker import Excuse, Record
 from routine_load import Load
 
+M = TypeVar("M", bound=Machine)
 KILL_AFTER = 30  # seconds after SIGTERM
 
 
@@ -63,7 +65,7 @@ class Deployment:
             raise Failure(f"dunlin {' '.join(words)} fails: {text}")
         return text
 
-    def new_machine(self, kind: type[Machine]) -> Machine:
+    def new_machine(self, kind: type[M]) -> M:
         machine = self._owned.enter_context(closing(kind(self._made, self.folder, self.programs)))
         self._made += 1
         self.machines.append(machine)
@@ -110,15 +112,23 @@ class Deployment:
             if isinstance(machine, PythonMachine):
                 machine.check_workers()
 
+    def terminate(self, *machines: Machine) -> None:
+        """Begins to dispose of them."""
+        self.load.drain(*machines)
+        for machine in machines:
+            if machine.process and machine.terminated_at is None:
+                self.note(f"{machine.name} gets SIGTERM")
+                machine.terminated_at = time.monotonic()
+                machine.process.terminate()
+
     def dispose(self, *machines: Machine) -> None:
         """Tells all of them at once to stop, kills them when their time is up, and drops their disks."""
-        self.load.drain(*machines)
-        processes, began = [machine.process for machine in machines if machine.process], time.monotonic()
-        for process in processes:
-            process.terminate()
-        for process in processes:
-            with suppress(subprocess.TimeoutExpired):
-                process.wait(began + KILL_AFTER - time.monotonic())
+        self.terminate(*machines)
+        began = time.monotonic()
+        for machine in machines:
+            if machine.process and machine.terminated_at is not None:
+                with suppress(subprocess.TimeoutExpired):
+                    machine.process.wait(machine.terminated_at + KILL_AFTER - time.monotonic())
         self.note(f"{[machine.name for machine in machines]} have ended after {time.monotonic() - began:.1f} s")
         for machine in machines:
             if machine.process and machine.process.returncode:

@@ -1,5 +1,6 @@
 """The machines of a routine. Each has one disk, and runs a C++ node, or gunicorn with some Python workers."""
 
+import http.client
 import json
 import os
 import re
@@ -10,7 +11,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -53,6 +54,7 @@ class Machine(Node):
         super().__init__(number, folder)
         self.programs, self.journal = programs, folder / "jobs.log"
         self.environment: dict[str, str] = {}
+        self.terminated_at: float | None = None  # by a platform that disposes of it
 
     @property
     def address(self) -> str:
@@ -129,6 +131,16 @@ class PythonMachine(Machine):
         self._write_settings()
         self.process.send_signal(signal.SIGHUP)
 
+    @contextmanager
+    def event_stream(self) -> Iterator[None]:
+        """It keeps one worker from ending."""
+        with closing(http.client.HTTPConnection("127.0.0.1", self.web_port, PATIENCE)) as browser:
+            browser.request("GET", "/events")
+            with browser.getresponse() as stream:
+                if not stream.readline().startswith(b"data:"):
+                    raise Failure(f"{self.name} sends no events")
+                yield
+
     def check_workers(self) -> None:
         """gunicorn replaces a worker that crashes, so only its log shows that."""
         log = self.log.read_text(errors="replace")
@@ -143,6 +155,7 @@ class PythonMachine(Machine):
             "workers": self.workers,
             "threads": 8,
             "timeout": PATIENCE,
+            "graceful_timeout": PATIENCE,
             "control_socket_disable": True,
         }
         self._settings.write_text("".join(f"{name} = {value!r}\n" for name, value in settings.items()))

@@ -7,12 +7,12 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 
 from deployment import Deployment
 from machines import HERE, Machine, PythonMachine, Script, wait_until_none
 from processes import PATIENCE, Failure
-from routine_checker import JOB_DELAY, KINDS, Excuse
+from routine_checker import JOB_DELAY, KINDS, Answer, Excuse, check_ids
 from routine_load import SHEETS
 
 FEWEST = {Machine: 2, PythonMachine: 1}
@@ -20,7 +20,8 @@ MOST_MACHINES, MOST_WORKERS = 5, 4
 OUTAGE = JOB_DELAY + 2  # seconds; it outlasts all deadlines, so that its end cannot hide a stall
 DETECTION = 5  # seconds for which calls may still go to a holder that has failed
 MOST_CRASHES = 5  # of one fatal job; the crash of a node counts only once it is back
-OF_DISPOSABLE = ("replacement", "blue_green", "scaling", "lost_machine")  # they get a cluster of their own
+# These get a cluster of their own.
+OF_DISPOSABLE = ("replacement", "blue_green", "scaling", "lost_machine", "failed_release", "rollback", "open_stream")
 
 OPERATIONS: dict[str, Callable[["Operations"], None]] = {}
 
@@ -142,7 +143,7 @@ class Operations:
 
     def found_disposable(self) -> None:
         self.site.begin("expected_founding")
-        self.site.environment |= {"DUNLIN_DISPOSABLE": "1", "DUNLIN_EXPECT": "3"}
+        self.site.environment |= {"DUNLIN_DISPOSABLE": "1", "DUNLIN_EXPECT": "3", "ROUTINE_EXTRAS": "1"}
         self.site.start(*(self.site.new_machine(kind) for kind, count in FEWEST.items() for _ in range(count)))
         self._linger(3, 5)
 
@@ -165,16 +166,74 @@ class Operations:
         by_kind = {kind: [one for one in self._shuffled() if type(one) is kind] for kind in FEWEST}
         self.site.dispose(*(one for kind, count in FEWEST.items() for one in by_kind[kind][count:]))
 
+    def _lose(self, *machines: Machine) -> None:
+        with ExitStack() as excuses:
+            for machine in machines:
+                excuses.enter_context(self.site.excused(KINDS, machine))
+            self._holder_fails(time.monotonic())
+            for machine in machines:
+                machine.kill()
+            self.site.dispose(*machines)
+        self.site.record.lost_disks |= {machine.number: time.monotonic() for machine in machines}
+        self.site.lost += machines
+
     @operation
     def lost_machine(self) -> None:
         machine = self._victim(self.machines)
-        with self.site.excused(KINDS, machine):
-            self._holder_fails(time.monotonic())
-            machine.kill()
-            self.site.dispose(machine)
-        self.site.record.lost_disks[machine.number] = time.monotonic()
-        self.site.lost.append(machine)
+        self._lose(machine)
         self._start_like([machine])
+
+    @operation
+    def failed_release(self) -> None:
+        """As many machines again start. All are killed, either while they start or when they have served for a while."""
+        new = [self.site.new_machine(type(old)) for old in self._shuffled()]
+        for machine in new:
+            self.site.boot(machine)
+        if self.chance.random() < 0.75:
+            self.site.serve(*new)
+            self._linger(3, 12)
+        self._linger(0, 3)
+        self._lose(*new)
+        time.sleep(DETECTION)
+
+    def _call_extra(self, kind: str, key: str) -> Answer:
+        answer = self.site.load.call(self.chance.choice(self.machines), kind, key)
+        if not answer.succeeded:
+            raise Failure(f"the sharded space of the newer release fails: {answer}")
+        return answer
+
+    @operation
+    def rollback(self) -> None:
+        """The older release lacks a sharded space. Its objects must be there when the newer release returns."""
+        for key in SHEETS:
+            self._call_extra("extra", key)
+        self.site.environment["ROUTINE_EXTRAS"] = ""
+        self.chance.choice([self.replacement, self.blue_green])()
+        self.site.environment["ROUTINE_EXTRAS"] = "1"
+        self.chance.choice([self.replacement, self.blue_green])()
+        for key in SHEETS:
+            if found := list(check_ids(self.site.record, self._call_extra("extra-ids", key))):
+                raise Failure(f"after a rollback, {found[0]}")
+
+    @operation
+    def open_stream(self) -> None:
+        """An event stream keeps each old machine from stopping, and the rollout does not wait until they are killed."""
+        usual = self._shuffled()
+        streaming = [self.site.new_machine(PythonMachine) for _ in usual]
+        for machine in streaming:
+            machine.workers = self.chance.randint(1, 2)
+        self.site.start(*streaming)
+        self.site.dispose(*usual)
+        with ExitStack() as streams:
+            for machine in streaming:
+                streams.enter_context(machine.event_stream())
+            for machine, like in zip(streaming, usual, strict=True):
+                self._start_like([like])
+                self.site.terminate(machine)
+            for machine in streaming:
+                self.site.dispose(machine)
+                self._holder_fails(time.monotonic() - 1)
+        self.site.lost += streaming
 
     # ---- disks
 

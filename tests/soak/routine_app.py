@@ -6,7 +6,7 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 from urllib.parse import parse_qsl
 
@@ -39,6 +39,10 @@ def read_ids(here: dunlin.Space, key: str) -> str:
 
 
 add_in_shard, read_in_shard = sheets.function(add_id), sheets.function(read_ids)
+if os.environ.get("ROUTINE_EXTRAS"):  # only the newer release has this sharded space
+    extras = node.sharded("extras", shards=8)
+    extras.declare(Sheet)
+    add_extra, read_extras = extras.function(add_id), extras.function(read_ids)
 
 
 @queue.work(attempts=2)
@@ -68,6 +72,10 @@ def call(kind: str, key: str, id: str, copies: str) -> str:
             add_in_shard(key, id, int(copies))
         case "shard-ids":
             return read_in_shard(key)
+        case "extra":
+            add_extra(key, id, int(copies))
+        case "extra-ids":
+            return read_extras(key)
         case "slow":
             time.sleep(float(key))
             return call("claim", id, id, copies)
@@ -90,7 +98,16 @@ def answer(path: str, query: str) -> tuple[int, str]:
         return 503, f"{error.code} in process {os.getpid()}: {error}"
 
 
-def app(request: dict[str, Any], begin: Callable[..., object]) -> list[bytes]:
+def events() -> Iterator[bytes]:
+    yield b"data: begun\n\n"
+    for change in node.watch(Sheet):
+        yield f"data: {change.key}\n\n".encode()
+
+
+def app(request: dict[str, Any], begin: Callable[..., object]) -> Iterable[bytes]:
+    if request["PATH_INFO"] == "/events":
+        begin("200 Answered", [("Content-Type", "text/event-stream")])
+        return events()
     status, text = answer(request["PATH_INFO"], request["QUERY_STRING"])
     begin(f"{status} Answered", [])
     return [text.encode()]

@@ -1,14 +1,17 @@
 // routine_service HOST:PORT JOURNAL: the C++ service of `./run soak routine`. routine_app.py is the same in Python.
-// DUNLIN_* variables set up the node. Each job appends a line to the file JOURNAL.
+// DUNLIN_* variables set up the node. Each job appends a line to the file JOURNAL. With ROUTINE_EXTRAS=1 it is a newer
+// release, which has a second sharded space.
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/signal_set.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <csignal>
+#include <cstdlib>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/gateway/gateway.hpp>
 #include <fstream>
 #include <iostream>
+#include <optional>
 #include <unistd.h>
 
 namespace routine {
@@ -38,14 +41,24 @@ awaitable<std::string> read_ids(dunlin::space here, std::string key) {
     co_return all;
 }
 
+struct sharded_sheets {
+    dunlin::sharded all;
+    dunlin::shard_function<void, std::string, std::int64_t> add = all.function("add_id", add_id);
+    dunlin::shard_function<std::string> read = all.function("read_ids", read_ids);
+
+    sharded_sheets(dunlin::node const& at, std::string const& name)
+        : all(at.sharded(name, dunlin::shard_options().shards(8))) {
+        all.declare<sheet>();
+    }
+};
+
 class service {
     dunlin::node node_;
     dunlin::gateway web_;
     std::ofstream journal_;
     dunlin::job_queue queue_ = node_.queue("routine");
-    dunlin::sharded sheets_ = node_.sharded("sheets", dunlin::shard_options().shards(8));
-    dunlin::shard_function<void, std::string, std::int64_t> add_in_shard_ = sheets_.function("add_id", add_id);
-    dunlin::shard_function<std::string> read_in_shard_ = sheets_.function("read_ids", read_ids);
+    sharded_sheets sheets_{node_, "sheets"};
+    std::optional<sharded_sheets> extras_;
 
     awaitable<void> run_job(dunlin::queued_job job) {
         std::chrono::duration<double> const now = std::chrono::steady_clock::now().time_since_epoch();
@@ -74,9 +87,13 @@ class service {
         } else if (kind == "write-ids") {
             a.body = co_await read_ids(node_.space("main"), key);
         } else if (kind == "shard") {
-            co_await add_in_shard_(key, id, copies);
+            co_await sheets_.add(key, id, copies);
         } else if (kind == "shard-ids") {
-            a.body = co_await read_in_shard_(key);
+            a.body = co_await sheets_.read(key);
+        } else if (kind == "extra" && extras_) {
+            co_await extras_->add(key, id, copies);
+        } else if (kind == "extra-ids" && extras_) {
+            a.body = co_await extras_->read(key);
         } else {
             a.status = 404;
         }
@@ -89,7 +106,8 @@ public:
 
     awaitable<void> serve() {
         boost::asio::signal_set stop(node_.executor(), SIGTERM);
-        sheets_.declare<sheet>();
+        if (char const* const extras = std::getenv("ROUTINE_EXTRAS"); extras && *extras)
+            extras_.emplace(node_, "extras");
         queue_.work([this](dunlin::queued_job job) { return run_job(std::move(job)); },
                     dunlin::job_options().attempts(2));
         co_await node_.start();
@@ -97,6 +115,7 @@ public:
         web_.page("/status", [this](dunlin::gateway_page& a) { a.body = node_.status(); });
         web_.start();
         co_await stop.async_wait(boost::asio::use_awaitable);
+        node_.prepare_stop();
         co_await web_.stop();
         co_await node_.stop();
     }
