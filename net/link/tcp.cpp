@@ -241,7 +241,7 @@ awaitable<std::vector<std::string>> tcp_transport::lookup(any_io_executor execut
     auto found = co_await endpoints_of(executor, address);
     for (auto& one : found) {
         auto text = text_of(one);
-        if (all.size() < addresses_max && std::find(all.begin(), all.end(), text) == all.end()) all.push_back(text);
+        if (std::find(all.begin(), all.end(), text) == all.end()) all.push_back(text);
     }
     co_return all;
 }

@@ -13,7 +13,6 @@ namespace dunlin {
 
 class tcp_transport final : public transport {
 public:
-    static constexpr std::size_t addresses_max = 64; // for one host name; further addresses are left out
     /// If it is set, loopback addresses also have sockets there (folder_sockets.hpp).
     std::string folder;
 

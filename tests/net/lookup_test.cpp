@@ -58,11 +58,23 @@ int slow_names::look_up(char const* service, addrinfo const* hints, addrinfo** f
     return ask_system("127.0.0.1", service, hints, found);
 }
 
+/// The name "crowd" has two addresses for each machine of the largest cluster.
+constexpr int crowd_size = 512;
+int look_up_crowd(char const* service, addrinfo const* hints, addrinfo** found) {
+    for (int n = 0; n < crowd_size; ++n) {
+        auto const address = "127.0." + std::to_string(n / 256) + "." + std::to_string(n % 256);
+        if (int const error = ask_system(address.c_str(), service, hints, found)) return error;
+        while (*found) found = &(*found)->ai_next;
+    }
+    return 0;
+}
+
 } // namespace
 
 /// Replaces the system's getaddrinfo in this test program.
 extern "C" int getaddrinfo(char const* host, char const* service, addrinfo const* hints, addrinfo** found) {
     if (host && std::string_view(host) == "nobody") return EAI_NONAME;
+    if (host && std::string_view(host) == "crowd") return look_up_crowd(service, hints, found);
     bool is_slow = host && std::string_view(host).starts_with("slow");
     return is_slow ? slow.look_up(service, hints, found) : ask_system(host, service, hints, found);
 }
@@ -147,6 +159,11 @@ TEST_F(a_lookup, that_is_cancelled_is_answered_at_once) {
     io.run();
     EXPECT_EQ(answered, 1);
     slow.answer_all();
+}
+
+TEST_F(a_lookup, gives_all_addresses_of_a_large_cluster) {
+    tcp_transport transport;
+    EXPECT_EQ(test::run(io, transport.lookup(io.get_executor(), "crowd:80")).size(), std::size_t(crowd_size));
 }
 
 TEST_F(a_lookup, of_a_forked_process_waits_for_no_thread_of_its_parent) {
