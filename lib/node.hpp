@@ -66,8 +66,8 @@ public:
     template <class Token = default_token> auto stop(Token&& token = Token()) {
         return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), stopping());
     }
-    /// Says that the machine is being shut down. Call it at SIGTERM, before you wait for running requests. The node goes
-    /// on serving, while its vote and its copies begin to move to other members. stop() then hands over the rest.
+    /// Says that the machine is being shut down. Call it at SIGTERM, before you wait for running requests. The node
+    /// goes on serving, while its vote and its copies begin to move to other members. stop() hands over the rest.
     void prepare_stop();
     /// Says that the machine goes on after stop(), and that another process will open the file. A disposable node then
     /// stays a member. It has no effect after prepare_stop().

@@ -161,8 +161,8 @@ struct node_stats {
     std::optional<decision_stats> decisions;   // empty while no node of the cluster uses them
     std::vector<sharded_stats> sharded;        // those that the program has named, or that the node keeps
     health_stats health;
-    /// Why the loss of one more machine would lose data or stop decisions. Empty if it would not, or if fewer than three
-    /// machines are expected.
+    /// Why the loss of one more machine would lose data or stop decisions. Empty if it would not, or if fewer than
+    /// three machines are expected.
     std::string one_loss_away{};
 };
 

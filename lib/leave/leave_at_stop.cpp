@@ -89,7 +89,7 @@ void node_leave::note_end_of_disk() {
     links().roster.set_ending(true);
 }
 
-/// The other members see that this one is ending, and take its shards and its spaces. It deletes nothing before the stop.
+/// The others see that this member is ending, and take its shards and its spaces. It deletes nothing before the stop.
 awaitable<void> node_leave::while_serving() {
     auto& context = node_.context;
     if (has_stop_begun_) co_return;
@@ -150,6 +150,7 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
     auto& context = node_.context;
     bool const is_disposable = may_end_disk();
     has_stop_begun_ = true;
+    if (plan_ == stop_plan::ends && !is_under_way_) resume_spaces(); // what was confirmed at SIGTERM is not enough
     node_.spaces.use_detector("dunlin.stop", true);
     for (auto const until = context.now() + 2s; !links().roster.was_read() && context.now() < until;)
         co_await context.tasks.sleep(1ms);

@@ -15,6 +15,12 @@ void probation::start(std::function<bool()> is_ready) {
 }
 
 void probation::wake() {
+    // The last old machine that runs must not leave the new ones waiting for one that has crashed.
+    auto const& view = roster_.view();
+    auto const runs = [&](link_status const& l) { return !l.suspected && view.proven.contains(l.node); };
+    if (view.ending.contains(file_.id()) && !view.proven.empty() && !view.on_probation.contains(file_.id()) &&
+        std::ranges::none_of(mesh_.links(), runs))
+        waive_others();
     if (!is_ready_ || !roster_.probations().contains(file_.id()) || std::exchange(is_waiting_, true)) return;
     next_look_->expires_after(probation_pause, [this] { look(); });
 }
@@ -26,7 +32,7 @@ void probation::look() {
         !roster_.probations().contains(file_.id()) || !roster_.members().contains(file_.id()))
         return;
     if (is_ready_() && !is_cut_off_from_proven(view, node_.expected_machines())) served_ += probation_pause;
-    if (view.on_probation.empty()) waive_others();
+    if (view.on_probation.empty()) waive_others(); // or they might first see this node as proven
     if (!view.on_probation.contains(file_.id()) || served() >= node_.thresholds().probation)
         change_object<disk_entry>(roster_space_, hex_of(file_.id()), [](ref<disk_entry> const& e) {
             if (e->probation.value()) e->probation = false;
@@ -38,8 +44,7 @@ std::chrono::seconds probation::served() const {
     return std::chrono::floor<std::chrono::seconds>(served_) + roster_.probations().at(file_.id());
 }
 
-/// Otherwise they might first see this node as proven, and serve their whole time. Each ends its own probation, so a
-/// dead one stays on it.
+/// Each member ends its own probation, so a dead one stays on it.
 void probation::waive_others() {
     auto const whole = node_.thresholds().probation;
     for (auto const& [n, time] : roster_.probations())

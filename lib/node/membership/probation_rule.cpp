@@ -27,7 +27,12 @@ bool has_all_proven(cluster_view const& view, std::size_t expected) {
 }
 
 bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected) {
-    return view.disks_of(view.proven) >= expected && absent_proven(view) == std::ssize(view.proven);
+    constexpr std::size_t least = 3; // fewer are more likely the end of a rollout, and dead
+    auto const proven = view.disks_of(view.proven);
+    if (proven < std::max(expected, least) || absent_proven(view) != std::ssize(view.proven)) return false;
+    auto here = view.on_probation;
+    std::erase_if(here, [&](node_id const& n) { return view.absent.contains(n); });
+    return view.disks_of(here) > proven;
 }
 
 } // namespace dunlin

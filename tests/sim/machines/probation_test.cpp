@@ -73,6 +73,22 @@ TEST(probation, ends_with_a_finished_rollout_so_that_the_next_release_may_fail) 
     c.expect_ledger(c.live.front());
 }
 
+TEST(probation, ends_although_the_last_old_machine_has_crashed) {
+    platform c(seed(17), [](std::size_t, dunlin::options& o) { o.expect(1).disposable(true); });
+    c.install(1);
+    c.start(2);
+    c.advance(6min);
+    c.lose(2);
+    c.advance(10s);
+    for (int k = 0; k < 2; ++k) c.replace_oldest();
+    auto const i = c.live.back();
+    c.advance(5s);
+    EXPECT_TRUE(view_at(c, i).on_probation.empty());
+    EXPECT_EQ(c.points(i, "new", 1, 2), 1);
+    c.advance(12min);
+    EXPECT_EQ(roster_size(c, i), 2U);
+}
+
 // ---- a failed release
 
 TEST(a_failed_release, takes_no_data_and_no_vote_with_it_and_is_removed) {
