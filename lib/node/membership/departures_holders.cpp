@@ -14,11 +14,16 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         std::int64_t since;
         std::uint64_t kept_for;
         std::vector<std::uint64_t> dropped;
+        bool began;
     };
     constexpr std::size_t digits = 2 * sizeof(node_id);
     if (!members_.contains(n)) co_return std::string();
     auto const space_in = [](holder_entry const& e) {
-        return stay{e.space.value(), e.since_ms.value(), e.kept_for.value(), {e.dropped.begin(), e.dropped.end()}};
+        return stay{e.space.value(),
+                    e.since_ms.value(),
+                    e.kept_for.value(),
+                    {e.dropped.begin(), e.dropped.end()},
+                    e.began.value()};
     };
     auto const list_spaces = [&](auto done) { read_all<holder_entry>(roster_space_, space_in, done); };
     auto const list_shards = [&](auto done) { read_all<shards_entry>(roster_space_, shard_record::in, done); };
@@ -55,6 +60,17 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         for (auto const& [holder, r] : records.of_nodes)
             if (!records.common.is_dropped)
                 for (auto const number : r.shards) count(hex_of(holder), name + "#" + std::to_string(number));
+    // What a failed release has begun, and no proven member has, was never confirmed by a second machine.
+    if (auto const& on_probation = roster_space_->context().cluster.on_probation;
+        on_probation.contains(n) && outranks_absent()) {
+        for (auto const& [key, one] : spaces.second)
+            if (node_id by; one.began && read_hex(key.substr(0, digits), by) && on_probation.contains(by))
+                kept.insert(one.space);
+        std::erase_if(lost, [&](auto const& space) {
+            auto const shard = read_shard_name(space);
+            return shard && sharded.contains(shard->first) && !sharded.at(shard->first).has_data();
+        });
+    }
     std::erase_if(lost, [&](auto const& space) { return kept.contains(space); });
     if (lost.empty()) co_return std::string();
     auto const more = lost.size() > 1 ? " and of " + std::to_string(lost.size() - 1) + " more" : "";

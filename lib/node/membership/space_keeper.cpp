@@ -200,7 +200,9 @@ void space_keeper::look_at(std::string const& space) {
     } else if (directory().is_pending(space) || !facts.holders.contains(self())) {
         return;
     } else if (node_.spaces.ended().closed().contains(space)) {
-        if (is_only_source(facts, chosen) && has_settled()) node_.spaces.take_up(space);
+        // A closed replica follows no changes, so it cannot be one of several copies.
+        bool const is_needed = (facts.copies > 1 && chosen.contains(self())) || is_only_source(facts, chosen);
+        if (is_needed && has_settled()) node_.spaces.take_up(space);
     } else if (keeping::is_surplus(members_, facts, chosen, self()) && has_settled()) {
         let_go(space, chosen);
     }

@@ -127,6 +127,7 @@ void space_lines::dropped(std::string const& name) {
 void space_lines::closed(std::string const& name) {
     mesh_.close_space(name);
     lines_.erase(name);
+    if (spaces_.holds(name)) directory_.mark_changed(name); // its keeper may need it
 }
 
 void space_lines::send(std::string const& space, peer_number to, space_message&& content) {

@@ -118,6 +118,21 @@ TEST(a_failed_release, leaves_what_it_has_confirmed_in_a_new_class) {
     c.expect_ledger(c.start(1).front());
 }
 
+TEST(a_failed_release, is_removed_although_only_it_had_a_new_space) {
+    platform c(seed(18), disposable);
+    c.install(3);
+    c.start(1);
+    c.advance(2s);
+    for (std::size_t const i : {0, 1, 2}) c.disk(i).hangs = true;
+    matches::add_points(c, 3, "unconfirmed", 1);
+    c.advance(100ms);
+    c.lose(3);
+    for (std::size_t const i : {0, 1, 2}) c.disk(i).hangs = false;
+    c.advance(10min);
+    EXPECT_EQ(roster_size(c, 0), 3U);
+    EXPECT_EQ(matches::points(c, 0, "unconfirmed"), 0);
+}
+
 TEST(a_failed_release, confirms_nothing_and_removes_nobody_while_it_is_cut_off) {
     rollouts c(seed(6), 3, 1min);
     c.found();
@@ -277,6 +292,16 @@ TEST(replicated, waits_only_for_a_machine_that_is_past_probation) {
     EXPECT_TRUE(replicates(c, 0));
     c.lose(1);
     EXPECT_FALSE(replicates(c, 0));
+}
+
+TEST(replicated, reaches_members_whose_programs_have_closed_the_space) {
+    rollouts c(seed(19), 3);
+    c.found();
+    for (auto const i : c.live) matches::add_points(c, i, "idle", 1);
+    c.advance(2s);
+    for (std::size_t const i : {1, 2}) ASSERT_FALSE(matches::close(c, i, "idle"));
+    c.advance(10s);
+    EXPECT_TRUE(replicates(c, 0, "idle"));
 }
 
 TEST(health, is_silent_about_a_loss_where_fewer_than_three_machines_are_expected) {
