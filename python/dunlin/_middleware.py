@@ -11,9 +11,11 @@ from ._arguments import Duration, require_argument, seconds, text
 from ._board import TOKEN_LIFE, USUAL_WAIT, missing_after_wait, suffix_of
 from ._dispatcher import log
 from ._errors import Error
-from ._node import Node
+from ._life import Part
+from ._node import Node, spaces_of_request
 from ._receipt import waits_for_second_machine
 from ._shard_changes import begin_request
+from ._space import Space
 from ._waiting import Lasting, Steps, await_, steady_time, wait
 
 _SAVE_WITHIN = 30
@@ -39,7 +41,12 @@ class _Begun(NamedTuple):
 class _Request:
     """Tells whether a request may have changed something. Several middlewares of one request share its mark."""
 
-    def __init__(self, method: str) -> None:
+    def __init__(self, method: str, notes_spaces: bool) -> None:
+        self.spaces: set[Space] = set()
+        if notes_spaces:
+            outer = spaces_of_request.get() if _mark.get(bytearray()) else None
+            self.spaces = self.spaces if outer is None else outer
+            spaces_of_request.set(self.spaces)
         self.is_safe = method in _SAFE_METHODS
         self.is_answered = False
         self._unmarked = _native.unmarked_changes()
@@ -113,17 +120,19 @@ class _Middleware:
     def _end(self, begun: _Begun, request: _Request, cache_control: Callable[[], str]) -> Steps[_Headers]:
         """The headers for the answer. A shared cache would not keep a public one with a cookie."""
         token, request.is_answered = begun.token, True
+        receipts: list[_native.Receipt] = []
         if self._life.node and request.may_have_written():
             space = self._space._now()
             token = (receipt := space.seal()).token()
+            receipts = [one._now().seal() for one in request.spaces.copy() if self._is_another_of_node(one)]
         request.close()  # its answer may be a stream that lasts for hours
         if token in ("", begun.token):
             if self._is_replicated:
-                yield from self._replicate(request, None)
+                yield from self._replicate(request, receipts)
             return [self._set_cookie("", 0)] if begun.drops_cookie and not _PUBLIC.search(cache_control()) else []
         space.push()
         if self._is_replicated:
-            yield from self._replicate(request, receipt)
+            yield from self._replicate(request, [receipt, *receipts])
         elif self._is_saved:
             saving = receipt.saved()
             yield Lasting(saving, _SAVE_WITHIN)
@@ -135,11 +144,14 @@ class _Middleware:
                 log.warning("the other workers may not show a change at once: %s", failure)
         return [(self._header, token)] + ([] if _PUBLIC.search(cache_control()) else [self._set_cookie(token, TOKEN_LIFE)])
 
-    def _replicate(self, request: _Request, receipt: _native.Receipt | None) -> Steps[None]:
+    def _is_another_of_node(self, space: Space) -> bool:
+        return space is not self._space and isinstance(space._of, Part) and space._of.life is self._life
+
+    def _replicate(self, request: _Request, receipts: list[_native.Receipt]) -> Steps[None]:
         """A change in a shard is only on the disk of one holder when its call returns."""
         until, changes = steady_time() + _REPLICATE_WITHIN, self._life.shard_changes
-        if receipt:
-            yield receipt.copies(_native.SECOND_MACHINE, _REPLICATE_WITHIN)
+        for receipt in receipts:
+            yield receipt.copies(_native.SECOND_MACHINE, max(until - steady_time(), 0))
         if (own := changes.own_places()) or not request.is_safe:
             yield from changes.copies(own, _native.SECOND_MACHINE, until)
 
@@ -172,7 +184,7 @@ class AsgiMiddleware(_Middleware):
                 message = {**message, "headers": headers + [(name.encode(), value.encode()) for name, value in more]}
             await send(message)
 
-        with contextlib.closing(_Request(scope.get("method", ""))) as request:
+        with contextlib.closing(_Request(scope.get("method", ""), self._is_replicated)) as request:
             if scope["type"] == "websocket":
                 request.close()
             try:
@@ -198,7 +210,7 @@ class WsgiMiddleware(_Middleware):
             with _keeping_exception():
                 wait(self._end_without_answer(begun, request))
 
-        with contextlib.closing(_Request(environ.get("REQUEST_METHOD", ""))) as request:
+        with contextlib.closing(_Request(environ.get("REQUEST_METHOD", ""), self._is_replicated)) as request:
             try:
                 answer: Iterable[bytes] = self._app(environ, start_with_token)
             except Exception:

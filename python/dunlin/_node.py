@@ -7,6 +7,7 @@ import json
 import math
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable
+from contextvars import ContextVar
 from typing import Any, Self, SupportsFloat, TypeVar, overload
 
 from . import _native
@@ -26,6 +27,8 @@ from ._waiting import Steps, await_, twins, wait
 
 F = TypeVar("F", bound=Callable[[], object])
 H = TypeVar("H")
+# The spaces that the running request has asked for, if its middleware must wait for them.
+spaces_of_request: ContextVar[set[Space] | None] = ContextVar("dunlin.spaces", default=None)
 _RANGES = {  # the C++ node would name the times in milliseconds
     "voters": (0, 9, "a number from 1 to 9"),
     "expect": (0, 256, "a number of machines from 1 to 256"),
@@ -190,7 +193,10 @@ class Node(Space, Decisions):
             self._life.spaces.add(name)  # only a valid name, because the stop asks each of these spaces
             return space
 
-        return self._one(lambda: Space(Part(self._life, of)), "space", name, copies)
+        found = self._one(lambda: Space(Part(self._life, of)), "space", name, copies)
+        if (named := spaces_of_request.get()) is not None:
+            named.add(found)
+        return found
 
     @typed
     def sharded(self, name: str, *, shards: int = 256, copies: int = 3) -> Sharded:

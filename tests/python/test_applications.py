@@ -221,6 +221,29 @@ def test_the_workers_of_the_only_machine_need_no_second_one(site, monkeypatch):
         site(node)("GET")
 
 
+def test_the_wait_for_a_second_machine_covers_the_spaces_of_the_request(pair, monkeypatch):
+    class Invoice(dunlin.Object):
+        note: str
+
+    def app(environ, start_response):
+        tenant = first.space("tenant", copies=2)
+        if environ["REQUEST_METHOD"] == "POST":
+            tenant.create(Invoice)
+        start_response("200 OK", [])
+
+    first, second = pair
+    wrapped = dunlin.WsgiMiddleware(app, first, replicated=True)
+    await_members(first)
+    first.space("tenant", copies=2).create(Invoice)
+    first.space("tenant").receipt().copies(2, 60)
+    wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
+    second.stop()
+    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    with pytest.raises(dunlin.TimedOut):
+        wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
+    wrapped({"REQUEST_METHOD": "GET"}, lambda *_: None)
+
+
 def test_the_wait_for_a_second_machine_covers_shards(pair, monkeypatch):
     def class_at(node):
         class Meter(dunlin.Object, sharded=node.sharded("meters", shards=1)):
