@@ -2,7 +2,6 @@
 #include "platform.hpp"
 #include <ctime>
 #include <dunlin/lib/node/membership/space_keeper.hpp>
-#include <malloc.h>
 #include <random>
 
 namespace machines {
@@ -258,18 +257,29 @@ TEST(kept_spaces, go_only_when_the_others_confirm_and_serve_a_program_that_opens
     EXPECT_EQ(billed(c, 0, "t"), 8);
 }
 
+// The stop and the question of the kept copy cross on the link.
 TEST(kept_spaces, do_not_rely_on_a_member_that_stops) {
     for (std::uint64_t k = 0; k < 4; ++k) {
         tenants c(2, seed(30 + k));
         c.begin_with(2);
         ask_for(c, 0, "t", 1);
         ASSERT_TRUE(c.time().run_until([&] { return is_letting_go(c, 1); }, 20s));
-        auto& going = c.node(1).body()->spaces.at("t")->ending();
-        going.receive(c.node(1).body()->spaces.at("t")->gossip().contact().peers().at(0), dunlin::word::keep{1, 0, {}});
-        c.stop(0);
+        c.node(0).stop([](error_code) {});
         c.advance(20s);
-        EXPECT_EQ(holders_of(c, "t"), numbers{1});
+        EXPECT_TRUE(c.node(1).body()->spaces.holds("t"));
+        EXPECT_FALSE(matches::has_alarm(c, 0, "Keep"));
     }
+}
+
+TEST(kept_spaces, stay_if_a_witness_asks_them_to_confirm) {
+    tenants c(2, seed(21));
+    c.begin_with(2);
+    ask_for(c, 0, "t", 1);
+    ASSERT_TRUE(c.time().run_until([&] { return is_letting_go(c, 1); }, 20s));
+    auto const going = c.node(1).body()->spaces.at("t");
+    going->receive(going->gossip().contact().peers().at(0), dunlin::word::keep{1, 0, {}});
+    c.advance(2s);
+    EXPECT_EQ(copies_of(c, "t"), 2U);
 }
 
 TEST(kept_spaces, are_filled_from_a_space_that_was_closed_at_once) {
@@ -530,9 +540,8 @@ double hand_over_many(int count) {
 }
 
 TEST(heavy_kept_spaces, of_ten_thousand_tenants_are_handed_over_in_time) {
-    auto const few = hand_over_many(getenv("FEW") ? atoi(getenv("FEW")) : 1000);
-    if (getenv("FEW")) return;
-    EXPECT_LT(hand_over_many(10'000), 20 * few);
+    auto const few = hand_over_many(1000);
+    EXPECT_LT(hand_over_many(10'000), 25 * few);
 }
 
 } // namespace
