@@ -363,6 +363,28 @@ leave     reload_leaves                          sim_tests   a_reload.*
 leave     stop_keeps_the_last_copy               sim_tests   any_stop.*
 rollouts  ending_member_is_a_side                sim_tests   a_terminated_machine.*
 rollouts  needed_voter_is_removed                sim_tests   disposable_machines.are_not*
+spaces    kept_copies_share_a_disk               sim_tests   kept_plan.counts_disks*
+spaces    kept_copies_share_a_zone               sim_tests   kept_plan.counts_disks*
+spaces    kept_copies_move_at_a_restart          sim_tests   kept_spaces.stay_where*
+spaces    kept_young_space_stays_with_newcomers  sim_tests   kept_spaces.of_a_newcomer*
+spaces    kept_copy_relies_on_a_newcomer         sim_tests   kept_plan.relies*
+spaces    kept_copy_bounces_back                 sim_tests   kept_spaces.do_not_return*
+spaces    kept_copy_of_a_lost_member_counts      sim_tests   kept_spaces.are_restored*
+spaces    kept_copy_of_an_ending_member_counts   sim_tests   kept_spaces.begin_to_move*
+spaces    kept_copy_waits_for_a_closed_one       sim_tests   kept_spaces.are_filled*
+spaces    kept_copy_goes_with_its_rights         sim_tests   kept_spaces.stay_if*
+spaces    kept_leave_lowers_the_number           sim_tests   kept_spaces.keep_their_number*
+spaces    kept_heir_lacks_the_space_of_its_rights sim_tests   kept_spaces.leave_the_rights*
+spaces    kept_leave_waits_for_one_copy          sim_tests   kept_spaces.keep_their_number*
+spaces    kept_copy_goes_unconfirmed             sim_tests   kept_spaces.go_only_when*
+spaces    kept_copy_goes_under_the_program       sim_tests   kept_spaces.go_only_when*
+spaces    kept_copy_relies_on_a_witness_that_asks sim_tests   kept_spaces.stay_if_a_witness*
+spaces    kept_copy_stays_kept_when_opened       sim_tests   kept_spaces.stay_if*
+spaces    kept_copies_go_with_the_first_drop     sim_tests   kept_spaces.go_with_the_last*
+spaces    kept_copies_outlive_two_drops_at_once  sim_tests   kept_spaces.go_if_two*
+spaces    kept_drop_is_forgotten_too_soon        sim_tests   kept_spaces.go_at_members*
+spaces    kept_copy_joins_a_later_space          sim_tests   kept_spaces.go_at_members*
+spaces    kept_dropped_copy_holds_up_a_removal   sim_tests   kept_spaces.that_were*
 LIST
 }
 
