@@ -208,7 +208,7 @@ log       log_ids_start_again                    lib_tests   store_damage.*reuse
 log       log_takes_every_row_for_new            lib_tests   store.*apart
 checkpoint  checkpoint_upto_one_too_high         lib_tests   store_crash.no_power_cut*
 checkpoint  checkpoint_states_before_their_entries  sim_tests  *crash_points.*lose_nothing*
-checkpoint  checkpoint_checkpoint_row_forgets_the_dirty   sim_tests   *crash_points.*lose_nothing*
+checkpoint  checkpoint_checkpoint_row_forgets_the_dirty   sim_tests   recovery.keeps_a_change_that_was_saved_during*
 memory    hash_order_splits_at_the_wrong_hash    lib_tests   objects_by_hash.stay_sorted*
 memory    hash_order_keeps_empty_blocks          lib_tests   objects_by_hash.take_blocks*
 eviction  eviction_forgets_before_the_commit     sim_tests   recovery.shows_what_leaves*

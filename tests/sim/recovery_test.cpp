@@ -191,6 +191,32 @@ TEST(recovery, keeps_every_space_when_one_is_checkpointed) {
     EXPECT_EQ(there, 7);
 }
 
+// A checkpoint of many objects waits for the disk. An object that is changed meanwhile is not part of it, so the next
+// start must still read that change from the log.
+TEST(recovery, keeps_a_change_that_was_saved_during_a_checkpoint) {
+    cluster c(1, seed(37), [](std::size_t, dunlin::options& o) { o.save_delay(0s); });
+    c.run(0, [](dunlin::node& n) -> awaitable<void> {
+        for (int k = 0; k < 12'000; ++k) {
+            auto const key = key_of(k);
+            dunlin::ref<player> p = co_await n.open<player>(key);
+            p->score += 1;
+        }
+        auto r = n.seal();
+        co_await r.saved();
+    });
+    auto& space = *c.node(0).space("main").body();
+    auto const before = space.log().checkpoint_row();
+    auto const has_ended = [&] { return space.log().checkpoint_row() > before; };
+    space.checkpoints().begin();
+    change(
+        c, 0, "alice", [](player& p) { p.score += 1; }, true);
+    ASSERT_FALSE(has_ended());
+    ASSERT_TRUE(c.time().run_until(has_ended, 1min));
+    c.crash(0);
+    c.restart(0);
+    EXPECT_EQ(score(c, 0, "alice"), 1);
+}
+
 // A node that only receives changes also checkpoints and cuts its log, although none of the objects is in its memory.
 TEST(recovery, cuts_the_log_of_a_node_that_only_listens) {
     cluster c(2, seed(35), [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); });
