@@ -214,6 +214,7 @@ memory    hash_order_keeps_empty_blocks          lib_tests   objects_by_hash.tak
 eviction  eviction_forgets_before_the_commit     sim_tests   recovery.shows_what_leaves*
 eviction  eviction_drops_what_is_dirty           sim_tests   *crash_points.*lose_nothing*
 recovery  recovery_trusts_the_cache_after_a_failed_sync  sim_tests  reopen.loses_no_dropped*
+recovery  recovery_keeps_the_wal_of_a_failed_file  sim_tests  holes.in_a_wal*
 recovery  recovery_goes_on_in_a_new_file         sim_tests   procedures.of_a_damaged_page_move*
 checkpoint  checkpoint_leaves_the_old_wal        lib_tests   heavy_store_rot.*rests*
 checkpoint  checkpoint_believes_pages_of_two_times  lib_tests  heavy_store_rot.*copied*
