@@ -318,7 +318,7 @@ shards    node_is_ready_without_its_share        sim_tests   shard_restarts.that
 shards    stop_hands_no_shard_over               sim_tests   shard_restarts.that_follow*
 shards    small_results_ignore_the_window        sim_tests   shard_load.of_many_small*
 shards    stopping_guest_is_added_again          sim_tests   shard_restarts.leave_no_node*
-shards    replaced_holder_is_awaited             sim_tests   shard_restarts.with_empty_disks*
+shards    replaced_holder_is_awaited             sim_tests   shard_restarts.with_an_empty_disk_at*
 decide    round_counts_before_catching_up        net_tests   rounds.*
 decide    round_counts_old_answers               net_tests   rounds.*
 decide    round_is_answered_from_memory          sim_tests   claims.*

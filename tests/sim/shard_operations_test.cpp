@@ -347,6 +347,19 @@ TEST(shard_restarts, with_empty_disks_at_the_same_addresses_lose_nothing) {
     EXPECT_EQ(c.wrong_at(5), 0);
 }
 
+// Some shards of the lost disk now belong to old members, which otherwise wait ten minutes for it.
+TEST(shard_restarts, with_an_empty_disk_at_the_same_address_leave_no_shard_waiting_for_the_old_one) {
+    operated c(4U, seed(24), shards(16, 2));
+    c.add_to_all(0);
+    auto const address = c.node(3).address();
+    c.kill(3);
+    auto const fresh = c.add([&](std::size_t, dunlin::options& o) { o.announce(address); });
+    c.wire().set_name("n3", {"n" + std::to_string(fresh)});
+    c.restart(fresh);
+    EXPECT_EQ(c.come_to_rest(1min), "");
+    EXPECT_EQ(c.wrong_at(fresh), 0);
+}
+
 TEST(shard_restarts, of_all_nodes_without_files_at_once_wait_for_nobody) {
     operated c(3U, seed(11), shards(16, 1), without_file);
     int stopped = 0;
