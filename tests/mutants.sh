@@ -147,7 +147,7 @@ index     index_lacks_pending_deltas             sim_tests   heavy_index_histori
 index     index_trusts_a_program_without_it      sim_tests   heavy_index_histories.*
 index     index_build_undoes_a_later_write       sim_tests   heavy_index_histories.*
 index     index_audit_misses_a_write             sim_tests   heavy_index_histories.*
-index     index_patch_outlives_a_wrong_clock     sim_tests   index_histories.show_again*
+index     index_patch_outlives_a_wrong_clock     sim_tests   stored_index.shows_again*
 ephemeral ephemeral_is_logged                    sim_tests   ephemeral.makes_no_entry*
 ephemeral ephemeral_oldest_wins                  net_tests   ephemeral_table.*
 ephemeral ephemeral_oldest_wins                  sim_tests   ephemeral.*

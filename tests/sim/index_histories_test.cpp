@@ -576,9 +576,6 @@ void run_histories(std::uint64_t first, std::uint64_t count) {
 
 TEST(index_histories, equal_a_scan) { run_histories(seed(1), 6); }
 
-// In this history, a request that is no query sends patches while the clock is ahead.
-TEST(index_histories, show_again_what_was_expired_before_the_clock_went_back) { run_histories(1534, 1); }
-
 TEST(heavy_index_histories, equal_a_scan_and_reach_every_rare_path) {
     run_histories(seed(100), 150);
     for (auto const* m = dunlin::path_mark::first; m; m = m->next)

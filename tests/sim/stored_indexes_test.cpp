@@ -257,6 +257,46 @@ TEST(stored_index, leaves_the_file_when_it_is_dropped) {
               0);
 }
 
+struct gathering {
+    dunlin::indexed<dunlin::counter> likes;
+    dunlin::map<std::string, dunlin::expiry> guests;
+};
+DUNLIN_OBJECT(gathering, likes, guests)
+
+// The first gathering exists only through its guest, and is not in its row. No time passes while the clock is ahead, so
+// that the sweeper does not look at it.
+TEST(stored_index, shows_again_what_a_rank_found_expired_while_the_clock_was_ahead) {
+    cluster c(1, seed(12), {}, false);
+    c.set_thresholds({.index_memory_rows = 1});
+    c.restart(0);
+    auto const fill = [&](int end) {
+        c.run(0, [&](dunlin::node& n) -> awaitable<void> {
+            for (int k = 0; k < end; ++k) {
+                auto const key = key_of(k);
+                dunlin::ref<gathering> const one = co_await n.open<gathering>(key);
+                k ? void(one->likes += k) : one->guests["ada"](10min);
+            }
+            n.seal();
+        });
+    };
+    auto const query = [&] { return c.node(0).all<gathering>().order_by(&gathering::likes); };
+    auto const count = [&] { return c.run(0, [&](dunlin::node&) { return query().count(use_awaitable); }); };
+    fill(200);
+    count();
+    c.advance(10s);
+    c.stop(0);
+    c.restart(0);
+    ASSERT_EQ(count(), 200u);
+    fill(1);
+    c.run(0, [&](dunlin::node&) -> awaitable<void> {
+        c.clock(0).skew(11min);
+        EXPECT_EQ(query().rank(key_of(1)), 0u);
+        c.clock(0).skew(0s);
+        co_return;
+    });
+    EXPECT_EQ(count(), 200u);
+}
+
 struct small_number {
     dunlin::indexed<dunlin::latest<std::int8_t>> n;
 };
