@@ -95,7 +95,7 @@ closing   closing_lets_old_copies_in             sim_tests   closing.stops_an_ol
 closing   closing_forgets_who_is_behind          sim_tests   closing.takes_a_copy_that_has_missed_one_closing
 closing   closing_waits_for_nobody               lib_tests   closing_steps.*
 closing   closing_asks_only_whom_the_caller_knows lib_tests  closing_steps.*
-closing   nodes_are_forgotten_in_a_crash         sim_tests   closing.asks_a_new_node_that_only_one_member_has_met
+closing   nodes_are_forgotten_in_a_crash         sim_tests   closing.spares_a_new_node*
 closing   closing_answers_before_the_disk        lib_tests   closing_steps.*
 closing   closing_takes_late_entries             lib_tests   closing_steps.*
 log       shrunk_object_keeps_its_deltas         sim_tests   heavy_seeds.*_in_joins

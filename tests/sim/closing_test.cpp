@@ -171,41 +171,50 @@ TEST(closing, lets_new_nodes_in) {
 
 // A new node reaches one member, which then loses power at once. The member must not forget the new node. Otherwise the
 // others close runs without asking the new node, and no node accepts its changes any more.
-TEST(closing, asks_a_new_node_that_only_one_member_has_met) {
-    for (auto met : {1ms, 3ms, 8ms, 18ms, 50ms, 200ms, 1000ms}) {
-        SCOPED_TRACE(met.count());
-        restarting c(4, seed(813), [](std::size_t i, dunlin::options& o) {
-            if (i == 3) o.join("n1:1");
-        });
-        c.stop(3);
-        c.disk(3).load({});
-        c.skip_runs(3);
-        for (std::size_t i = 0; i < 3; ++i) change(c, i, "alice", one_more, true);
-        ASSERT_SETTLES(c);
-        c.partition({0, 2}, {1, 3});
-        c.restart(3);
-        c.advance(met);
-        c.crash(1);
-        c.heal();
-        c.partition({0, 1, 2}, {3});
-        try {
-            change(c, 3, "alice", one_more, true);
-        } catch (boost::system::system_error const&) { // it has heard of data, but has not got them
-            ASSERT_TRUE(met < 50ms && c.node(3).space("main").body()->gossip().lacks_first_state());
-            continue;
-        }
-        c.restart(1);
-        for (int k = 0; k < 40; ++k) {
-            change(c, 0, "alice", one_more, true);
-            c.advance(3s);
-            c.renew(0);
-        }
-        c.heal();
-        ASSERT_SETTLES(c);
-        EXPECT_FALSE(says(c, 3, "outdated")) << c.describe();
-        EXPECT_EQ(score(c, 0, "alice"), 44);
+namespace {
+void expect_new_node_kept(std::chrono::milliseconds met, bool has_full_disk) {
+    SCOPED_TRACE(met.count());
+    restarting c(4, seed(813), [](std::size_t i, dunlin::options& o) {
+        if (i == 3) o.join("n1:1");
+    });
+    c.stop(3);
+    c.disk(3).load({});
+    c.skip_runs(3);
+    for (std::size_t i = 0; i < 3; ++i) change(c, i, "alice", one_more, true);
+    ASSERT_SETTLES(c);
+    c.partition({0, 2}, {1, 3});
+    if (has_full_disk) c.disk(1).add(dunlin::sim::disk_fault(dunlin::sim::on_write, 1).for_good().no_room());
+    c.restart(3);
+    c.advance(met);
+    c.crash(1);
+    c.disk(1).clear_faults();
+    c.heal();
+    c.partition({0, 1, 2}, {3});
+    try {
+        change(c, 3, "alice", one_more, true);
+    } catch (boost::system::system_error const&) { // it has heard of data, but has not got them
+        ASSERT_TRUE((met < 50ms || has_full_disk) && c.node(3).space("main").body()->gossip().lacks_first_state());
+        return;
     }
+    c.restart(1);
+    for (int k = 0; k < 40; ++k) {
+        change(c, 0, "alice", one_more, true);
+        c.advance(3s);
+        c.renew(0);
+    }
+    c.heal();
+    ASSERT_SETTLES(c);
+    EXPECT_FALSE(says(c, 3, "outdated")) << c.describe();
+    EXPECT_EQ(score(c, 0, "alice"), 44);
 }
+} // namespace
+
+TEST(closing, asks_a_new_node_that_only_one_member_has_met) {
+    for (auto met : {1ms, 3ms, 8ms, 18ms, 50ms, 200ms, 1000ms}) expect_new_node_kept(met, false);
+}
+
+// This member does forget the new node, so it must not have given it any data.
+TEST(closing, spares_a_new_node_that_its_only_member_could_not_save) { expect_new_node_kept(1000ms, true); }
 
 // Node 0 restarts from an old copy of its file that has missed at least two closings. No peer can tell any more which
 // entries of closed runs the copy lacks, so node 0 must refuse to use it.
