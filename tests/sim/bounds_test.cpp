@@ -236,12 +236,14 @@ TEST(heavy_bounds, of_watchers_that_never_read) {
     });
 }
 
-TEST(heavy_bounds, of_saved_watches_while_nothing_is_saved) {
+namespace {
+/// By how many bytes the heap grows with each change that is not saved.
+std::int64_t bytes_of_unsaved_change(int watches) {
     pair_of_nodes two(446);
-    two.c.run(0, [&](node& n) -> awaitable<void> {
+    return two.c.run(0, [&](node& n) -> awaitable<std::int64_t> {
         dunlin::ref<player> p = co_await n.open<player>("p");
         std::vector<dunlin::watch<player>> all;
-        for (int k = 0; k < 50; ++k) all.push_back(p.watch(dunlin::saved));
+        for (int k = 0; k < watches; ++k) all.push_back(p.watch(dunlin::saved));
         two.c.disk(0).timing.sync = 20s;
         auto write = [&](int count) -> awaitable<int> {
             int k = 0;
@@ -258,13 +260,19 @@ TEST(heavy_bounds, of_saved_watches_while_nothing_is_saved) {
         auto before = heap_bytes();
         auto made = co_await write(20'000);
         auto grown = heap_bytes() - before;
-        std::cout << "heap: " << grown / 1024 << " KiB after " << made
-                  << " changes that are not saved, with 50 watches\n";
+        std::cout << "heap: " << grown / 1024 << " KiB after " << made << " changes that are not saved, with "
+                  << watches << " watches\n";
         EXPECT_GT(made, 2'000);
-        EXPECT_LT(grown, std::int64_t(made) * 50 * 40)
-            << "a record for each change and watch would have 64 bytes and more";
         two.c.disk(0).timing.sync = 1ms;
+        co_return grown / std::max(made, 1);
     });
+}
+} // namespace
+
+// The entries themselves wait in memory too, so the cost of the watches is the difference.
+TEST(heavy_bounds, of_saved_watches_while_nothing_is_saved) {
+    auto const unwatched = bytes_of_unsaved_change(0);
+    EXPECT_LT(bytes_of_unsaved_change(50) - unwatched, 40) << "a record for each change would have 64 bytes and more";
 }
 
 TEST(heavy_bounds, of_peers_that_never_read) {
