@@ -386,6 +386,16 @@ spaces    kept_copies_outlive_two_drops_at_once  sim_tests   kept_spaces.go_if_t
 spaces    kept_drop_is_forgotten_too_soon        sim_tests   kept_spaces.go_at_members*
 spaces    kept_copy_joins_a_later_space          sim_tests   kept_spaces.go_at_members*
 spaces    kept_dropped_copy_holds_up_a_removal   sim_tests   kept_spaces.that_were*
+transact  commit_overlooks_its_own_batch         sim_tests   transactions.that_are_decided_together*
+transact  commit_overlooks_dropped_batches       sim_tests   a_transaction.that_is_slow*
+transact  commit_is_refused_when_it_is_repeated  sim_tests   a_commit.*
+transact  commit_passes_a_reservation            sim_tests   a_transaction.of_a_distant_node*
+transact  commit_is_dropped_before_it_is_saved   sim_tests   a_transaction.outlasts_a_long_absence*
+transact  transaction_reads_at_a_holder_that_is_behind sim_tests   a_transaction.of_a_distant_node*
+transact  transaction_that_only_reads_is_not_checked sim_tests   a_transaction.that_only_reads*
+transact  transaction_with_a_used_id_runs_again  sim_tests   a_transaction.with_an_id*
+transact  transaction_forgets_its_query          sim_tests   transactions.that_each_found_no_object*
+transact  transaction_forgets_that_a_value_was_free sim_tests   transactions.give_a_unique_value*
 LIST
 }
 

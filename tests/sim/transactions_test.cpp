@@ -1,5 +1,6 @@
 // Transactions where the network or the voters matter. tests/python/test_transactions.py has their other promises.
 #include "decision_fixture.hpp"
+#include <dunlin/lib/decide/commit_feed.hpp>
 
 namespace transacted {
 using namespace decided;
@@ -10,6 +11,12 @@ struct purse {
     dunlin::transactional rule;
 };
 DUNLIN_OBJECT(purse, coins, rule)
+
+struct booking {
+    dunlin::unique<std::string> seat;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(booking, seat, rule)
 
 namespace {
 
@@ -52,6 +59,137 @@ TEST(a_transaction, shows_at_its_node_when_it_returns_and_false_undoes_it) {
         EXPECT_EQ(purse_at(c, i)->coins.value(), 10 * std::int64_t(i + 1));
     }
     EXPECT_NE(failure_of([&] { purse_at(c, 0)->coins = 1; }).find("node.transact("), std::string::npos);
+}
+
+/// Runs f(i, transaction) at each node, from the same moment on. Returns how many have committed.
+template <class F> int transact_at_all_nodes(cluster& c, F f) {
+    int committed = 0;
+    std::size_t ended = 0;
+    for (std::size_t i = 0; i < c.size(); ++i)
+        c.spawn(i, [&, i](dunlin::node& n) -> awaitable<void> {
+            auto running = n.transact([&](transaction t) { return f(i, std::move(t)); });
+            try {
+                bool const has_committed = co_await std::move(running);
+                committed += has_committed;
+            } catch (boost::system::system_error const& e) { EXPECT_EQ(e.code(), node_errc::taken) << e.what(); }
+            ++ended;
+        });
+    EXPECT_TRUE(c.time().run_until([&] { return ended == c.size(); }, 1min));
+    return committed;
+}
+
+// While the voters save the commit of the leader, the other two arrive. So they are decided together.
+TEST(transactions, that_are_decided_together_lose_no_change) {
+    voting_cluster c(3, seed(11));
+    for (std::size_t i = 0; i < 3; ++i) c.disk(i).timing.sync = 20ms;
+    auto const pay = [leader = decider(c)](std::size_t i, transaction t) {
+        return add_coins(std::move(t), i == leader ? "b" : "a", 1, false);
+    };
+    for (int k = 0; k < 5; ++k) {
+        EXPECT_EQ(transact_at_all_nodes(c, pay), 3);
+        c.advance(1s);
+    }
+    EXPECT_EQ(purse_at(c, 0)->coins.value(), 10);
+}
+
+awaitable<bool> create_the_only_purse(std::size_t i, transaction t) {
+    auto const all = t.all<purse>().keys();
+    auto const count = co_await all.count();
+    if (count) co_return false;
+    co_return co_await add_coins(t, std::to_string(i), 1, false);
+}
+
+TEST(transactions, that_each_found_no_object_do_not_all_create_one) {
+    voting_cluster c(3, seed(12));
+    EXPECT_EQ(transact_at_all_nodes(c, create_the_only_purse), 1);
+}
+
+awaitable<bool> book_the_seat(std::size_t i, transaction t) {
+    auto const fill = [](booking& b) { b.seat = "12a"; };
+    auto const key = std::to_string(i);
+    co_await t.create<booking>(key, fill);
+    co_return true;
+}
+
+TEST(transactions, give_a_unique_value_to_one_object) {
+    voting_cluster c(3, seed(13));
+    EXPECT_EQ(transact_at_all_nodes(c, book_the_seat), 1);
+}
+
+awaitable<std::int64_t> read_coins(transaction t) {
+    auto const one = co_await t.get<purse>("a");
+    co_return one->coins.value();
+}
+
+TEST(a_transaction, that_only_reads_sees_what_has_returned_at_another_node) {
+    voting_cluster c(3, seed(14));
+    add(c, 0, 10);
+    c.advance(1s);
+    auto const leader = decider(c), behind = (leader + 1) % 3;
+    for (auto const other : {leader, (leader + 2) % 3})
+        c.wire().clog(voting_cluster::name(other), voting_cluster::name(behind), 500ms);
+    add(c, leader, 5);
+    ASSERT_EQ(purse_at(c, behind)->coins.value(), 10);
+    EXPECT_EQ(c.run(behind, [](dunlin::node& n) { return n.transact(read_coins); }), 15);
+}
+
+TEST(a_transaction, that_is_slow_loses_no_change_whose_commit_is_forgotten) {
+    voting_cluster c(3, seed(15));
+    add(c, 0, 10);
+    int runs = 0;
+    auto const slowly = [&](transaction t) -> awaitable<void> {
+        auto const one = co_await t.get<purse>("a");
+        if (++runs == 1) co_await c.time().sleep(1min);
+        one->coins = one->coins.value() + 1;
+    };
+    c.spawn(0, [&](dunlin::node& n) { return n.transact(slowly, 5min); });
+    c.advance(1s);
+    add(c, 1, 5);
+    c.advance(50s);
+    ASSERT_EQ(figures(c, 0).commit_bytes, 0U);
+    c.advance(20s);
+    EXPECT_EQ(purse_at(c, 0)->coins.value(), 16);
+}
+
+TEST(a_transaction, with_an_id_takes_effect_once_and_repeats_its_result) {
+    voting_cluster c(3, seed(16));
+    auto const pay = [](transaction t) -> awaitable<std::int64_t> {
+        co_await add_coins(t, "a", 10, false);
+        co_return co_await read_coins(t);
+    };
+    for (std::size_t i = 0; i < 3; ++i)
+        EXPECT_EQ(c.run(i, [&](dunlin::node& n) { return n.transact_once("payment", pay); }), 10);
+    c.advance(1s);
+    EXPECT_EQ(purse_at(c, 0)->coins.value(), 10);
+}
+
+// A node sends its request again if no answer comes. After a refusal, it would run the function again.
+TEST(a_commit, that_is_requested_twice_is_accepted_twice_and_made_once) {
+    namespace deciding = dunlin::deciding;
+    voting_cluster c(3, seed(17));
+    add(c, 0, 10);
+    auto const ask = [&](deciding::request const& what) {
+        return c.run(0, [&](dunlin::node& n) {
+            auto const feed = n.body()->decisions.feed();
+            return feed->ask(what, feed->now() + 10s);
+        });
+    };
+    auto const& window = c.node(0).body()->decisions.feed()->window();
+    dunlin::writers table;
+    dunlin::entry_builder empty;
+    empty.begin(table.intern({}));
+    dunlin::encoder body;
+    empty.finish(0, body);
+    constexpr std::uint64_t name = 7;
+    deciding::commit const made{.id = 1,
+                                .position = window.last(),
+                                .reads = {{name}},
+                                .writes = {name},
+                                .entries = {{"main", {}, 0, 0, body.take()}}};
+    for (int k = 0; k < 2; ++k) {
+        EXPECT_TRUE(ask({.operation = deciding::operation::commit, .value = made.bytes()}).is_yes());
+        EXPECT_EQ(window.last(), made.position + 1);
+    }
 }
 
 TEST(a_transaction, outlasts_a_power_cut_of_all_nodes) {
@@ -160,6 +298,26 @@ std::vector<error_code> drop_match(cluster& c, std::size_t nodes) {
     for (std::size_t i = 0; i < nodes; ++i) c.node(i).space("match").drop(dunlin::drop_options().copies_left(0), note);
     EXPECT_TRUE(c.time().run_until([&] { return results.size() == nodes; }, 2min));
     return results;
+}
+
+TEST(a_transaction, outlasts_a_long_absence_of_the_only_holder_that_has_not_saved_it) {
+    voting_cluster c(3, seed(18));
+    auto const holder = (decider(c) + 1) % 3;
+    create_in_match(c, holder, 5);
+    c.advance(1min);
+    c.disk(holder).hangs = true;
+    change(c, holder, "ada", [](player& p) { p.score += 1; }); // the disk hangs in this write
+    c.advance(100ms);
+    c.run(holder, [](dunlin::node& n) {
+        return n.transact([&n](transaction const& t) { return add_coins(t.in(n.space("match")), "a", 1, false); });
+    });
+    c.crash(holder);
+    c.disk(holder).hangs = false;
+    c.advance(2min);
+    c.restart(holder);
+    c.node(holder).space("match");
+    c.advance(20s);
+    EXPECT_EQ(coins_in_match(c, holder), 6);
 }
 
 TEST(transactions, end_with_the_last_replica_of_their_space) {
