@@ -10,6 +10,7 @@
 #include "../space/features/space_waits.hpp"
 #include "../tool/tool_server.hpp"
 #include "context/settings_check.hpp"
+#include "membership/probation_rule.hpp"
 #include "membership/space_keeper.hpp"
 
 namespace dunlin {
@@ -115,6 +116,11 @@ static awaitable<boost::system::error_code> bequeath_rights(node_parts node) {
                        "counters, so perhaps nobody can spend them; check that the server runs");
 }
 
+static bool serves_probation(node_body const& node) {
+    return node.probed_readiness() == readiness::ready &&
+           !is_cut_off_from_proven(node.members.view(), node.context.expected_machines(), node.members.voters);
+}
+
 // ---- starting
 
 /// What needs no wait is done in this call. So the id is known after it, and a node without a file has started.
@@ -177,7 +183,7 @@ void node_body::finish_start(boost::system::error_code ec) {
             keeper.start();
             tools_ = std::make_shared<tool_server>(*this, links->mesh);
             links->health.start([this] { return health(); }, [this] { return decisions.hears_decider(); });
-            links->probation.start([this] { return probed_readiness() == readiness::ready; });
+            links->probation.start([this] { return serves_probation(*this); });
             spaces.tell([](space_body& s) { s.waits().begin_first_wait(); });
         }
         if (file.order()) context.tasks.spawn(repair.refill());

@@ -234,7 +234,7 @@ bool departures::outranks_absent() const {
 bool departures::reaches_majority() const {
     auto const& view = roster_space_->context().cluster;
     if (outranks_absent()) return true;
-    if (is_cut_off_from_proven(view, node_.expected_machines())) return false;
+    if (is_cut_off_from_proven(view, node_.expected_machines(), voters)) return false;
     auto running = members_;
     for (auto const& n : attendance_.stopped()) running.erase(n);
     for (auto const& n : view.ending) running.erase(n);

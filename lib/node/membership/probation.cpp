@@ -1,6 +1,5 @@
 #include "probation.hpp"
 #include "../../space/own_objects.hpp"
-#include "probation_rule.hpp"
 
 namespace dunlin {
 
@@ -31,7 +30,7 @@ void probation::look() {
     if (node_.state.has_ended() || !node_.state.is(node_health::sound) || !view.is_founded ||
         !roster_.probations().contains(file_.id()) || !roster_.members().contains(file_.id()))
         return;
-    if (is_ready_() && !is_cut_off_from_proven(view, node_.expected_machines())) served_ += probation_pause;
+    if (is_ready_()) served_ += probation_pause;
     if (view.on_probation.empty()) waive_others(); // or they might first see this node as proven
     if (!view.on_probation.contains(file_.id()) || served() >= node_.thresholds().probation)
         change_object<disk_entry>(roster_space_, hex_of(file_.id()), [](ref<disk_entry> const& e) {

@@ -26,13 +26,16 @@ bool has_all_proven(cluster_view const& view, std::size_t expected) {
     return view.disks_of(view.proven) >= expected && !absent_proven(view);
 }
 
-bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected) {
+bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected,
+                            std::function<std::vector<node_id>()> const& voters) {
     constexpr std::size_t least = 3; // fewer are more likely the end of a rollout, and dead
     auto const proven = view.disks_of(view.proven);
     if (proven < std::max(expected, least) || absent_proven(view) != std::ssize(view.proven)) return false;
     auto here = view.on_probation;
     std::erase_if(here, [&](node_id const& n) { return view.absent.contains(n); });
-    return view.disks_of(here) > proven;
+    auto const all = voters();
+    auto const votes_here = std::ranges::count_if(all, [&](node_id const& n) { return here.contains(n); });
+    return view.disks_of(here) > proven && 2 * votes_here <= std::ssize(all);
 }
 
 } // namespace dunlin

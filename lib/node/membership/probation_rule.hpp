@@ -13,7 +13,9 @@ namespace dunlin {
 void judge_probation(cluster_view& view, std::set<node_id> const& members, std::set<node_id> const& marked);
 /// True if all proven members are linked, and have at least `expected` disks.
 bool has_all_proven(cluster_view const& view, std::size_t expected);
-/// True if that is probably so for the nodes that this one does not reach, and this side is larger.
-bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected);
+/// True if that is probably so for the nodes that this one does not reach, and this side is larger. It is
+/// not so if most voters are here, because they have replaced proven ones.
+bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected,
+                            std::function<std::vector<node_id>()> const& voters);
 
 } // namespace dunlin

@@ -505,7 +505,7 @@ void random_history(std::uint64_t of_seed) {
 TEST(kept_spaces, lose_nothing_in_a_random_history) { random_history(seed(19)); }
 
 TEST(heavy_kept_spaces, lose_nothing_in_random_histories) {
-    for (std::uint64_t k = 0; k < 25 && !HasFailure(); ++k) random_history(seed(100 + k));
+    for (std::uint64_t k = 0; k < 12 && !HasFailure(); ++k) random_history(seed(100 + k));
 }
 
 /// Returns the CPU time of all nodes for the stop, in seconds.

@@ -89,6 +89,20 @@ TEST(probation, ends_although_the_last_old_machine_has_crashed) {
     EXPECT_EQ(roster_size(c, i), 2U);
 }
 
+TEST(probation, ends_although_all_old_machines_have_crashed_in_turn) {
+    rollouts c(seed(25), 3, 1min);
+    c.found();
+    c.is_writing = false;
+    c.start(4);
+    for (std::size_t const i : {0, 1, 2}) {
+        c.kill(i);
+        std::erase(c.live, i);
+        c.advance(5s);
+    }
+    c.advance(1min);
+    EXPECT_TRUE(c.write_now(3, home::main));
+}
+
 // ---- a failed release
 
 TEST(a_failed_release, takes_no_data_and_no_vote_with_it_and_is_removed) {
