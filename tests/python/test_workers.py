@@ -419,7 +419,7 @@ print(node.id, flush=True)
 signal.pause()"""
     lost = start(sys.executable, "-c", program)
     member = lost.stdout.readline().strip()
-    eventually(lambda: "'own'" in tool("backup", stays.address, "backup").stdout)
+    eventually(lambda: '"space":"own"' in tool("backup", stays.address, "backup").stdout)
     lost.kill()  # a stop would hand the space over
     eventually(lambda: "last holder of the space 'own'" in tool("remove", stays.address, member).stderr)
     assert tool("remove", stays.address, member, "--force").returncode == 0
