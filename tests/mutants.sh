@@ -358,6 +358,10 @@ rollouts  reload_passes_the_vote_to_a_newcomer   sim_tests   a_reload.*
 rollouts  newcomers_add_votes                    sim_tests   disposable_voters.*
 rollouts  two_voters_stay_two                    sim_tests   disposable_voters.*
 rollouts  one_voter_becomes_two                  sim_tests   disposable_voters.*
+rollouts  probation_waits_for_a_dead_member      sim_tests   probation.ends_although*
+rollouts  probation_stands_still_with_the_voters sim_tests   probation.ends_although*
+rollouts  new_space_holds_up_a_removal           sim_tests   a_failed_release.is_removed*
+rollouts  closed_replica_counts_as_a_copy        sim_tests   replicated.*
 leave     nothing_moves_before_the_stop          sim_tests   a_terminated_machine.*
 leave     last_machine_ends_at_once              sim_tests   the_last_machines.*
 leave     reload_leaves                          sim_tests   a_reload.*
