@@ -262,7 +262,7 @@ watch     state_erases_a_damaged_row_in_silence  sim_tests   views.get_the_erase
 watch     join_is_interrupted_in_silence         sim_tests   views.miss_nothing*
 watch     cold_object_expires_in_silence         sim_tests   views.get_the_deadlines*
 watch     cold_object_expires_in_silence         sim_tests   heavy_view_histories.*
-watch     row_keeps_an_old_deadline              sim_tests   views.get_the_second*
+watch     row_keeps_an_old_deadline              sim_tests   views.get_the_extended_deadline*
 watch     index_outlives_a_lease                 sim_tests   views.and_queries_follow*
 watch     row_trusts_our_own_lease               sim_tests   views.get_the_end_of*
 protocol  protocol_advises_a_state_for_ever      net_tests   bound.*

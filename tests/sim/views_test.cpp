@@ -129,20 +129,49 @@ TEST(views, get_the_deadlines_of_objects_that_are_not_in_memory) {
     }
 }
 
+/// Opening other objects is no sure way to get it out of memory.
+void evict_ticket(cluster& c) {
+    c.advance(1s); // the view reads it
+    auto& space = *c.node(0).space("main").body();
+    auto const find = [&] { return space.find(*space.find_type("ticket"), key_of(0)); };
+    ASSERT_TRUE(find());
+    space.objects().evict(*find());
+    c.advance(1s);
+    ASSERT_FALSE(find());
+}
+
 TEST(views, get_the_second_deadline_of_a_large_object_that_is_not_in_memory) {
-    cluster c(
-        1, seed(3340), [](std::size_t, dunlin::options& o) { o.memory(16 << 10); }, false);
+    cluster c(1, seed(3340), {}, false);
     c.set_thresholds({.large_object_bytes = 0});
     c.restart(0);
     view<ticket> tickets;
     tickets.follow_cold(c, 0);
     for (int round = 0; round < 2; ++round) {
         edit<ticket>(c, 0, 0, 1, [](auto& t) { t->likes += 1, t->expires(10s); });
-        for (int k = 0; k < 100; ++k) edit<note>(c, 0, k, k + 1, like); // they push the ticket out of memory
+        evict_ticket(c);
         EXPECT_EQ(tickets.objects.size(), 1u);
         c.advance(20s);
         EXPECT_EQ(tickets.objects.size(), 0u) << "round " << round;
     }
+}
+
+// The first deadline passes while the ticket is in memory, and its row still has that deadline.
+TEST(views, get_the_extended_deadline_of_a_large_object_that_has_left_the_memory) {
+    cluster c(1, seed(3344), {}, false);
+    c.set_thresholds({.large_object_bytes = 0});
+    c.restart(0);
+    view<ticket> tickets;
+    tickets.follow_cold(c, 0);
+    edit<ticket>(c, 0, 0, 1, [](auto& t) { t->likes += 1, t->expires(10s); });
+    evict_ticket(c);
+    edit<ticket>(c, 0, 0, 1, like); // its row has deltas, so the next write replaces it with a state
+    evict_ticket(c);
+    edit<ticket>(c, 0, 0, 1, [](auto& t) { t->expires(30s); });
+    c.advance(20s);
+    evict_ticket(c);
+    EXPECT_EQ(tickets.objects.size(), 1u);
+    c.advance(10s);
+    EXPECT_EQ(tickets.objects.size(), 0u);
 }
 
 // The view reads the room after each report. The room is larger than the memory, so each of these reads loads it.
