@@ -82,7 +82,7 @@ list      list_walk_erases_what_an_older_member_refuses  sim_tests  list_element
 list      list_erase_leaves_ephemerals           crdt_tests  list_ephemeral.*
 list      list_names_elements_by_their_positions crdt_tests  list_ephemeral.*
 list      list_forgets_ephemerals_that_came_early crdt_tests list_ephemeral.*
-markers   markers_go_when_a_state_is_read        sim_tests   markers.*
+markers   markers_go_when_a_state_is_read        sim_tests   markers.stay_in_the_row*
 markers   markers_count_in_the_digest_of_a_list  crdt_tests  list_turn.*
 markers   markers_count_in_the_digest_of_a_list  sim_tests   markers.and_tombstones*
 markers   markers_are_looked_for_when_they_are_gone  crdt_tests  sequence_freed.*

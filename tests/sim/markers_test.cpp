@@ -151,6 +151,21 @@ TEST(markers, of_lists_stay_for_an_old_copy_of_a_file_too) {
     for (auto s : {1, 2, 3, 4, 5, 615, 722, 1400}) put_old_copies_back(seed(s), change_papers);
 }
 
+// Node 1 types between letters that node 0 has erased. Only their markers in the row of node 0 tell where that is.
+TEST(markers, stay_in_the_row_of_a_text) {
+    desks c(seed(824), day, 2);
+    c.edit(0, [](papers& p) { p.note = "abcdefghi"; });
+    ASSERT_SETTLES(c);
+    c.partition({0}, {1});
+    c.edit(0, [](papers& p) { p.note.erase(5, 3), p.note.erase(1, 3); });
+    c.reopen(0);
+    ASSERT_EQ(c.note(0), "aei");
+    c.edit(1, [](papers& p) { p.note.insert(7, "Z"), p.note.insert(6, "Y"), p.note.insert(2, "X"); });
+    c.heal();
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(c.note(0), "aXeYZi");
+}
+
 // In the next tests, the ids of the nodes decide where a unit goes. So each test tries several seeds.
 
 TEST(markers, a_new_node_appends_while_it_is_cut_off) {
