@@ -149,8 +149,8 @@ TEST(a_failed_release, is_removed_although_only_it_had_a_new_space) {
 
 TEST(a_failed_release, confirms_nothing_and_removes_nobody_while_it_is_cut_off) {
     rollouts c(seed(6), 3, 1min);
-    c.found();
-    c.is_writing = false;
+    c.start(3); // without decisions, because voters that are needed are never removed
+    c.advance(2s);
     auto const fresh = c.start(4);
     c.advance(5s);
     separate(c, {0, 1, 2}, fresh);
@@ -212,11 +212,19 @@ TEST(disposable_voters, go_from_one_to_three_but_not_to_two) {
 TEST(disposable_voters, prefer_a_proven_member_to_a_newcomer) {
     rollouts c(seed(10), 4);
     c.found();
-    auto const fresh = c.start(3);
-    c.retire({decider(c)});
+    auto const fresh = c.start(1).front();
+    numbers voters;
+    std::ranges::copy_if(c.live, std::back_inserter(voters), [&](std::size_t i) { return votes(c, i); });
+    auto const spare = *std::ranges::find_if(c.live, [&](std::size_t i) { return !votes(c, i); });
+    c.kill(spare);
+    std::erase(c.live, spare);
+    c.retire({voters.front()});
     c.advance(5s);
-    for (auto const i : fresh) EXPECT_FALSE(votes(c, i));
-    EXPECT_EQ(figures(c, c.live.front()).voters.size(), 3U);
+    EXPECT_TRUE(votes(c, fresh));
+    c.restart(spare);
+    c.advance(10s);
+    EXPECT_TRUE(votes(c, spare));
+    EXPECT_FALSE(votes(c, fresh));
 }
 
 TEST(disposable_voters, are_three_again_when_the_successor_of_an_evicted_one_is_there) {
@@ -244,6 +252,16 @@ TEST(a_reload, is_no_leave_and_gives_a_newcomer_no_vote) {
     c.lose(1);
     EXPECT_EQ(c.node(0).id(), id);
     c.expect_decisions(0);
+}
+
+TEST(a_reload, of_one_of_three_voters_leaves_its_vote_where_it_is) {
+    rollouts c(seed(26), 3);
+    c.found();
+    auto const fresh = c.start(1).front();
+    c.node(0).prepare_restart();
+    c.stop(0);
+    c.advance(10s);
+    EXPECT_FALSE(votes(c, fresh));
 }
 
 // ---- SIGTERM
@@ -304,7 +322,8 @@ TEST(replicated, waits_only_for_a_machine_that_is_past_probation) {
     c.heal();
     c.advance(3min);
     EXPECT_TRUE(replicates(c, 0));
-    c.lose(1);
+    c.kill(1);
+    c.advance(2s);
     EXPECT_FALSE(replicates(c, 0));
 }
 
