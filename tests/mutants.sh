@@ -367,6 +367,13 @@ leave     last_machine_ends_at_once              sim_tests   the_last_machines.*
 leave     reload_leaves                          sim_tests   a_reload.*
 leave     stop_keeps_the_last_copy               sim_tests   any_stop.*
 rollouts  ending_member_is_a_side                sim_tests   a_terminated_machine.*
+rollouts  probation_waits_for_a_stopping_process sim_tests   probation.*
+rollouts  newcomers_with_one_old_machine_are_a_majority sim_tests a_failed_release.*
+rollouts  lost_machine_keeps_dead_newcomers      sim_tests   a_lost_machine.*
+rollouts  just_begun_space_holds_up_a_removal    sim_tests   a_lost_machine.*
+rollouts  old_space_goes_with_its_only_holder    sim_tests   a_lost_machine.*
+rollouts  first_sync_holds_up_a_removal          sim_tests   rollout_histories.remove*
+rollouts  rollback_relies_on_dead_members        sim_tests   a_rollback.*
 rollouts  needed_voter_is_removed                sim_tests   disposable_machines.are_not*
 spaces    kept_copies_share_a_disk               sim_tests   kept_plan.counts_disks*
 spaces    kept_copies_share_a_zone               sim_tests   kept_plan.counts_disks*

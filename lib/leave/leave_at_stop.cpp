@@ -150,7 +150,8 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
     auto& context = node_.context;
     bool const is_disposable = may_end_disk();
     has_stop_begun_ = true;
-    if (plan_ == stop_plan::ends && !is_under_way_) resume_spaces(); // what was confirmed at SIGTERM is not enough
+    if (plan_ == stop_plan::ends && is_disposable) note_end_of_disk(); // the stop can overtake while_serving()
+    if (plan_ == stop_plan::ends && !is_under_way_) resume_spaces();   // what was confirmed at SIGTERM is not enough
     node_.spaces.use_detector("dunlin.stop", true);
     for (auto const until = context.now() + 2s; !links().roster.was_read() && context.now() < until;)
         co_await context.tasks.sleep(1ms);

@@ -15,11 +15,14 @@ bool must_stand_in(shard_records const& records, cluster_view const& view, node_
     bool is_held = own.count == count && !own.shards.empty(), is_handed_over = false;
     if ((own.count == count && own.stands_in) || (is_held && view.ending.contains(self))) return true;
     std::set<node_id> staying; // the members whose programs name the space
+    auto const may_be_gone = [&](node_id const& n) {
+        return is_disposable && (view.absent.contains(n) || view.ending.contains(n));
+    };
     for (auto const& [n, r] : records.of_nodes) {
         if (n == self || r.count != count || !view.members.contains(n)) continue;
         is_held = is_held || !r.shards.empty();
         is_handed_over = is_handed_over || (r.is_leaving && !r.shards.empty());
-        if (!r.is_draining && !r.stands_in) staying.insert(n);
+        if (!r.is_draining && !r.stands_in && !may_be_gone(n)) staying.insert(n);
     }
     if (!is_held || view.ending.contains(self)) return false;
     // All that name the space may be of a release that fails.

@@ -227,7 +227,7 @@ void departures::write_lines() {
 
 bool departures::outranks_absent() const {
     auto const& view = roster_space_->context().cluster;
-    return view.is_known && has_all_proven(view, node_.expected_machines());
+    return view.is_known && speaks_for_proven(view, node_.expected_machines(), voters);
 }
 
 /// Of the disks. Members that have stopped in order, or are ending, do not count.

@@ -14,7 +14,7 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         std::int64_t since;
         std::uint64_t kept_for;
         std::vector<std::uint64_t> dropped;
-        bool began;
+        std::int64_t began;
     };
     constexpr std::size_t digits = 2 * sizeof(node_id);
     if (!members_.contains(n)) co_return std::string();
@@ -23,7 +23,7 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
                     e.since_ms.value(),
                     e.kept_for.value(),
                     {e.dropped.begin(), e.dropped.end()},
-                    e.began.value()};
+                    e.began_ms.value()};
     };
     auto const list_spaces = [&](auto done) { read_all<holder_entry>(roster_space_, space_in, done); };
     auto const list_shards = [&](auto done) { read_all<shards_entry>(roster_space_, shard_record::in, done); };
@@ -33,13 +33,17 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         co_return "may be the last holder of some data, and this node cannot read the holders; ask another one";
 
     std::set<std::string> lost, kept;
+    // This node may have the data of a space whose first sync still waits for `n`. Only a lasting disk is worth that.
+    auto const lacks = [&](node_id const& holder, std::string const& space) {
+        return holder == file_.id() && !disposable_.contains(n) && spaces_.first_syncs().is_awaited(space);
+    };
     auto const count = [&](std::string const& key, std::string const& space) {
         node_id holder;
         if (!read_hex(key.substr(0, digits), holder)) return;
         if (holder == n)
             lost.insert(space);
         else if (others.contains(holder) && members_.contains(holder) && !is_removed(holder) &&
-                 !leaving_.contains(holder) && !(holder == file_.id() && spaces_.first_syncs().is_awaited(space)))
+                 !leaving_.contains(holder) && !lacks(holder, space))
             kept.insert(space);
     };
     auto const sharded = sharding::by_sharded_space(shards.second);
@@ -60,6 +64,10 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         for (auto const& [holder, r] : records.of_nodes)
             if (!records.common.is_dropped)
                 for (auto const number : r.shards) count(hex_of(holder), name + "#" + std::to_string(number));
+    // A space that a disposable member began in its last minute is like any other change that it had not sent.
+    auto const last_minute = attendance_.last_heard(n, now()) - std::chrono::minutes(1);
+    for (auto const& [key, one] : spaces.second)
+        if (one.began && one.began >= last_minute.count() && key.starts_with(hex_of(n))) kept.insert(one.space);
     // What a failed release has begun, and no proven member has, was never confirmed by a second machine.
     if (auto const& on_probation = roster_space_->context().cluster.on_probation;
         on_probation.contains(n) && outranks_absent()) {

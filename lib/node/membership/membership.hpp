@@ -27,7 +27,7 @@ struct node_links {
     node_links(node_context& node, data_file& file, space_set& spaces, shard_catalog const& catalog, mesh_options o,
                std::function<void()> on_change)
         : mesh(node.seams, node.executor, std::move(o)), departures({node, file, spaces, mesh}),
-          roster({node, file, spaces, mesh}, departures), probation({node, file, spaces, mesh}, roster),
+          roster({node, file, spaces, mesh}, departures), probation({node, file, spaces, mesh}, departures, roster),
           alarms(node, mesh, roster.members()), health({node, file, spaces, mesh}, roster,
                                                        [this, on_change](node_id const& n) {
                                                            if (departures.stops(n)) on_change();

@@ -16,12 +16,22 @@ void probation::start(std::function<bool()> is_ready) {
 void probation::wake() {
     // The last old machine that runs must not leave the new ones waiting for one that has crashed.
     auto const& view = roster_.view();
-    auto const runs = [&](link_status const& l) { return !l.suspected && view.proven.contains(l.node); };
     if (view.ending.contains(file_.id()) && !view.proven.empty() && !view.on_probation.contains(file_.id()) &&
-        std::ranges::none_of(mesh_.links(), runs))
+        !has_running_proven_peer())
         waive_others();
     if (!is_ready_ || !roster_.probations().contains(file_.id()) || std::exchange(is_waiting_, true)) return;
     next_look_->expires_after(probation_pause, [this] { look(); });
+}
+
+/// A process that stops may count on another one to keep their disk. If that one is ending, both are.
+bool probation::has_running_proven_peer() const {
+    auto const& view = roster_.view();
+    auto const stopped = departures_.stopped();
+    return std::ranges::any_of(mesh_.links(), [&](link_status const& l) {
+        auto const shares_disk = [&](node_id const& n) { return view.disks_of(std::set{n, l.node}) == 1; };
+        bool const ends = stopped.contains(l.node) && std::ranges::any_of(view.ending, shares_disk);
+        return !l.suspected && view.proven.contains(l.node) && !ends;
+    });
 }
 
 void probation::look() {

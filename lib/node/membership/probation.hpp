@@ -16,7 +16,8 @@ namespace dunlin {
 
 class probation : link_part {
 public:
-    probation(link_part const& base, node_roster const& roster) : link_part(base), roster_(roster) {}
+    probation(link_part const& base, departures const& departures, node_roster const& roster)
+        : link_part(base), departures_(departures), roster_(roster) {}
 
     /// `is_ready` is asked ten times a second during the probation.
     void start(std::function<bool()> is_ready);
@@ -26,12 +27,14 @@ public:
     void stop();
 
 private:
+    departures const& departures_;
     node_roster const& roster_;
     std::function<bool()> is_ready_; // null before the start and after the stop
     std::unique_ptr<timer> next_look_ = node_.make_timer();
     std::chrono::milliseconds served_{}; // in this run
     bool is_waiting_ = false;
 
+    bool has_running_proven_peer() const;
     void look();
     std::chrono::seconds served() const;
     void waive_others();

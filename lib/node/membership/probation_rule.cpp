@@ -3,8 +3,15 @@
 namespace dunlin {
 
 namespace {
-std::ptrdiff_t absent_proven(cluster_view const& view) {
-    return std::ranges::count_if(view.proven, [&](node_id const& n) { return view.absent.contains(n); });
+constexpr std::size_t proven_min = 3; // fewer are more likely the end of a rollout, and dead
+
+std::set<node_id> reached(cluster_view const& view, std::set<node_id> some) {
+    std::erase_if(some, [&](node_id const& n) { return view.absent.contains(n); });
+    return some;
+}
+
+bool has_most(std::vector<node_id> const& voters, std::set<node_id> const& here) {
+    return 2 * std::ranges::count_if(voters, [&](node_id const& n) { return here.contains(n); }) > std::ssize(voters);
 }
 } // namespace
 
@@ -22,20 +29,19 @@ void judge_probation(cluster_view& view, std::set<node_id> const& members, std::
     if (view.proven.empty() || view.on_probation.empty()) view.on_probation = view.proven = {};
 }
 
-bool has_all_proven(cluster_view const& view, std::size_t expected) {
-    return view.disks_of(view.proven) >= expected && !absent_proven(view);
+bool speaks_for_proven(cluster_view const& view, std::size_t expected, voter_source const& voters) {
+    auto const proven = view.disks_of(view.proven), here = view.disks_of(reached(view, view.proven));
+    if (proven < expected) return false;
+    if (here == proven) return true;
+    return proven >= proven_min && 2 * here > proven && has_most(voters(), reached(view, view.members));
 }
 
-bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected,
-                            std::function<std::vector<node_id>()> const& voters) {
-    constexpr std::size_t least = 3; // fewer are more likely the end of a rollout, and dead
-    auto const proven = view.disks_of(view.proven);
-    if (proven < std::max(expected, least) || absent_proven(view) != std::ssize(view.proven)) return false;
-    auto here = view.on_probation;
-    std::erase_if(here, [&](node_id const& n) { return view.absent.contains(n); });
+bool is_cut_off_from_proven(cluster_view const& view, std::size_t expected, voter_source const& voters) {
+    auto const proven = view.disks_of(view.proven), here = view.disks_of(reached(view, view.proven));
+    if (proven < std::max(expected, proven_min) || 2 * here >= proven) return false;
     auto const all = voters();
-    auto const votes_here = std::ranges::count_if(all, [&](node_id const& n) { return here.contains(n); });
-    return view.disks_of(here) > proven && 2 * votes_here <= std::ssize(all);
+    if (!all.empty()) return !has_most(all, reached(view, view.members));
+    return !here && view.disks_of(reached(view, view.on_probation)) > proven;
 }
 
 } // namespace dunlin

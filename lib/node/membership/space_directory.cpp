@@ -95,7 +95,7 @@ space_directory::row space_directory::row_of(holder_entry const& e) {
     row r{.space = e.space.value(),
           .stay = e.stay.value(),
           .is_filled = e.since_ms.value() == 0,
-          .has_begun = e.began.value(),
+          .has_begun = e.began_ms.value() != 0,
           .kept_for = e.kept_for.value()};
     if (r.stay) return r;
     terms t{e.copies.value(), e.least.value()};
@@ -325,10 +325,11 @@ void space_directory::write(std::string const& space) {
         entry.stay = it->second.stay;
         if (entry.kept_for.value() != it->second.kept_for) entry.kept_for = it->second.kept_for;
         if (space.empty()) return;
+        auto const now = roster_->context().setup.clock->wall_now().count();
         if (!holders(space).empty())
-            entry.since_ms = roster_->context().setup.clock->wall_now().count();
+            entry.since_ms = now;
         else if (is_disposable_)
-            entry.began = true;
+            entry.began_ms = now;
     });
 }
 

@@ -83,14 +83,14 @@ public:
 
     /// Stops them at once. Meanwhile a machine that stays makes calls.
     void stop_together(numbers const& some) {
-        auto const ended = std::make_shared<std::size_t>();
+        auto const stopped = std::make_shared<std::size_t>();
         for (auto const i : some) {
             std::erase(live, i);
-            node(i).stop([ended](error_code) { ++*ended; });
+            node(i).stop([stopped](error_code) { ++*stopped; });
         }
-        for (auto const until = time().now() + 30s; *ended < some.size() && time().now() < until; advance(50ms))
+        for (auto const until = time().now() + 30s; *stopped < some.size() && time().now() < until; advance(50ms))
             if (!live.empty() && !scores_.empty()) make_calls(live.back());
-        EXPECT_EQ(*ended, some.size());
+        EXPECT_EQ(*stopped, some.size());
         for (auto const i : some) kill(i);
     }
     void retire(numbers const& some) {

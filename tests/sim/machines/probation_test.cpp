@@ -103,6 +103,21 @@ TEST(probation, ends_although_all_old_machines_have_crashed_in_turn) {
     EXPECT_TRUE(c.write_now(3, home::main));
 }
 
+/// The stop of the first process lasts, because its disk is slow.
+TEST(probation, ends_when_one_process_of_the_last_machine_has_not_said_that_it_ends) {
+    platform c(seed(28),
+               [](std::size_t i, dunlin::options& o) { o.expect(1).disposable(true).disk(i < 2 ? "old" : "new"); });
+    c.install(2);
+    auto const fresh = c.start(1).front();
+    c.advance(2s);
+    c.disk(0).hangs = true;
+    c.node(0).prepare_restart();
+    c.node(0).stop([](error_code) {});
+    c.node(1).prepare_stop();
+    c.advance(2s);
+    EXPECT_FALSE(is_on_probation(c, fresh));
+}
+
 // ---- a failed release
 
 TEST(a_failed_release, takes_no_data_and_no_vote_with_it_and_is_removed) {
@@ -147,6 +162,56 @@ TEST(a_failed_release, is_removed_although_only_it_had_a_new_space) {
     EXPECT_EQ(matches::points(c, 0, "unconfirmed"), 0);
 }
 
+TEST(a_lost_machine, is_removed_although_it_had_just_begun_a_space) {
+    platform c(seed(29), disposable);
+    c.install(3);
+    for (std::size_t const i : {1, 2}) c.disk(i).hangs = true;
+    matches::add_points(c, 0, "unconfirmed", 1);
+    c.advance(100ms);
+    c.lose(0);
+    for (std::size_t const i : {1, 2}) c.disk(i).hangs = false;
+    c.advance(10min);
+    EXPECT_EQ(roster_size(c, 1), 2U);
+}
+
+TEST(a_lost_machine, is_removed_together_with_a_failed_release) {
+    rollouts c(seed(31), 3);
+    c.found();
+    auto const fresh = c.launch(4);
+    c.work(10s);
+    for (auto const i : fresh) c.lose(i);
+    c.work(1min);
+    c.lose(0);
+    c.start(1);
+    c.calm_down();
+    c.expect_ledger(1);
+}
+
+TEST(a_failed_release, removes_nobody_while_it_is_cut_off_with_one_old_machine) {
+    rollouts c(seed(32), 3, 1min);
+    c.found();
+    c.is_writing = false;
+    auto side = c.start(4);
+    side.push_back(2);
+    c.advance(5s);
+    separate(c, {0, 1}, side);
+    c.advance(12min);
+    EXPECT_EQ(roster_size(c, 3), 7U);
+    EXPECT_TRUE(is_on_probation(c, 3));
+    EXPECT_EQ(roster_size(c, 0), 2U);
+}
+
+TEST(a_lost_machine, stays_a_member_while_only_it_has_an_older_space) {
+    platform c(seed(30), disposable);
+    c.install(3);
+    c.node(0).space("single", dunlin::space_options().copies(1));
+    matches::add_points(c, 0, "single", 1);
+    c.advance(2min);
+    c.lose(0);
+    c.advance(10min);
+    EXPECT_EQ(roster_size(c, 1), 3U);
+}
+
 TEST(a_failed_release, confirms_nothing_and_removes_nobody_while_it_is_cut_off) {
     rollouts c(seed(6), 3, 1min);
     c.start(3); // without decisions, because voters that are needed are never removed
@@ -177,6 +242,21 @@ TEST(a_rollback, keeps_the_shards_of_a_class_that_it_lacks) {
         c.has_badges = true;
         c.expect_ledger(c.start(1).front());
     }
+}
+
+TEST(a_rollback, does_not_rely_on_dead_members_that_had_the_class) {
+    rollouts c(seed(27), 3);
+    c.has_badges = true;
+    c.found();
+    auto const fresh = c.launch(3);
+    c.work(10s);
+    for (auto const i : {fresh[0], fresh[1], std::size_t(0)}) c.lose(i);
+    c.advance(15s);
+    for (int k = 0; k < 16; ++k) EXPECT_TRUE(c.write_now(c.live.front(), home::badges));
+    c.has_badges = false;
+    c.roll_out(3, [] { return ending::stops; });
+    c.has_badges = true;
+    c.expect_ledger(c.start(1).front());
 }
 
 TEST(a_leave, passes_shards_to_a_member_whose_program_lacks_their_class) {

@@ -84,6 +84,12 @@ private:
             c_.await_ends();
         }
         c_.has_badges = had_badges;
+        if (c_.machines < 3 || !chance_.happens(0.25)) return;
+        note("an old machine is lost too");
+        c_.pass(15s + up_to(1min));
+        c_.lose(old.at(chance_.below(old.size())));
+        c_.pass(15s);
+        c_.await_successors(c_.launch(1));
     }
 
     /// The platform starts the successor only after it has sent SIGTERM.
@@ -132,6 +138,9 @@ void play_seeds(std::uint64_t first, std::uint64_t count) {
 }
 
 TEST(rollout_histories, lose_nothing) { play_seeds(seed(1), 2); }
+
+/// In this history, the first sync of a space at its only running holder waits for a dead newcomer.
+TEST(rollout_histories, remove_a_member_for_which_a_first_sync_waits) { play_seeds(239, 1); }
 
 TEST(heavy_rollout_histories, lose_nothing) {
     char const* const wanted = std::getenv("DUNLIN_ROLLOUT_HISTORIES");

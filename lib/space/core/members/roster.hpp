@@ -72,7 +72,7 @@ struct holder_entry {              // object key: the node id, and a hash of the
     latest<std::string> space;     // empty in the entry that says that the node has listed all its spaces
     latest<std::uint64_t> stay;    // random, and never 0; new each time that the node takes the space
     latest<std::int64_t> since_ms; // when it did that, if the space had other holders; 0 once it has their data
-    flag began;                    // the node is disposable, and knew no other holder when it took the space
+    latest<std::int64_t> began_ms; // when it did that, if it is disposable and knew no other holder
     /// Not 0 if the program of the node has not opened the space: the stay of a node that had (space_keeper.hpp).
     latest<std::uint64_t> kept_for;
 
@@ -81,7 +81,7 @@ struct holder_entry {              // object key: the node id, and a hash of the
     set<std::string> declined;           // hex ids of the members that have dropped it
     set<std::uint64_t> dropped;          // the copies that are kept for these stays must be deleted
 };
-DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began, kept_for, copies, least, declined,
+DUNLIN_OBJECT_AS("dunlin.holder", holder_entry, space, stay, since_ms, began_ms, kept_for, copies, least, declined,
                  dropped)
 
 /// Says that a node is leaving (lib/leave/leave.hpp). The node writes this object itself.
