@@ -127,7 +127,7 @@ class importer {
     static constexpr std::size_t rows_max = 500, bytes_max = 480 << 10; // a call to a shard has room for twice that
     connection node_;
     file_hints const hints_;
-    bool const is_verbatim_; // see lib/service/import.cpp
+    bool const is_verbatim_; // see lib/service/in_space/import.cpp
     std::optional<database_rows> database_;
     std::map<std::pair<std::string, std::string>, std::vector<dunlin::field_shape>> fields_; // by space and type
     std::map<std::string, std::string> columns_;

@@ -11,7 +11,7 @@
 namespace cli {
 
 namespace {
-/// Appends the pairs for lib/service/query_words.hpp.
+/// Appends the pairs for lib/service/calls/query_words.hpp.
 void add_condition(std::string const& word, boost::json::array& to) {
     constexpr std::pair<std::string_view, char const*> endings[] = {
         {"__in", "any."},   {"__gte", "from."},    {"__gt", "above."}, {"__lte", "to."},

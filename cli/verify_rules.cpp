@@ -1,4 +1,4 @@
-// Verify rules: asks a node for duplicates, orphans and unique values without an object (lib/rules/audit.hpp).
+// Verify rules: asks a node for duplicates, orphans and unique values without an object (lib/service/rules/audit.hpp).
 #include "terminal.hpp"
 #include "verify.hpp"
 #include <boost/json.hpp>

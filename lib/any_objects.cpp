@@ -2,7 +2,8 @@
 #include "../net/explain.hpp"
 #include "call/awaited.hpp"
 #include "node/node_body.hpp"
-#include "service/in_space.hpp"
+#include "service/in_space/space_place.hpp"
+#include "service/spawned_call.hpp"
 #include "space/features/indexes.hpp"
 #include "space/listing.hpp"
 #include <set>
@@ -198,7 +199,7 @@ call_start<listed_keys> any_objects::ranking(std::string type, std::string field
 }
 
 call_start<std::vector<std::string>> any_objects::naming() const {
-    return service::as_call(service::types, space_, {});
+    return service::as_call(space_, service::types_request());
 }
 
 } // namespace dunlin

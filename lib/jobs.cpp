@@ -8,7 +8,7 @@
 #include "jobs/job_worker.hpp"
 #include "jobs/periodic_work.hpp"
 #include "node/node_body.hpp"
-#include "service/transaction_view.hpp"
+#include "service/place.hpp"
 #include "space/own_objects.hpp"
 
 namespace dunlin {

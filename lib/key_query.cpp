@@ -1,5 +1,7 @@
 #include "key_query.hpp"
-#include "service/operations.hpp"
+#include "service/in_shards/shards_place.hpp"
+#include "service/in_space/space_place.hpp"
+#include "service/spawned_call.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
@@ -19,9 +21,19 @@ query_scope query_scope::for_type(struct_ops const& type) && {
     return std::move(*this);
 }
 
+service::place& query_scope::place() const {
+    return transaction_ ? static_cast<service::place&>(*transaction_) : storage();
+}
+
+service::storage& query_scope::storage() const {
+    return shards_ ? service::in_shards::the_place() : service::in_space::the_place();
+}
+
+bool query_scope::needs_transaction(struct_ops const& type) const { return type.is_transactional() && !transaction_; }
+
 key_query::key_query(query_scope in, struct_ops const& type)
     : scope_(std::move(in).for_type(type)), type_(type.name()) {
-    scope_.shards() ? sharding::declare(*scope_.shards(), type) : void(scope_.in().body()->type_of(type));
+    scope_.storage().declare(scope_, type);
 }
 
 key_query key_query::prefix(std::string_view bytes) const {
@@ -49,11 +61,11 @@ key_query key_query::with_objects() const {
 }
 
 call_start<key_page> key_query::reading() const {
-    return service::as_call(service::keys, scope_, {type_, prefix_, after_, with_objects_, limit_});
+    return service::as_call(scope_, service::keys_request{type_, prefix_, after_, with_objects_, limit_});
 }
 
 call_start<std::size_t> key_query::counting() const {
-    return service::as_call(service::count, scope_, {type_, prefix_, after_});
+    return service::as_call(scope_, service::count_request{{type_, prefix_, after_}});
 }
 
 } // namespace dunlin

@@ -18,9 +18,14 @@ namespace sharding {
 struct address;
 }
 
+namespace service {
+class place;
+class storage;
+} // namespace service
+
 class transaction_view;
 
-/// Where a query looks: in one space, or in all shards of a sharded space.
+/// Where a call looks: in one space, or in all shards of a sharded space, and perhaps within a transaction.
 class query_scope {
 public:
     query_scope(space in) : space_(std::move(in)) {}
@@ -36,6 +41,14 @@ public:
     query_scope within(std::shared_ptr<transaction_view> of) const;
     /// A transaction reads the objects of ordinary types as anybody does.
     query_scope for_type(struct_ops const& type) &&;
+
+    /// Where its calls go, and the space or the shards below that (lib/service/place.hpp).
+    service::place& place() const;
+    service::storage& storage() const;
+    /// True if the memory of one space can answer without a call to the place.
+    bool is_direct() const { return !shards_ && !transaction_; }
+    /// True if a write of this type must first begin a transaction.
+    bool needs_transaction(struct_ops const& type) const;
 
 private:
     space space_;

@@ -467,7 +467,7 @@ public:
     template <class Token = default_token> auto count(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), what().counting());
     }
-    /// The objects of all rows, or of as many as limit() says. Throws bad_call in a sharded space: use page().
+    /// The objects of all rows, or of as many as limit() says. A sharded space gives snapshots.
     object_cursor<T> objects() const { return object_cursor<T>(what()); }
     /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
     /// started, and waits for the first synchronisation, as open() does.
@@ -507,7 +507,7 @@ public:
 
     /// Their keys in order, see key_query.hpp. It needs no indexed field.
     key_query keys() const { return key_query(this->built_.scope(), struct_of<T>()); }
-    /// All of them, in the order that is quickest to read. Throws bad_call in a sharded space: use keys() there.
+    /// All of them, in the order that is quickest to read. A sharded space gives snapshots.
     object_cursor<T> objects() const { return object_cursor<T>(this->built_.body_for_loop()); }
     /// Creates an object for each element of a vector or a view, with fill(T&, element). key(element) gives the keys,
     /// which are random without it. Returns their number. After an error, those that were made stay.

@@ -3,10 +3,10 @@
 #include "../net/explain.hpp"
 #include "call/refusal.hpp"
 #include "rules.hpp"
-#include "rules/joins.hpp"
-#include "service/iteration.hpp"
-#include "service/operations.hpp"
-#include "service/page_watch.hpp"
+#include "service/calls/iteration.hpp"
+#include "service/calls/joins.hpp"
+#include "service/in_shards/page_watch.hpp"
+#include "service/in_space/space_place.hpp"
 #include "service/spawned_call.hpp"
 #include "space/core/index/index_shape.hpp"
 #include "space/features/indexes.hpp"
@@ -49,11 +49,37 @@ std::optional<std::size_t> rank_in(index_page const& page) {
     return page.total ? std::optional(page.first) : std::nullopt;
 }
 
+awaitable<void> get_into(query_scope in, service::selected_request r, std::shared_ptr<std::string> json) {
+    *json = co_await service::ask(in, r);
+}
+
+/// The objects are read after the rows, a good number at a time.
+awaitable<index_page> rows_with_objects(query_scope in, sharding::index_query r) {
+    constexpr std::size_t objects_at_once = 32;
+    auto rows = co_await service::ask(in, r);
+    auto const page = std::make_shared<index_page>(std::move(rows));
+    auto& objects = page->objects;
+    auto const conditions = r.bytes();
+    for (std::size_t bytes = 0; objects.size() < page->rows.size() && bytes <= service::in_space::page_bytes_max;) {
+        auto const first = objects.size();
+        objects.resize(std::min(first + objects_at_once, page->rows.size()));
+        std::vector<awaitable<void>> reads;
+        for (auto k = first; k < objects.size(); ++k)
+            reads.push_back(get_into(in, {page->rows[k].key, conditions}, {page, &objects[k]}));
+        co_await run_together(in.executor(), std::move(reads));
+        for (auto k = first; k < objects.size(); ++k) bytes += objects[k].size();
+    }
+    page->rows.resize(objects.size());
+    co_return std::move(*page);
+}
+
 awaitable<index_page> read_by_name(query_body query) {
-    auto const& read = query.with_json ? service::query_objects : service::query;
+    bool const with_json = query.with_json;
+    if (with_json) query.scope().place().allow_unchecked("reading objects as JSON");
     if (query.has_joins()) query = co_await rules::resolve_joins(query);
     sharding::index_query const named{query.name(), query.range()};
-    co_return co_await read(query.scope(), named);
+    auto reading = with_json ? rows_with_objects(query.scope(), named) : service::ask(query.scope(), named);
+    co_return co_await std::move(reading);
 }
 
 /// For shards and scans, where no single index has all rows: reads the object, and counts the rows up to its own.
@@ -76,16 +102,14 @@ awaitable<std::optional<std::size_t>> count_rank(query_body query, std::vector<s
 
 query_body::query_body(query_scope in, struct_ops const& type, query_plan plan)
     : scope_(std::move(in).for_type(type)), type_(&type), plan_(std::move(plan)) {
-    if (scope_.shards()) {
-        sharding::declare(*scope_.shards(), type);
-    } else if (auto& known = body().type_of(type);
-               plan_.origin != row_origin::scan && !plan_.shape.examined && !scope_.transaction()) {
-        index_ = &body().features().indexes.of(known, plan_.shape);
+    if (scope_.is_direct() && plan_.origin != row_origin::scan && !plan_.shape.examined) {
+        index_ = &body().features().indexes.of(body().type_of(type), plan_.shape);
         if (plan_.origin == row_origin::existing_index && !indexes::exists(*index_))
             throw_missing_index(type, plan_.shape);
         plan_.shape = {}; // so that a copy of the query allocates nothing
         return;
     }
+    scope_.storage().declare(scope_, type);
     name_ = std::make_shared<sharding::index_name>(sharding::index_name::of(type, plan_.shape, plan_.origin));
 }
 
@@ -168,10 +192,6 @@ call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) c
 }
 
 std::shared_ptr<iteration_place> query_body::begin_iteration() const {
-    if (scope_.transaction()) refuse_in_transaction("objects()");
-    if (scope_.shards())
-        throw_bad_call(
-            "the objects of a sharded space are on other nodes: read them as JSON, or call a shard function");
     return std::make_shared<iteration_place>(iteration_place{range().after, -1, has_limit ? range().limit : SIZE_MAX});
 }
 
@@ -186,7 +206,7 @@ std::size_t query_body::rows_at_once(std::size_t last) const {
 }
 
 void query_body::require_watchable() const {
-    if (scope_.transaction()) refuse_in_transaction("a watch");
+    scope_.place().allow_unchecked("a watch");
     if (with_json || plan_.origin == row_origin::scan)
         throw_bad_call("a scan and a query with objects cannot be watched: watch the rows of an index, or the type");
     if (plan_.shape.examined)

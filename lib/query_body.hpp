@@ -78,6 +78,8 @@ public:
     /// True if the object meets the conditions now.
     bool selects(object const& o) const;
     sharding::index_name name() const;
+    /// True if an index of this node has all its rows.
+    bool has_index() const { return index_; }
     bool has_joins() const { return plan_.shape.examined && plan_.shape.examined->where.has_join(); }
     /// The size of the next page of a loop. It grows if each page may have to examine all selected objects again.
     std::size_t rows_at_once(std::size_t last) const;

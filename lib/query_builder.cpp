@@ -1,6 +1,6 @@
 #include "query_builder.hpp"
-#include "rules/joins.hpp"
-#include "rules/places.hpp"
+#include "service/calls/joins.hpp"
+#include "service/rules/places.hpp"
 #include "space/core/index/index_shape.hpp"
 
 namespace dunlin {
@@ -120,14 +120,11 @@ static query_body first_row_of(query_builder& of) {
 /// The object of a row may be gone when it is loaded.
 awaitable<pinned> first_object(query_builder of) {
     for (auto query = first_row_of(of);; query.range().skip = 0) {
-        auto page = co_await load_page(query);
-        if (!page.rows.exact) throw boost::system::system_error(node_errc::object_unknown);
-        auto found = page.objects.empty() ? pinned() : page.objects.front();
-        if (!found.is_empty() && !of.scope().shards())
-            found = co_await rules::unless_missing(rules::get(of.scope(), of.type(), found.key()));
-        if (!found.is_empty()) co_return found;
-        if (page.rows.rows.empty()) co_return pinned();
-        query.range().after = page.rows.rows.back();
+        auto const page = co_await rules::read_exactly(query);
+        if (page.rows.empty()) co_return pinned();
+        auto found = co_await query.scope().place().find(query.scope(), query.type(), page.rows[0].key);
+        if (!found.is_empty() && query.selects(object_in(found))) co_return found;
+        query.range().after = page.rows[0];
     }
 }
 

@@ -55,7 +55,7 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys);
 
-// These three are in lib/write/many.cpp.
+// These three are in lib/service/calls/many.cpp.
 using new_object_source = std::function<std::pair<std::string, filler>(std::size_t)>;
 awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at);
 /// Without `change`, it erases them.

@@ -2,12 +2,12 @@
 #include "../net/explain.hpp"
 #include "call/awaited.hpp"
 #include "node/node_body.hpp"
-#include "rules/steps.hpp"
-#include "service/operations.hpp"
+#include "service/in_shards/shard_queries.hpp"
+#include "service/in_shards/shards_place.hpp"
+#include "service/rules/steps.hpp"
 #include "shards/call_outcome.hpp"
 #include "shards/sharded_spaces.hpp"
 #include "transact/at_holder.hpp"
-#include "write/holder.hpp"
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -87,11 +87,20 @@ awaitable<std::string> sharding::call_at(std::optional<node_id> holder, address 
     co_return std::move(bytes);
 }
 
+awaitable<std::optional<std::string>> sharding::unless_older(awaitable<std::string> calling) {
+    try {
+        co_return co_await std::move(calling);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != node_errc::older_member) throw;
+    }
+    co_return std::nullopt;
+}
+
 sharded node::sharded(std::string const& name, shard_options const& o) const {
     thread_check::scope const inside(*body()->context.threads);
     auto& all = body()->sharded_spaces();
     all.named(name, o);
-    service::offer_operations(all.own_offers(), service::write_words);
+    service::offer_reads(all.own_offers(), service::write_words);
     service::offer_writes(all.own_offers());
     rules::offer_steps(all.own_offers());
     transacting::offer_steps(all.own_offers());
@@ -134,11 +143,7 @@ awaitable<space> sharded::visit(sharding::address in, std::uint32_t shard) {
 
 void sharding::declare(address const& in, struct_ops const& type) { keeper_at(in).declare(type); }
 
-struct_ops const* sharding::declared_type(address const& in, std::string_view name) {
-    auto const& all = keeper_at(in).declared();
-    auto const found = std::ranges::find(all, name, &struct_ops::name);
-    return found == all.end() ? nullptr : *found;
-}
+std::vector<struct_ops const*> const& sharding::declared_types(address const& in) { return keeper_at(in).declared(); }
 
 void sharded::declare(struct_ops const& type) const { sharding::declare(in_, type); }
 

@@ -4,7 +4,7 @@
 #include "call/context_watch.hpp"
 #include "call/run_on.hpp"
 #include "locked_loop.hpp"
-#include "rules/places.hpp"
+#include "service/rules/places.hpp"
 #include "space/space_body.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <future>

@@ -188,6 +188,13 @@ system::error_code reworded(system::error_code ec, std::string const& text) {
     return with_text(ec, name_prefix(ec) + text);
 }
 
+system::error_code with_details(system::error_code ec, std::string const& text) {
+    auto const message = ec.message();
+    auto const name = message.substr(0, message.find(": ")) + ": ";
+    if (text.starts_with(name)) return reworded(ec, text.substr(name.size()));
+    return text.empty() ? ec : explained(ec, text);
+}
+
 system::error_code code_of(system::system_error const& e) {
     if (!is_explained(e.code())) return e.code();
     auto const plain = plain_code(e.code());

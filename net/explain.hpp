@@ -24,6 +24,9 @@ boost::system::error_code explained(boost::system::error_code ec, std::string co
 /// Returns the same code and name with another text. Use it where the usual text would be wrong.
 boost::system::error_code reworded(boost::system::error_code ec, std::string const& text);
 
+/// Puts the text that came with an error into its code. From a holder, that may be the whole message that it had there.
+boost::system::error_code with_details(boost::system::error_code ec, std::string const& text);
+
 /// e.code(), with the details that it had when it was thrown.
 boost::system::error_code code_of(boost::system::system_error const& e);
 

@@ -6,7 +6,7 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT CMAKE_CXX_FLAGS_RELEASE MATCHE
   return() # the user has chosen other flags
 endif()
 
-set(hot "/(dunlin_crdt_|dunlin_net_|dunlin_lib_(features|core|space|store|calls|write|transact)|_native_rest)[^/]*$")
+set(hot "/(dunlin_crdt_|dunlin_net_|dunlin_lib_(features|core|space|store|calls|rules|service|transact)|_native_rest)[^/]*$")
 foreach(target dunlin_crdt dunlin_net dunlin_lib dunlin_gateway dunlin_table dunlin _native)
   if(NOT TARGET ${target})
     continue()

@@ -6,6 +6,7 @@
 // once, and `done` then does nothing. Capture by reference: g++ 12 destroys other captures in a co_await twice.
 #pragma once
 #include "any_waiter.hpp"
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
 namespace dunlin {
@@ -38,6 +39,26 @@ template <class Value = void, class Start> boost::asio::awaitable<Value> awaited
         return wait_for<void(error_code)>(use_awaitable, call_with_callback<nothing>(no_home, std::move(start)));
     else
         return wait_for<void(error_code, Value)>(use_awaitable, call_with_callback<Value>(no_home, std::move(start)));
+}
+
+/// Runs all at once, and waits for all. Throws the first exception.
+inline boost::asio::awaitable<void> run_together(boost::asio::any_io_executor executor,
+                                                 std::vector<boost::asio::awaitable<void>> all) {
+    if (all.empty()) co_return;
+    struct progress {
+        std::size_t running;
+        std::exception_ptr failure{};
+    };
+    auto const shared = std::make_shared<progress>(progress{all.size()});
+    auto const begin = [&](auto done) {
+        for (auto& one : all)
+            boost::asio::co_spawn(executor, std::move(one), [shared, done](std::exception_ptr const& thrown) {
+                if (!shared->failure) shared->failure = thrown;
+                if (--shared->running == 0) done(boost::system::error_code());
+            });
+    };
+    co_await awaited(begin);
+    if (shared->failure) std::rethrow_exception(shared->failure);
 }
 
 } // namespace dunlin

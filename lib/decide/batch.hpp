@@ -4,7 +4,7 @@
 //
 //   key             bytes                      operations
 //   claim/K/HASH    the holder                 claim, release, read
-//   unique/HASH     see lib/rules/names.hpp    replace, read
+//   unique/HASH     see lib/service/rules/names.hpp    replace, read
 //   sequence/NAME   u epoch, u last number     take_numbers; the record `token` has the same form
 //   stock/NAME      u count, u ever delivered  add_stock, take_stock, give_back, count_stock
 //   delivery/HASH   u amount                   add_stock

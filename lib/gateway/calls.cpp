@@ -7,8 +7,8 @@
 #include "../decide/names.hpp"
 #include "../decide/node_decisions.hpp"
 #include "../node/node_body.hpp"
-#include "../service/in_space.hpp"
-#include "../write/kept_reply.hpp"
+#include "../service/in_space/kept_reply.hpp"
+#include "../service/in_space/space_place.hpp"
 #include "earlier_changes.hpp"
 #include "write_requests.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -143,7 +143,7 @@ std::string push_called_job(checked_call const& c, job_queue const& queue) {
 awaitable<void> call_push(checked_call& c) {
     auto const main = c.main();
     std::string const scope = c.is_authorized ? std::string(queues_family) + "/" + c.name : "";
-    co_await service::in_space::ready(main);
+    co_await service::ready(main);
     auto const repeat = repeat_of(c.q, scope, c.in.options.kept_max());
     std::optional<service::reply_keeper> kept;
     if (!repeat.key.empty()) kept = co_await service::reply_keeper::open(main, repeat);

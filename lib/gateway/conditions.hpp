@@ -1,6 +1,6 @@
 // Conditions: the header fields If-Match and If-None-Match (RFC 9110, section 13). They are checked at this node only.
 #pragma once
-#include "../write/request.hpp"
+#include "../service/write_request.hpp"
 #include "response.hpp"
 
 namespace dunlin::web {

@@ -1,6 +1,6 @@
 #include "earlier_changes.hpp"
 #include "../call/change_token.hpp"
-#include "../service/operations.hpp"
+#include "../service/place.hpp"
 
 namespace dunlin::web {
 
@@ -30,7 +30,7 @@ std::string earlier_changes::split_off_others(std::string_view space) {
 awaitable<void> earlier_changes::wait(query_scope in) const {
     std::vector<std::string> all;
     for (auto one : items_of(tokens_)) all.emplace_back(one);
-    return service::reach(std::move(in), std::move(all), deadline());
+    return in.storage().reach(in, std::move(all), deadline());
 }
 
 } // namespace dunlin::web

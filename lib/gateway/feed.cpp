@@ -2,7 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/run_on.hpp"
-#include "../service/watched_type.hpp"
+#include "../service/calls/watched_type.hpp"
 #include "../space/space_body.hpp"
 #include "response.hpp"
 #include <boost/asio/use_awaitable.hpp>

@@ -9,9 +9,9 @@
 #include "../../net/explain.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
-#include "../service/operations.hpp"
-#include "../service/shard_tokens.hpp"
-#include "../service/subscription.hpp"
+#include "../service/in_shards/shard_tokens.hpp"
+#include "../service/in_shards/subscription.hpp"
+#include "../service/place.hpp"
 #include "../shards/placement.hpp"
 #include "inspector.hpp"
 #include "objects.hpp"
@@ -122,9 +122,9 @@ awaitable<bool> objects::ask_any_holder(forwarded const& f, response& a) const {
     service::reached_request one{plain.type, plain.key, {}, earlier.deadline().count()};
     for (auto const token : items_of(earlier.tokens())) one.tokens.emplace_back(token);
     std::string json;
-    if (!earlier.empty()) json = co_await service::get_reached(in, one);
+    if (!earlier.empty()) json = co_await service::ask(in, one);
     if (json.empty() && !earlier.empty() && serves_gateways_) co_return false;
-    if (json.empty()) json = co_await service::get(in, plain);
+    if (json.empty()) json = co_await service::ask(in, plain);
     show_found(std::move(json), t, true, a);
     co_return true;
 }

@@ -2,7 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
-#include "../service/operations.hpp"
+#include "../service/place.hpp"
 #include "../shards/sharded_spaces.hpp"
 #include "conditions.hpp"
 #include "inspector.hpp"
@@ -212,7 +212,7 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
 awaitable<void> objects::name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) {
     t.finish("reach, deadline");
     if (t.why()) co_return a.problem(t.why());
-    auto names = co_await service::types(in, {});
+    auto names = co_await service::ask(in, service::types_request());
     co_await show_names("types", std::move(names), asks.get(), a.body);
 }
 
@@ -231,7 +231,7 @@ awaitable<void> objects::read(call& c) {
         co_return;
     }
     service::object_request const one{std::string(t[2]), std::string(t[3])};
-    auto json = co_await service::get(c.s.all.space(), one);
+    auto json = co_await service::ask(c.s.all.space(), one);
     show_found(std::move(json), t, c.s.all.space().synced(), c.a);
 }
 

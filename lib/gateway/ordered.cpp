@@ -3,10 +3,10 @@
 #include "../../net/explain.hpp"
 #include "../call/change_token.hpp"
 #include "../index/term_source.hpp"
-#include "../rules/joins.hpp"
-#include "../rules/places.hpp"
-#include "../service/operations.hpp"
-#include "../service/query_words.hpp"
+#include "../service/calls/joins.hpp"
+#include "../service/calls/query_words.hpp"
+#include "../service/place.hpp"
+#include "../service/rules/places.hpp"
 #include "../space/core/index/query_answer.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <set>
@@ -286,7 +286,7 @@ awaitable<std::string> ordered_list::json_of(allowed_page page, std::size_t tota
             if (only_) is_allowed = co_await only_->allows_reading(row.key);
             std::string object = "null";
             service::selected_request const one{row.key, conditions};
-            if (is_allowed) object = co_await service::get_selected(in_, one);
+            if (is_allowed) object = co_await service::ask(in_, one);
             out.append(",\"object\":").append(object);
         }
         out += '}';

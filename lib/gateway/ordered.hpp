@@ -1,6 +1,6 @@
 // Ordered lists: answers the requests at /v1/SPACE/TYPE that select, order or count by fields:
 //
-//   ?where.city=Oslo&order=score     a page of rows; lib/service/query_words.hpp has all conditions
+//   ?where.city=Oslo&order=score     a page of rows; lib/service/calls/query_words.hpp has all conditions
 //   ?where.city=Oslo&count           how many there are
 //   ?count_by=tags                   the most frequent values
 //   ?filter=JSON&order=city,-score   any expression and order

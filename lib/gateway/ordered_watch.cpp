@@ -1,5 +1,5 @@
 // Watches of an order: report a page of an ordered list whenever it has changed.
-#include "../service/watched_type.hpp"
+#include "../service/calls/watched_type.hpp"
 #include "ordered.hpp"
 #include <boost/asio/use_awaitable.hpp>
 

@@ -5,7 +5,7 @@
 #include "../decide/space_values.hpp"
 #include "../error.hpp"
 #include "../jobs/job_ids.hpp"
-#include "../write/kept_reply.hpp"
+#include "../service/in_space/kept_reply.hpp"
 
 namespace dunlin::web {
 

@@ -1,6 +1,6 @@
 #include "shared_save.hpp"
+#include "../service/write_request.hpp"
 #include "../space/space_body.hpp"
-#include "../write/request.hpp"
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 

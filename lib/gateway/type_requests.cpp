@@ -1,6 +1,6 @@
 #include "type_requests.hpp"
 #include "../../crdt/json/json_text.hpp"
-#include "../service/operations.hpp"
+#include "../service/place.hpp"
 #include "../space/listing.hpp"
 #include "allowed_rows.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -15,7 +15,7 @@ awaitable<row_batch> read_by_key(query_scope in, service::keys_request r, std::o
                                  std::size_t count) {
     if (after) r.after = after->key;
     r.limit = count;
-    key_page page = co_await service::keys(in, r);
+    key_page page = co_await service::ask(in, r);
     row_batch batch;
     for (auto& key : page.keys) batch.rows.push_back({std::move(key), {}});
     batch.objects = std::move(page.objects);
@@ -118,7 +118,8 @@ awaitable<void> count_keys(query_scope const& in, target& t, permit const* only,
         if (page.has_more) co_return a.problem(400, "There are too many keys to check. Give a longer prefix.");
         count = page.skipped;
     } else {
-        count = co_await service::count(in, r);
+        service::count_request const all{r};
+        count = co_await service::ask(in, all);
     }
     a.body += R"({"count":)" + std::to_string(count) + "}\n";
 }
@@ -130,7 +131,7 @@ awaitable<void> show_fields(query_scope const& in, target& t, permit const*, res
     t.finish(describing_parameters);
     if (t.why()) co_return a.problem(t.why());
     service::fields_request const r{std::string(t[2])};
-    auto const json = co_await service::fields(in, r);
+    auto const json = co_await service::ask(in, r);
     a.body = R"({"fields":)" + json + "}\n";
 }
 
@@ -148,14 +149,13 @@ awaitable<std::string> without_hidden_keys(std::string usage, permit const& only
 awaitable<void> show_usage(query_scope const& in, target& t, permit const* only, response& a) {
     service::usage_request r{std::string(t[2])};
     t.take("usage");
-    auto const cursor_max = in.shards() ? std::uint64_t(INT64_MAX) : hash_max;
-    if (auto const cursor = t.take_number("cursor", 0, cursor_max)) r.cursor = std::int64_t(*cursor);
+    if (auto const cursor = t.take_number("cursor", 0, INT64_MAX)) r.cursor = std::int64_t(*cursor);
     t.finish(describing_parameters);
     if (t.why()) co_return a.problem(t.why());
     bool is_allowed = true;
     if (only) is_allowed = co_await only->allows_inspecting_all(); // the sums include the objects of all users
     if (!is_allowed) throw permit::refusal();
-    a.body = co_await service::usage(in, r);
+    a.body = co_await service::ask(in, r);
     if (only) a.body = co_await without_hidden_keys(std::move(a.body), *only);
     a.body += '\n';
 }

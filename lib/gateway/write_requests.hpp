@@ -1,6 +1,6 @@
-// Write requests: reads a PATCH or a DELETE as a write request (lib/write/request.hpp), and shows its result as HTTP.
+// Write requests: reads a PATCH or a DELETE as a write request (lib/service/write_request.hpp), and shows its result as HTTP.
 #pragma once
-#include "../write/request.hpp"
+#include "../service/write_request.hpp"
 #include "earlier_changes.hpp"
 #include "response.hpp"
 

@@ -3,8 +3,7 @@
 #pragma once
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
-#include "subscription.hpp"
-#include <boost/asio/co_spawn.hpp>
+#include "place.hpp"
 
 namespace dunlin::service {
 
@@ -14,12 +13,14 @@ template <class Result, class Make> call_start<Result> spawned_call(any_io_execu
             boost::system::error_code failed;
             try {
                 if (thrown) std::rethrow_exception(thrown);
-            } catch (boost::system::system_error const& e) {
-                failed = sharding::with_details(code_of(e), subject_of(e));
-            }
+            } catch (boost::system::system_error const& e) { failed = with_details(code_of(e), subject_of(e)); }
             done(failed, std::move(value));
         });
     });
+}
+
+template <class Request> auto as_call(query_scope const& in, Request r) {
+    return spawned_call<typename decltype(ask(in, r))::value_type>(in.executor(), [in, r] { return ask(in, r); });
 }
 
 } // namespace dunlin::service

@@ -4,8 +4,8 @@
 #include "../call/run_on.hpp"
 #include "../decide/pause.hpp"
 #include "../node/node_body.hpp"
-#include "../service/in_space.hpp"
-#include "../write/request.hpp"
+#include "../service/in_space/space_place.hpp"
+#include "../service/write_request.hpp"
 #include "tool_server.hpp"
 #include <boost/json/array.hpp>
 
@@ -19,16 +19,12 @@ query_scope scope_named(node_body& node, std::string const& name) {
 
 namespace {
 /// Runs the operation in the space that the second word names.
-template <class Result, class Request>
-awaitable<Result> perform(request const& r, service::operation_of<Result, Request> const& what, Request asked) {
+template <class Request> auto perform(request const& r, Request asked) {
     auto const in = scope_named(r.node(), r.words[1]);
     if constexpr (requires { asked.arrived; }) asked.arrived = r.node().context.seams.clock.steady_now();
-    return run_on(in.executor(), what(in, std::move(asked)));
+    return run_on(in.executor(), service::ask(in, std::move(asked)));
 }
-template <class Request>
-awaitable<std::string> perform(request const& r, service::operation_of<std::string, Request> const& what) {
-    return perform(r, what, service::from_words<Request>(r.words));
-}
+template <class Request> auto perform(request const& r) { return perform(r, service::from_words<Request>(r.words)); }
 
 awaitable<std::string> write_object(request const& r) {
     auto const in = scope_named(r.node(), r.words[1]);
@@ -48,15 +44,15 @@ std::string names_json(std::vector<std::string> const& names) {
 } // namespace
 
 awaitable<std::string> list_types(request const& r) {
-    auto const names = co_await perform(r, service::types, {});
+    auto const names = co_await perform(r, service::types_request());
     co_return names_json(names);
 }
 
-awaitable<std::string> list_fields(request const& r) { return perform(r, service::fields); }
+awaitable<std::string> list_fields(request const& r) { return perform<service::fields_request>(r); }
 
 awaitable<std::string> list_objects(request const& r) {
     service::keys_request const asked{r.words[2], r.words[3], r.words[4], r.words[5] == "objects", 1000};
-    auto const page = co_await perform(r, service::keys, asked);
+    auto const page = co_await perform(r, asked);
     std::string objects;
     for (auto const& one : page.objects) objects.append(objects.empty() ? "" : ",").append(one);
     co_return R"({"keys":)" + names_json(page.keys) + R"(,"objects":[)" + objects + R"(],"more":)" +
@@ -64,14 +60,14 @@ awaitable<std::string> list_objects(request const& r) {
 }
 
 awaitable<std::string> show_usage(request const& r) {
-    return perform(r, service::usage, {r.words[2], std::strtoll(r.words[3].c_str(), nullptr, 10)});
+    return perform(r, service::usage_request{r.words[2], std::strtoll(r.words[3].c_str(), nullptr, 10)});
 }
 
 /// It reads `main` at once, so that an operator can look into a node that is cut off.
 awaitable<std::string> get_object(request const& r) {
     service::object_request const asked{r.words[2], r.words[3], r.words[1] != "main"};
     try {
-        co_return co_await perform(r, service::get, asked);
+        co_return co_await perform(r, asked);
     } catch (boost::system::system_error const& e) {
         if (e.code() != node_errc::unknown_type) throw;
         throw refusal("this node knows no such type; `dunlin schema` lists the types");
@@ -87,7 +83,7 @@ awaitable<std::string> erase_object(request const& r) { return write_object(r); 
 
 awaitable<std::string> import_objects(request const& r) {
     refuse_single_shard(r);
-    return perform(r, service::import_rows);
+    return perform<service::import_request>(r);
 }
 
 awaitable<std::string> watch_object(request const& r) {
@@ -95,12 +91,12 @@ awaitable<std::string> watch_object(request const& r) {
     if (r.server().watchers.use_count() > watchers_max)
         throw refusal("this node is watched by 24 tools already; end one of them");
     auto const counted = r.server().watchers;
-    co_return co_await perform(r, service::watch);
+    co_return co_await perform<service::watch_request>(r);
 }
 
 awaitable<std::string> start_jobs(request const& r) {
     auto const main = scope_named(r.node(), "main").in();
-    co_await service::in_space::ready(main);
+    co_await service::ready(main);
     if (!main.synced()) throw refusal("this node has not caught up with the cluster; wait, or ask another");
     using pause_ref = ref<deciding::pause_entry>;
     auto& type = main.body()->type_of(struct_of<deciding::pause_entry>(), true);

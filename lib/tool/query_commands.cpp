@@ -5,8 +5,8 @@
 #include "../call/change_token.hpp"
 #include "../call/run_on.hpp"
 #include "../node/node_body.hpp"
-#include "../rules/joins.hpp"
-#include "../service/query_words.hpp"
+#include "../service/calls/joins.hpp"
+#include "../service/calls/query_words.hpp"
 #include "../space/features/indexes.hpp"
 #include "commands.hpp"
 #include <boost/json/value_to.hpp>
@@ -105,9 +105,10 @@ awaitable<std::string> query_objects(request const& r) {
 }
 
 awaitable<std::string> drop_index(request const& r) {
-    auto const is_sharded = bool(scope_named(r.node(), r.words[1]).shards());
-    auto const drop = [words = r.words, is_sharded](space_body& s) {
-        auto const name = is_sharded && s.context().setup.is_shard ? s.name().substr(0, s.name().rfind('#')) : s.name();
+    scope_named(r.node(), r.words[1]); // refuses an unknown space
+    auto const drop = [words = r.words](space_body& s) {
+        auto const name =
+            s.name() != words[1] && s.context().setup.is_shard ? s.name().substr(0, s.name().rfind('#')) : s.name();
         return name == words[1] && s.features().indexes.drop(words[2], words[3]) > 0;
     };
     auto const dropped = co_await r.node().spaces.each(drop);

@@ -1,9 +1,9 @@
-// Rule commands: the questions with which `dunlin verify` checks unique fields and cascades (lib/rules/audit.hpp).
+// Rule commands: the questions with which `dunlin verify` checks unique fields and cascades (lib/service/rules/audit.hpp).
 #include "../../net/explain.hpp"
 #include "../decide/space_values.hpp"
 #include "../node/node_body.hpp"
-#include "../rules/audit.hpp"
-#include "../service/query_words.hpp"
+#include "../service/calls/query_words.hpp"
+#include "../service/rules/audit.hpp"
 #include "commands.hpp"
 
 namespace dunlin::tooling {

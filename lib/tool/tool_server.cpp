@@ -1,7 +1,7 @@
 #include "tool_server.hpp"
 #include "../../crdt/json/json_text.hpp"
 #include "../node/node_body.hpp"
-#include "../service/operations.hpp"
+#include "../service/place.hpp"
 #include <boost/json/parse.hpp>
 
 namespace dunlin {

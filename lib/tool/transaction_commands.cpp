@@ -1,6 +1,6 @@
 // Transaction commands: the commands about transactions (commands.hpp).
 #include "../../net/explain.hpp"
-#include "../service/operations.hpp"
+#include "../service/place.hpp"
 #include "../transact/at_holder.hpp"
 #include "tool_server.hpp"
 
@@ -11,7 +11,7 @@ awaitable<std::string> make_transactional(request const& r) {
     auto const in = scope_named(r.node(), r.words[1]);
     auto const& type = r.words[2];
     service::types_request const all;
-    auto const types = co_await rules::run_at(main, in.executor(), service::types(in, all));
+    auto const types = co_await rules::run_at(main, in.executor(), service::ask(in, all));
     if (type.starts_with("dunlin") || !std::ranges::count(types, type))
         throw refusal("the space '" + printable(r.words[1]) + "' has no type '" + printable(type) +
                       "'; `dunlin ls` lists its types");

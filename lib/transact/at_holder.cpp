@@ -5,7 +5,7 @@
 #include "../call/change_token.hpp"
 #include "../decide/node_decisions.hpp"
 #include "../node/node_body.hpp"
-#include "../service/in_space.hpp"
+#include "../service/in_shards/shard_survey.hpp"
 #include "../space/core/object/object_state.hpp"
 #include "../space/core/schema/schema.hpp"
 #include "../space/features/space_waits.hpp"
@@ -130,7 +130,7 @@ awaitable<void> require_all_holders(space here) {
 
 /// Commits will depend on the direct changes. So these must be on the disks of all holders first.
 awaitable<std::string> end_direct_changes(space here, std::string type) {
-    co_await service::in_space::ready(here);
+    co_await service::ready(here);
     auto& body = *here.body();
     auto const& known = body.types().registry.named(type);
     if (known.holds_rights || known.may_end_below || known.ops->ephemeral_members() || known.ops->converts_to_text())
@@ -160,7 +160,7 @@ rules::step const fetch_step{"dunlin.fetch#2", send_state}, show_step{"dunlin.sh
 awaitable<writer_id> reach_position(space here, std::uint64_t position) {
     constexpr int seconds_max = 5;
     if (!rules::serves_at_once(here)) {
-        co_await service::in_space::ready(here);
+        co_await service::ready(here);
         co_await rules::require_first_data(here);
     }
     auto const find_last = [&](commit_feed& feed) { return feed.stream_at(here.name(), position); };

@@ -2,7 +2,7 @@
 // up to the position of the transaction. It may show later ones, but then the transaction has a conflict anyway.
 #pragma once
 #include "../decide/commit_feed.hpp"
-#include "../rules/steps.hpp"
+#include "../service/rules/steps.hpp"
 
 namespace dunlin::transacting {
 

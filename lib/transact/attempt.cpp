@@ -1,7 +1,6 @@
 #include "attempt.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
-#include "../shards/placement.hpp"
 #include "../space/core/schema/schema.hpp"
 #include "kept_result.hpp"
 
@@ -63,9 +62,7 @@ void attempt::advance() {
 // ---- copies
 
 std::shared_ptr<copied_space> const& attempt::space_of(query_scope const& in, std::string const& key) {
-    auto const& shards = in.shards();
-    auto const name =
-        shards ? sharding::space_of_shard(shards->name, sharding::shard_of(*shards, key)) : in.in().name();
+    auto const name = in.storage().space_of(in, key);
     auto& found = spaces_[name];
     if (!found) found = std::make_shared<copied_space>(copied_space{name, shared_->spaces[name].schema});
     return found;
@@ -112,11 +109,10 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
     constexpr int fetches_max = 3;
     auto const kept = shared_from_this();
     auto const name = name_of(in, type, 'o', key);
-    if ((in.shards() ? in.shards()->node : rules::insider::node_of(in.in())).lock() != rules::living_node(main_))
+    if (rules::insider::node_of(rules::space_beside(in)).lock() != rules::living_node(main_))
         throw_bad_call("this space belongs to a different node than the transaction");
-    if (declared && in.shards()) sharding::declare(*in.shards(), *declared);
-    if (declared && !in.shards() && in.executor() == main_.executor())
-        in.in().body()->type_of(*declared, declared == &struct_of<kept_result>());
+    if (declared == &struct_of<kept_result>()) main_.body()->type_of(*declared, true);
+    if (declared && in.executor() == main_.executor()) in.storage().declare(in, *declared);
     if (reads_.empty() && !terms_.turn && terms_.with_flights != manner::ignores && shared_->has_line(name))
         terms_.turn = co_await shared_->take_turn(name, terms_.deadline);
 
@@ -156,10 +152,22 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
     }
 }
 
-awaitable<pinned> attempt::open(query_scope in, struct_ops const& type, std::string key) {
+awaitable<pinned> attempt::open_copy(query_scope in, struct_ops const& type, std::string key) {
     co_await cascade();
     auto const* const found = co_await copy_of(in, type.name(), &type, key);
     co_return found->object;
+}
+
+/// It does not check an object of an ordinary type.
+awaitable<pinned> attempt::find(query_scope in, struct_ops const& type, std::string key) {
+    auto finding = type.is_transactional() ? open_copy(in, type, key) : in.storage().find(in, type, key);
+    auto const found = co_await std::move(finding);
+    if (found.is_empty() || !found.exists()) co_return pinned();
+    co_return type.is_transactional() ? found : found.frozen();
+}
+
+void attempt::allow_unchecked(char const* call) const {
+    throw_bad_call(std::string(call) + " is not possible in a transaction; use the rows or the page() of a query");
 }
 
 pinned attempt::add(struct_ops const& type, std::string const& key) {

@@ -10,8 +10,7 @@
 // conflicts end the run early, with the error `conflict`. Only the check of the decider counts for the result.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "../service/operations.hpp"
-#include "../write/request.hpp"
+#include "../service/place.hpp"
 #include "at_holder.hpp"
 #include "flights.hpp"
 #include "private_copy.hpp"
@@ -48,7 +47,14 @@ public:
     // ---- objects (attempt.cpp)
     /// Without a struct, the copy has only the fields of the schema.
     awaitable<copy*> copy_of(query_scope in, std::string type, struct_ops const* declared, std::string key);
-    awaitable<pinned> open(query_scope in, struct_ops const& type, std::string key) override;
+    /// Its private copy of the object, which need not exist.
+    awaitable<pinned> open_copy(query_scope in, struct_ops const& type, std::string key);
+    awaitable<pinned> find(query_scope in, struct_ops const& type, std::string key) override;
+    awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type,
+                                        std::vector<std::string> keys) override {
+        return service::find_each(std::move(in), type, std::move(keys), 1);
+    }
+    void allow_unchecked(char const* call) const override;
     pinned add(struct_ops const& type, std::string const& key) override;
     void create(copy& missing);
     /// Checks the reads so far. Throws `conflict` if this run is lost.
@@ -70,9 +76,9 @@ public:
     // ---- queries (queries.cpp)
     awaitable<std::vector<std::string>> keys_with(rules::scoped_field where, std::string value,
                                                   std::size_t limit) override;
-    awaitable<index_page> query(query_scope in, sharding::index_query r) override;
-    awaitable<key_page> keys(query_scope in, service::keys_request r) override;
-    awaitable<std::size_t> count(query_scope in, service::keys_request r) override;
+    awaitable<index_page> ask(query_scope in, sharding::index_query r) override;
+    awaitable<key_page> ask(query_scope in, service::keys_request r) override;
+    awaitable<std::size_t> ask(query_scope in, service::count_request r) override;
 
     // ---- write requests (requests.cpp)
     awaitable<service::write_result> write(query_scope in, service::write_request r) override;
@@ -114,15 +120,13 @@ private:
     awaitable<flight::version> fetch(query_scope in, std::string type, std::string key);
 
     std::vector<private_copy*> changed(query_scope const& in, std::string const& type) const;
-    template <class Result, class Request> awaitable<Result> ask(service::operation_of<Result, Request> const& read,
-                                                                 query_scope in, std::string type, Request r);
+    template <class Result, class Request> awaitable<Result> ask_storage(query_scope in, std::string type, Request r);
     awaitable<void> read_type(query_scope in, std::string type);
 
     awaitable<void> cascade();
     awaitable<void> erase_children(copy& parent, std::vector<std::uint64_t> lives);
     awaitable<void> check_guards(copy& one);
     awaitable<void> bind_to_parent(copy& child, struct_ops::member const& field, std::string key);
-    space beside(query_scope const& in) const { return in.shards() ? main_ : in.in(); }
 
     void add_written_names(std::uint64_t name, copy const& one, std::vector<std::uint64_t>& to) const;
     pinned schema_for(std::shared_ptr<copied_space> const& in, std::vector<private_copy*> const& all);

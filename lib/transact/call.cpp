@@ -1,9 +1,9 @@
 #include "call.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
+#include "../call/awaited.hpp"
 #include "../decide/names.hpp"
 #include "../node/node_body.hpp"
-#include "../service/in_space.hpp"
 #include "../transaction.hpp"
 #include "kept_result.hpp"
 
@@ -15,8 +15,7 @@ using cause = attempt::loss::cause;
 
 namespace {
 space main_space_for(query_scope const& in) {
-    auto const node = (in.shards() ? in.shards()->node : rules::insider::node_of(in.in())).lock();
-    if (!node || node->context.state.has_ended()) throw system_error(node_errc::stopped);
+    auto const node = rules::living_node(rules::space_beside(in));
     return {node->spaces.at("main"), node};
 }
 
@@ -82,7 +81,7 @@ awaitable<attempt::terms> call::recover() {
 awaitable<std::optional<std::string>> call::begin() {
     auto const& kept_type = struct_of<kept_result>();
     do try {
-            if (!rules::serves_at_once(main_)) co_await service::in_space::ready(main_);
+            if (!rules::serves_at_once(main_)) co_await service::ready(main_);
             require_no_older_node(main_.body()->context());
             attempt::terms next{.deadline = deadline_};
             if (attempt_) next = co_await recover();
@@ -204,7 +203,7 @@ awaitable<void> call::show(std::vector<attempt::copy> written, std::uint64_t pos
         all.reserve(written.size());
         for (auto const& one : written)
             all.push_back(ignoring(rules::run_step(main_, one.in, show_step, one.object.key(), arguments)));
-        auto showing = all.size() == 1 ? std::move(all[0]) : sharding::run_together(main_.executor(), std::move(all));
+        auto showing = all.size() == 1 ? std::move(all[0]) : run_together(main_.executor(), std::move(all));
         co_await std::move(showing);
     } catch (system_error const&) {} // the commit holds all the same
 }

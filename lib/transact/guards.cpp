@@ -2,7 +2,7 @@
 // holdings. An erase still leaves a note (lib/space/features/cleanups.hpp), for the children that it cannot reach.
 #include "../../crdt/type/register_ops.hpp"
 #include "../../net/explain.hpp"
-#include "../rules/references.hpp"
+#include "../service/rules/references.hpp"
 #include "../space/core/schema/schema.hpp"
 #include "../space/features/cleanups.hpp"
 #include "attempt.hpp"
@@ -12,7 +12,7 @@ namespace dunlin::transacting {
 namespace {
 /// Null if the program does not declare it there. Await it on the executor of `in`.
 awaitable<struct_ops const*> struct_in(query_scope in, std::string type) {
-    if (in.shards()) co_return sharding::declared_type(*in.shards(), type);
+    if (in.shards()) co_return service::declared_type(in, type);
     auto& known = in.in().body()->types().registry.named(type);
     co_return known.known || known.is_transactional ? known.ops : nullptr;
 }
@@ -23,7 +23,7 @@ awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t>
     auto const& type = parent->type.name;
     auto const& key = parent->get().key;
     if (type.starts_with("dunlin")) co_return;
-    auto const home = beside(parent.in);
+    auto const home = rules::space_beside(parent.in);
     auto const children = co_await rules::run_at(main_, home.executor(), rules::followers_of(home, type));
     auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, type));
     if (!children.undeclared_protector.empty())
@@ -86,7 +86,7 @@ awaitable<void> attempt::cascade() {
 /// An ordinary parent may be erased meanwhile. The note of that erase lasts long enough to find the child.
 awaitable<void> attempt::bind_to_parent(copy& child, struct_ops::member const& field, std::string key) {
     auto const& type = field.rules->cascade_from;
-    auto const home = beside(child.in);
+    auto const home = rules::space_beside(child.in);
     auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, type));
     std::optional<rules::holding> life;
     std::string place;

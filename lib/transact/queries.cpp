@@ -84,11 +84,11 @@ std::vector<private_copy*> attempt::changed(query_scope const& in, std::string c
     return all;
 }
 
-template <class Result, class Request> awaitable<Result>
-attempt::ask(service::operation_of<Result, Request> const& read, query_scope in, std::string type, Request r) {
+template <class Result, class Request>
+awaitable<Result> attempt::ask_storage(query_scope in, std::string type, Request r) {
     auto there = in.within(nullptr);
     co_await rules::run_at(main_, in.executor(), at_position(there, position_, type));
-    auto found = co_await rules::run_at(main_, in.executor(), read(there, std::move(r)));
+    auto found = co_await rules::run_at(main_, in.executor(), service::ask(there, std::move(r)));
     advance();
     co_return found;
 }
@@ -114,15 +114,15 @@ awaitable<std::vector<std::string>> attempt::keys_with(rules::scoped_field where
                                                        std::size_t limit) {
     auto const& in = where.in;
     auto const& type = *where.type;
+    if (!type.is_transactional()) co_return co_await in.storage().keys_with(where, value, limit);
     advance();
     for (auto const name : names_of_value(in, type, *where.member, value)) note_read(name, type.name());
-    if (in.shards()) sharding::declare(*in.shards(), type);
-    if (!in.shards() && in.executor() == main_.executor()) in.in().body()->type_of(type);
+    if (in.executor() == main_.executor()) in.storage().declare(in, type);
     auto const sortable = sortable_value(where.kind(), value);
     sharding::index_query const equal{
         {type.name(), {name_of_field(type, where.indexed())}},
         {.from = sortable, .to = sortable, .limit = limit + copies_.size(), .wants_total = false}};
-    auto const page = co_await ask(service::query, in, type.name(), equal);
+    auto const page = co_await ask_storage<index_page>(in, type.name(), equal);
     require_exact(page);
     std::vector<std::string> found;
     for (auto const& row : page.rows)
@@ -135,24 +135,24 @@ awaitable<std::vector<std::string>> attempt::keys_with(rules::scoped_field where
     co_return found;
 }
 
-awaitable<index_page> attempt::query(query_scope in, sharding::index_query r) {
+awaitable<index_page> attempt::ask(query_scope in, sharding::index_query r) {
     co_await read_type(in, r.index.type);
     auto const own = changed(in, r.index.type);
     auto const wider = own.empty() ? r : widened(r, own);
-    auto page = co_await ask(service::query, in, r.index.type, wider);
+    auto page = co_await ask_storage<index_page>(in, r.index.type, wider);
     require_exact(page);
     if (own.empty()) co_return page;
     if (r.range.result != index_result::rows) co_return corrected_groups(page, r, own);
     co_return corrected(std::move(page), r, own);
 }
 
-awaitable<key_page> attempt::keys(query_scope in, service::keys_request r) {
-    if (r.with_objects) refuse_in_transaction("a listing as JSON");
+awaitable<key_page> attempt::ask(query_scope in, service::keys_request r) {
+    if (r.with_objects) allow_unchecked("a listing as JSON");
     co_await read_type(in, r.type);
     auto const own = changed(in, r.type);
     auto wider = r;
     wider.limit = with_more(r.limit, own.size());
-    auto page = co_await ask(service::keys, in, r.type, wider);
+    auto page = co_await ask_storage<key_page>(in, r.type, wider);
     std::erase_if(page.keys, [all = keys_of(own)](std::string const& key) { return all.contains(key); });
     for (auto const* const one : own)
         if (is_listed_by(r, one->get())) page.keys.push_back(one->get().key);
@@ -162,9 +162,9 @@ awaitable<key_page> attempt::keys(query_scope in, service::keys_request r) {
     co_return page;
 }
 
-awaitable<std::size_t> attempt::count(query_scope in, service::keys_request r) {
+awaitable<std::size_t> attempt::ask(query_scope in, service::count_request r) {
     co_await read_type(in, r.type);
-    auto sum = co_await ask(service::count, in, r.type, r);
+    auto sum = co_await ask_storage<std::size_t>(in, r.type, r);
     for (auto* const one : changed(in, r.type))
         sum = sum + is_listed_by(r, one->get()) - is_listed_by(r, one->before());
     co_return sum;

@@ -5,9 +5,9 @@
 #include "../../crdt/type/description.hpp"
 #include "../../net/explain.hpp"
 #include "../node/node_body.hpp"
-#include "../service/in_space.hpp"
+#include "../service/in_space/kept_reply.hpp"
+#include "../service/in_space/space_place.hpp"
 #include "../transaction.hpp"
-#include "../write/kept_reply.hpp"
 #include "attempt.hpp"
 #include "kept_result.hpp"
 
@@ -56,7 +56,7 @@ awaitable<maybe_result> change_each(transaction t, query_scope const& in, rules:
 }
 
 any_io_executor executor_of_node(query_scope const& in) {
-    return in.shards() ? in.executor() : rules::living_node(in.in())->context.executor;
+    return rules::living_node(rules::space_beside(in))->context.executor;
 }
 
 awaitable<maybe_result> run_at_node(any_io_executor const& own, query_scope const& in, body f, maybe_result id) {

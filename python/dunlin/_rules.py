@@ -55,7 +55,7 @@ def life_of(of: Object) -> int | None:
 
 
 class Written(NamedTuple):
-    """The result of a write request (lib/write/request.hpp)."""
+    """The result of a write request (lib/service/write_request.hpp)."""
 
     field: _native.Field | None
     token: str  # from a holder

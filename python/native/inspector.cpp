@@ -5,7 +5,7 @@
 #include <dunlin/lib/gateway/inspector.hpp>
 #include <dunlin/lib/gateway/router.hpp>
 #include <dunlin/lib/node/node_body.hpp>
-#include <dunlin/lib/service/operations.hpp>
+#include <dunlin/lib/service/place.hpp>
 
 namespace dunlin::python {
 
@@ -33,7 +33,7 @@ awaitable<void> route_request(mounted& to, web::request const& q, web::response&
     if (shards) { // only the gateway of a holder could tell who has written the values
         query_scope const in(shards);
         service::object_request const one{std::string(t[2]), std::string(t[3])};
-        auto const json = co_await service::get(in, one);
+        auto const json = co_await service::ask(in, one);
         a.body = R"({"value":)" + json + R"(,"fields":{}})";
     } else if (web::is_inspected(t)) {
         co_await answer_with_first_report(to.router, q, a);

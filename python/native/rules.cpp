@@ -7,9 +7,9 @@
 #include <dunlin/crdt/json/parse_json.hpp>
 #include <dunlin/crdt/type/description.hpp>
 #include <dunlin/dunlin.hpp>
-#include <dunlin/lib/rules/places.hpp>
+#include <dunlin/lib/service/in_shards/translators.hpp>
+#include <dunlin/lib/service/rules/places.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
-#include <dunlin/lib/write/older/translators.hpp>
 
 namespace dunlin::python {
 

@@ -4,8 +4,8 @@
 #include "values.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/call/change_token.hpp>
-#include <dunlin/lib/service/shard_survey.hpp>
-#include <dunlin/lib/service/shard_tokens.hpp>
+#include <dunlin/lib/service/in_shards/shard_survey.hpp>
+#include <dunlin/lib/service/in_shards/shard_tokens.hpp>
 #include <dunlin/lib/shards/offers.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <dunlin/lib/space/space_body.hpp>

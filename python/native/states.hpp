@@ -10,7 +10,7 @@
 //   list of fields             [(Field, state)]; writing ignores the Field
 #pragma once
 #include "values.hpp"
-#include <dunlin/lib/write/draft.hpp>
+#include <dunlin/lib/service/draft.hpp>
 
 namespace dunlin::python {
 

@@ -20,7 +20,7 @@ awaitable<bool> end_attempt(shared_call one, std::optional<std::string> result) 
 
 awaitable<pinned> copy_with_life(query_scope in, dynamic_type type, std::string key,
                                  std::optional<std::uint64_t> life) {
-    auto copy = co_await in.transaction()->open(in, type, key);
+    auto copy = co_await static_cast<transacting::attempt&>(in.place()).open_copy(in, type, key);
     if (life && copy.exists() && object_in(copy).life() != *life) throw_not_found(type.name(), key);
     co_return copy;
 }

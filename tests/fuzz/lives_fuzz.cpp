@@ -9,7 +9,7 @@
 #include "../lib/lone_space.hpp"
 #include "driver.hpp"
 #include <dunlin/crdt/erase_wins.hpp>
-#include <dunlin/lib/rules/names.hpp>
+#include <dunlin/lib/service/rules/names.hpp>
 #include <dunlin/lib/sim/rig.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
 

@@ -5,8 +5,8 @@
 #include "driver.hpp"
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/index/unicode.hpp>
-#include <dunlin/lib/service/query_words.hpp>
-#include <dunlin/lib/service/shard_queries.hpp>
+#include <dunlin/lib/service/calls/query_words.hpp>
+#include <dunlin/lib/service/in_shards/shard_queries.hpp>
 #include <dunlin/lib/space/core/index/index.hpp>
 #include <dunlin/lib/space/core/index/index_shape.hpp>
 #include <dunlin/lib/space/core/index/narrowing.hpp>

@@ -5,8 +5,8 @@
 #include "driver.hpp"
 #include <dunlin/crdt/json/parse_json.hpp>
 #include <dunlin/crdt/type/description.hpp>
+#include <dunlin/lib/service/in_shards/message.hpp>
 #include <dunlin/lib/space/core/schema/schema.hpp>
-#include <dunlin/lib/write/message.hpp>
 
 int fuzz_one(std::uint8_t const* data, std::size_t size) {
     using namespace dunlin;

@@ -183,7 +183,7 @@ TEST(points, are_all_co_awaits_of_the_library_and_each_is_suspended_in_some_run)
             "lib/space/own_objects.", "lib/leave/"};
         if (std::ranges::any_of(procedures, [&](auto const* path) { return line.starts_with(path); })) continue;
         // tests/sim/rules_test.cpp cancels these at each step, and stops, destroys and kills their node.
-        auto const struck = {"lib/rules", "lib/write/", "lib/transact", "lib/query"};
+        auto const struck = {"lib/transact", "lib/query"};
         if (std::ranges::any_of(struck, [&](auto const* path) { return line.starts_with(path); })) continue;
         // These only pass on the answers of other calls.
         auto const wrappers = {"lib/dynamic.cpp", "lib/space.", "lib/call/prompt_call.", "lib/call/with_token.",

@@ -5,7 +5,7 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/decide/names.hpp>
-#include <dunlin/lib/rules/names.hpp>
+#include <dunlin/lib/service/rules/names.hpp>
 #include <dunlin/lib/space/features/cleanups.hpp>
 #include <random>
 

@@ -4,7 +4,7 @@
 #include "shard_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/node/node_body.hpp>
-#include <dunlin/lib/rules/places.hpp>
+#include <dunlin/lib/service/rules/places.hpp>
 #include <dunlin/lib/shards/sharded_spaces.hpp>
 #include <dunlin/net/explain.hpp>
 

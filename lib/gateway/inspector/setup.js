@@ -88,7 +88,7 @@ export class Setup {
     }
 
     /**
-     * Where the objects of a type are, seen from another object. lib/rules/places.hpp has the rule.
+     * Where the objects of a type are, seen from another object. lib/service/rules/places.hpp has the rule.
      * @param {string} type
      * @param {string} from
      */

@@ -32,7 +32,7 @@ public:
     cluster_view cluster;               // the nodes that hold the space; set by the run_closer
     space_counts counts;
     figure_sender figures;
-    daily_total kept_replies; // their bytes (lib/write/kept_reply.hpp)
+    daily_total kept_replies; // their bytes (lib/service/in_space/kept_reply.hpp)
 
     void own(writer_id const& w);
     writer_id const& writer() const { return table.id(self); }

@@ -1,7 +1,7 @@
 // Cleanups: notes what is left to do after an object with lives was erased or renamed. Its children must be erased, and
 // its names freed. A note is an object, so it shares the entry of its cause, and any node can finish the work.
 //
-// This class writes the notes, and says when there is work. lib/rules/cleanup.cpp does it.
+// This class writes the notes, and says when there is work. lib/service/rules/cleanup.cpp does it.
 // Time     It sets no timer. A node without peers finishes each note at once. Others do so at a tick, when it is old.
 // Size     It keeps the keys of 10,000 new notes. Beyond that, the work reads all notes.
 // Threads  Used only on the executor of the space.

@@ -3,9 +3,9 @@
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/crdt/json/duration_text.hpp>
 #include <dunlin/lib/dynamic.hpp>
+#include <dunlin/lib/service/write_request.hpp>
 #include <dunlin/lib/space/core/schema/schema.hpp>
 #include <dunlin/lib/space/space_body.hpp>
-#include <dunlin/lib/write/request.hpp>
 #include <dunlin/net/explain.hpp>
 #include <random>
 

@@ -45,7 +45,7 @@ struct index_shape {
     indexed_fields fields{};
     indexed_fields filters{}; // their values are kept for each object, so that a query can test them
     bool is_counted = false;  // the file keeps only the number of objects for each value
-    /// If set, it gives the terms in place of the fields. Such an index is never built (lib/service/scan.hpp).
+    /// If set, it gives the terms in place of the fields. Such an index is never built (lib/service/in_space/scan.hpp).
     std::shared_ptr<examination const> examined{};
 
     bool selects() const { return !fields.empty() || examined; }

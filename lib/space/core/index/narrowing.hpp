@@ -1,7 +1,7 @@
 // Narrowing: the ways in which indexes can give the objects that a query must examine.
 //
 // A way uses the index of one field, so that each new combination of conditions does not make a new index. An "or"
-// takes one way for each of its parts. lib/service/scan.cpp tries the ways, and follows the shortest.
+// takes one way for each of its parts. lib/service/in_space/scan.cpp tries the ways, and follows the shortest.
 #pragma once
 #include "query_plan.hpp"
 

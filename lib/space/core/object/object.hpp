@@ -80,7 +80,7 @@ struct object_type {
     bool holds_rights = false;                 // the struct or the schema has bounded counters
     bool has_lives = false;                    // the struct has erase_wins; without a struct, the schema
     bool is_transactional = false;             // the struct, the schema or a peer says so
-    bool has_warned_of_counts = false;         // see lib/rules/write.cpp
+    bool has_warned_of_counts = false;         // see lib/service/rules/write.cpp
     std::vector<std::size_t> rights;           // offsets of the bounded counters in the program's struct
     /// `may_end`: an object of this type may have a deadline (crdt/expiry.hpp), at any depth. `may_end_below`: it may
     /// have one in an element of a map.

@@ -1,0 +1,47 @@
+// Get: finds objects by their key, or by the value of a unique field.
+#include "../../../net/explain.hpp"
+#include "../../space/features/cleanups.hpp"
+#include "../../space/features/indexes.hpp"
+#include "../rules/steps.hpp"
+
+namespace dunlin::rules {
+
+awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key) {
+    pinned object;
+    if (can_be_key(key)) object = co_await in.place().find(in, type, key);
+    if (!object.is_empty()) co_return object;
+    co_await require_first_data(space_beside(in));
+    throw_not_found(type.name(), key);
+}
+
+awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value) {
+    auto const m = std::ranges::find(type.members(), field, &struct_ops::member::name);
+    if (m == type.members().end() || !m->rules || !m->rules->is_unique || !m->rules->partners.empty())
+        throw_bad_call("the field " + printable(field) + " of " + printable(type.name()) +
+                       " is not unique, so several objects may have a value; use a query");
+    bool const is_direct = in.is_direct();
+    if (is_direct)
+        if (auto object = get_at_once(in.in(), type, m->offset, value);
+            !object.is_empty() && in.in().body()->objects().may_go_on())
+            co_return object;
+    scoped_field const where{in, &type, &*m, true};
+    if (auto const name = unique_name_for(*m, value); !hash_of_name(*m, name).empty()) {
+        auto const keys = co_await in.place().keys_with(where, name, 2);
+        for (auto const& key : keys) { // the object may have changed since its row was read
+            auto object = co_await in.place().find(in, type, key);
+            if (object.is_empty() || !where.has_value(object_in(object), name)) continue;
+            if (is_direct && keys.size() == 1)
+                in.in().body()->features().indexes.note_holder(object_in(object), m->offset, value);
+            co_return object;
+        }
+    }
+    co_await require_first_data(space_beside(in));
+    throw boost::system::system_error(node_errc::not_found,
+                                      printable(type.name() + "." + field) + " " + value_text(*m, value));
+}
+
+awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
+    return in.place().load(in, type, std::move(keys));
+}
+
+} // namespace dunlin::rules

@@ -1,0 +1,15 @@
+// Scan: answers a query by examining objects: those that an index gives (narrowing.hpp), or all of the type. Other work
+// of the node runs between its batches.
+// Size     It keeps what a query_answer keeps, and a hash of each object that an index could give twice.
+// Threads  Used only on the executor of the space.
+#pragma once
+#include "../../space.hpp"
+#include "../../space/core/index/query_plan.hpp"
+
+namespace dunlin::service {
+
+awaitable<index_page> scan(space in, object_type& type, query_plan plan);
+/// The objects that exist. It opens all at once, so that the store reads them together.
+awaitable<std::vector<pinned>> open_rows(space const& in, object_type& type, std::span<index_row const> rows);
+
+} // namespace dunlin::service

@@ -1,0 +1,343 @@
+// In space: makes a write request in one space or shard.
+#include "../../../crdt/json/parse_json.hpp"
+#include "../../../crdt/type/description.hpp"
+#include "../../../net/explain.hpp"
+#include "../../../net/system/crypto.hpp"
+#include "../../space/core/object/snapshots.hpp"
+#include "../../space/core/schema/schema.hpp"
+#include "../../space/features/space_waits.hpp"
+#include "../rules/places.hpp"
+#include "kept_reply.hpp"
+#include "space_place.hpp"
+#include <charconv>
+
+namespace dunlin::service {
+
+namespace {
+/// If the operation does not take its value, tries `word` as a string. The first error is the more useful one.
+void change_or_take_word(std::function<void(operation const&)> const& change, operation const& one,
+                         boost::json::value const* word) {
+    try {
+        change(one);
+    } catch (boost::system::system_error const& first) {
+        if (first.code() != crdt_errc::bad_operation || !word || !word->is_string()) throw;
+        try {
+            change({one.path, one.name, *word});
+        } catch (boost::system::system_error const& second) {
+            throw second.code() == crdt_errc::invalid_value ? second : first;
+        }
+    }
+}
+
+class space_writer {
+public:
+    space_writer(space in, write_request r)
+        : in_(std::move(in)), body_(*in_.body()), r_(std::move(r)), operations_(std::move(r_.checked)) {
+        boost::system::error_code no_json;
+        if (!r_.operations.empty()) operations_ = read_operations(r_.operations);
+        if (!r_.words.empty()) words_ = parse_json(r_.words, no_json);
+    }
+
+    awaitable<write_result> write();
+
+private:
+    /// Undoes the atomic, because the request is answered without a change.
+    struct overtaken : std::exception {};
+
+    space const in_;
+    space_body& body_;
+    write_request r_;
+    std::vector<operation> operations_;
+    boost::json::value words_;
+    any_ref object_;
+    std::optional<reply_keeper> kept_;
+    write_result result_;
+    std::uint64_t before_ = 0; // our last entry before the change
+
+    object& found() const { return *body_.find(*body_.find_type(r_.type), r_.key); }
+    std::uint64_t last_entry() const { return body_.known()[body_.self()].number; }
+    std::chrono::milliseconds deadline() const { return r_.deadline.value_or(std::chrono::seconds(10)); }
+    bool is_repeat() const { return kept_ && kept_->has_answer(); }
+    bool is_other_life() const {
+        return r_.condition.life && !found().made_by->find_life(found().value(), *r_.condition.life);
+    }
+
+    void take_callers_type();
+    awaitable<void> open_declared();
+    bool needs_rules() const;
+    bool needs_atomic() const;
+    verdict check_condition() const;
+    bool may_change();
+    void change();
+    awaitable<void> change_by_rules();
+    bool attempt(rights_wait const* waiting);
+    awaitable<void> change_with_rights();
+    void take_snapshot();
+    awaitable<void> confirm();
+    awaitable<write_result> transact();
+};
+
+/// During a rollout, the caller may have fields that this program lacks.
+void space_writer::take_callers_type() {
+    auto* const type = body_.find_type(r_.type);
+    if (!type || !type->known)
+        throw boost::system::system_error(node_errc::unknown_type,
+                                          "'" + printable(r_.type) + "' at a holder; declare it on every node");
+    r_.declared = type->ops;
+    auto& registry = body_.types().registry;
+    for (auto const& text : *r_.lines)
+        if (schema_line l; read_line(text, l) && !registry.kinds().find(l.type, field_id(l.name, l.kind)))
+            registry.add_line(text);
+}
+
+awaitable<void> space_writer::open_declared() {
+    auto& type = body_.type_of(*r_.declared);
+    if (r_.key.empty() && r_.action == write_action::create) {
+        co_await ready(in_);
+        if (auto const why = body_.context().ended()) throw boost::system::system_error(why);
+        r_.key = rules::new_key_for(*r_.declared, body_.context());
+        // Nobody has had this key, so the file need not be asked.
+        if (rules::makes_uuids(*r_.declared))
+            result_.object = pinned(in_.body(), &body_.objects().create(type, r_.key));
+    }
+    if (r_.action == write_action::update || r_.action == write_action::call) {
+        result_.object = co_await rules::get(in_, *r_.declared, r_.key);
+        if (!r_.condition.life) r_.condition.life = result_.object.life();
+    } else if (result_.object.is_empty()) {
+        result_.object = co_await rules::insider::open(in_, *r_.declared, r_.key);
+    }
+    object_ = any_objects(in_).local(r_.type, r_.key);
+}
+
+bool space_writer::needs_rules() const {
+    if (r_.action != write_action::change) return r_.action != write_action::erase;
+    auto const& type = *found().type;
+    return type.has_lives && !r_.edit && (r_.creates() || sets_guarded_field(type, operations_));
+}
+
+bool space_writer::needs_atomic() const {
+    auto const& type = *found().type;
+    return r_.edit || kept_ || operations_.size() > 1 ||
+           (!result_.existed && checks_new_objects(*type.ops, type.schema));
+}
+
+verdict space_writer::check_condition() const {
+    if (auto const is = service::check_condition(r_.condition, found()); is != verdict::made) return is;
+    return kept_ && kept_->is_full() ? verdict::too_many_kept : verdict::made;
+}
+
+/// Answers the request if it returns false. No wait may come between it and the change.
+bool space_writer::may_change() {
+    body_.turns().require_no_atomic();
+    if (r_.condition.version) {
+        found().prepare();
+        body_.turns().try_seal();
+    }
+    before_ = last_entry();
+    result_.existed = object_.exists() && !is_other_life();
+    if (is_repeat()) return kept_->repeat(result_), false;
+    result_.is = check_condition();
+    return result_.is == verdict::made;
+}
+
+void space_writer::change() {
+    apply_all(operations_, words_, [this](operation const& one) { object_.change(one); });
+    if (r_.values) r_.values->write_to(result_.object);
+    if (r_.function) r_.function(result_.object);
+    if (r_.edit) result_.json = r_.edit(object_);
+    if (r_.action == write_action::erase && !is_other_life()) object_.erase();
+
+    auto const& o = found();
+    bool const is_new = r_.action == write_action::create || (!result_.existed && o.shows());
+    if (is_new && !r_.lines) check_new_object(*o.made_by, o.key, o.value(), o.type->schema);
+    if (r_.shows_json && !(kept_ && r_.repeat.shows_current)) result_.json = object_.json();
+    if (kept_) kept_->keep(result_);
+}
+
+/// The rules wait for unique values and for parents, and then make the change again.
+awaitable<void> space_writer::change_by_rules() {
+    auto const make = [&] {
+        if (is_repeat() || (!r_.creates() && check_condition() != verdict::made)) throw overtaken();
+        change();
+    };
+    rules::change const what{r_.type, r_.key, make, r_.creates(), false, {r_.is_of_program, r_.condition.life}};
+    while (may_change()) try {
+            auto const done = co_await rules::write_life(in_, what);
+            result_.made = done.first;
+            if (r_.declared) result_.object = std::move(result_.object).tied(done.second);
+            if (kept_) kept_->count(result_);
+            co_return;
+        } catch (overtaken const&) { result_.json.reset(); }
+}
+
+/// Returns false if the request should wait for rights.
+bool space_writer::attempt(rights_wait const* waiting) {
+    if (!may_change()) return true;
+    if ((r_.may_share_entry || r_.declared) && !needs_atomic()) { // a program may erase more than an atomic can
+        change();
+        r_.may_share_entry ? void(result_.is = verdict::in_turn) : void(result_.made = in_.seal());
+        return true;
+    }
+    try {
+        result_.made = in_.atomic([&] { change(); });
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != crdt_errc::too_few_rights) throw;
+        auto const next = waiting ? waiting->after_attempt() : rights_wait::advice::give_up;
+        if (next == rights_wait::advice::wait) return false;
+        auto const why = next == rights_wait::advice::too_late
+                             ? "the counter is high enough, but its rights did not arrive before the deadline"
+                             : subject_of(e);
+        if (!kept_) throw boost::system::system_error(e.code(), why);
+        result_.made = in_.atomic([&] { kept_->keep_refused_spend(why, result_); });
+    }
+    if (kept_) kept_->count(result_);
+    return true;
+}
+
+awaitable<void> space_writer::change_with_rights() {
+    rights_wait const waiting(in_.body(), deadline());
+    while (!attempt(&waiting)) co_await waiting.next();
+}
+
+void space_writer::take_snapshot() {
+    auto& o = found();
+    result_.exists = o.shows() && !is_other_life();
+    if (!result_.exists) return;
+    o.prepare();
+    body_.turns().try_seal();
+    result_.snapshot = snapshot_bytes(o);
+    result_.now_ms = o.now_ms();
+}
+
+awaitable<void> space_writer::confirm() {
+    std::chrono::nanoseconds limit = std::chrono::nanoseconds::max();
+    if (r_.copies || r_.deadline) limit = deadline();
+    co_await confirm_change(result_.made, r_.copies, limit);
+    if (r_.confirm != confirmation::readable) co_return;
+    co_await rules::save_all(in_);
+    result_.is_spread = co_await rules::spread(in_);
+}
+
+/// The commit is on the disks of most voters, so only `copies` needs a further wait.
+awaitable<write_result> space_writer::transact() {
+    auto& context = body_.context();
+    if (r_.declared)
+        throw_bad_call("the type '" + printable(r_.type) + "' has become transactional; declare it so in this program");
+    if (r_.edit)
+        throw_bad_call(
+            "a text of a transactional type cannot be edited by its version; send operations, with If-Match");
+    if (r_.type.starts_with("dunlin")) throw boost::system::system_error(node_errc::read_only);
+    if (r_.may_begin && !r_.may_begin()) co_return write_result{verdict::too_late};
+    bool const is_kept = !r_.repeat.key.empty();
+    if (is_kept && context.kept_replies.sum(context.setup.clock->wall_now()) > r_.repeat.kept_max)
+        co_return write_result{verdict::too_many_kept};
+    if (found().made_by->is_transactional()) r_.declared = found().made_by;
+    r_.checked = operations_;
+    r_.confirm = confirmation::saved;
+    query_scope const scope(in_);
+    result_ = co_await write_by_transaction(scope, r_);
+    if (result_.is != verdict::made) co_return std::move(result_);
+    if (is_kept) context.kept_replies.add(200 + result_.json.value_or("").size(), context.setup.clock->wall_now());
+    result_.made = in_.seal();
+    result_.token = result_.made.token();
+    if (r_.copies) co_await confirm();
+    co_return std::move(result_);
+}
+
+awaitable<write_result> space_writer::write() {
+    if (auto const why = r_.copies ? body_.waits().refusal_of_copies(r_.copies) : boost::system::error_code())
+        co_return write_result{.is = verdict::too_many_copies, .value = why.message()};
+    if (!r_.tokens.empty()) co_await in_space::the_place().reach(in_, r_.tokens, deadline());
+    if (r_.lines) take_callers_type();
+    if (r_.declared)
+        co_await open_declared();
+    else
+        object_ = co_await any_objects(in_).open(r_.type, r_.key, boost::asio::use_awaitable);
+    if (body_.types().registry.is_transactional(r_.type)) co_return co_await transact();
+    if (!r_.repeat.key.empty()) kept_ = co_await reply_keeper::open(in_, r_.repeat);
+    if (r_.prepare && !is_repeat()) co_await r_.prepare(object_);
+    if (r_.may_begin && !r_.may_begin()) co_return write_result{verdict::too_late};
+    if (r_.action != write_action::erase && is_other_life()) throw_not_found(r_.type, r_.key);
+
+    if (r_.run) {
+        result_.value = co_await r_.run(result_.object);
+        result_.made = in_.seal(); // a method that has failed may have made changes too
+    } else if (needs_rules()) {
+        co_await change_by_rules();
+    } else if (r_.waits_for_rights) {
+        co_await change_with_rights();
+    } else {
+        attempt(nullptr);
+    }
+    if (r_.confirm == confirmation::readable && !r_.lines) co_return std::move(result_);
+
+    result_.exists = object_.exists();
+    if (kept_ && r_.repeat.shows_current) result_.json = r_.shows_json ? std::optional(object_.json()) : std::nullopt;
+    if (r_.lines && !r_.run) take_snapshot();
+    if (result_.is != verdict::made) co_return std::move(result_);
+    result_.token = result_.made.token();
+    result_.has_entry = last_entry() > before_;
+    if (r_.confirm != confirmation::none) co_await confirm();
+    if (r_.run) take_snapshot(); // only now, so that the last answer to concurrent calls shows all their changes
+    co_return std::move(result_);
+}
+} // namespace
+
+awaitable<write_result> in_space::write(space in, write_request r) {
+    space_writer one(std::move(in), std::move(r));
+    co_return co_await one.write();
+}
+
+verdict check_condition(write_condition const& wanted, object const& o) {
+    auto const matches = [&](std::vector<std::string> const& tags) {
+        return o.shows() && (std::ranges::count(tags, "*") || std::ranges::count(tags, entity_tag(object_json(o))));
+    };
+    if (wanted.if_match && !matches(*wanted.if_match)) return verdict::no_match;
+    if (wanted.version && *wanted.version != version_of(snapshot_bytes(o))) return verdict::no_match;
+    if (wanted.if_none_match && matches(*wanted.if_none_match)) return verdict::has_match;
+    return wanted.unwritten && o.made_by->has_value(o.value(), *wanted.unwritten) ? verdict::has_match : verdict::made;
+}
+
+void apply_all(std::vector<operation> const& all, boost::json::value const& words,
+               std::function<void(operation const&)> const& change) {
+    for (std::size_t k = 0; k < all.size(); ++k)
+        change_or_take_word(change, all[k], words.is_array() ? words.get_array().if_contains(k) : nullptr);
+}
+
+std::string entity_tag(std::string_view json) {
+    std::array<char, 15> text{'"'};
+    auto* end = std::to_chars(text.data() + 1, text.data() + text.size() - 1, hash_bytes(json), 36).ptr;
+    *end++ = '"';
+    return {text.data(), end};
+}
+
+std::uint64_t version_of(bytes_view snapshot) { return hash64(snapshot) | 1; }
+
+bool sets_guarded_field(object_type const& type, std::vector<operation> const& all) {
+    return type.has_lives && std::ranges::any_of(all, [&](operation const& one) {
+               return !one.path.empty() && rules::is_guarded(*type.ops, one.path.front());
+           });
+}
+
+/// Errors such as `stopped` also refuse a change, so a client would repeat it at another node.
+boost::system::error_code after_change(boost::system::error_code ec) {
+    if (!ec || ec == node_errc::timed_out || ec == node_errc::unsaved || ec == boost::asio::error::operation_aborted)
+        return ec;
+    return reworded(node_errc::unknown_outcome,
+                    "the change was made, but the node or the space has ended before it was confirmed; repeat it only "
+                    "if it had an Idempotency-Key, or if making it twice does no harm");
+}
+
+awaitable<void> confirm_change(receipt made, std::size_t copies, std::chrono::nanoseconds deadline) {
+    try {
+        if (!copies && deadline == std::chrono::nanoseconds::max())
+            co_await made.saved(boost::asio::use_awaitable);
+        else
+            co_await made.copies(copies, deadline, boost::asio::use_awaitable);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == boost::asio::error::operation_aborted) throw;
+        throw unconfirmed(after_change(e.code()), made.token());
+    }
+}
+
+} // namespace dunlin::service

@@ -1,0 +1,149 @@
+// Write request: the one way to create, change or erase an object, or to call its method, wherever the object is. C++,
+// Python, the gateway, the inspector and the tool fill a request, and show its result. Assignments stay direct.
+//
+// Errors   Thrown as system_error, with the same code and text in a sharded space. A condition that does not hold is no
+//          error, but a verdict.
+// Threads  Await it on the executor of its scope.
+#pragma once
+#include "../any_objects.hpp"
+#include "../rules.hpp"
+#include "draft.hpp"
+
+namespace dunlin::service {
+
+enum class write_action : std::uint8_t {
+    change, // makes a missing object, unless its erase wins
+    create,
+    update,
+    erase,
+    call
+};
+
+/// All that is set must hold.
+struct write_condition {
+    using tags = std::optional<std::vector<std::string>>; // from entity_tag(), or "*" for any object that exists
+    std::optional<std::uint64_t> life{};                  // see pinned::life(); another one counts as missing
+    tags if_match{}, if_none_match{};
+    std::optional<std::uint64_t> version{};   // version_of() its snapshot
+    std::optional<std::uint32_t> unwritten{}; // the id of a field that has no value
+};
+
+/// With a key, a repeated request gets the first result, and changes nothing (kept_reply.hpp).
+struct write_repeat {
+    std::string key{};
+    std::string request{}, change{}; // hashes of the request, with and without what it says about waiting
+    bool shows_current = false;      // a repeat gets the object as it is then, so the reply need not keep it
+    std::size_t kept_max = 0;        // bytes in a day, for the space
+};
+
+enum class confirmation : std::uint8_t {
+    none,
+    saved,
+    /// For a program. In its own space that is none, because it reads its change at once, and can wait for the receipt.
+    /// A holder saves the change, and gives the other holders a second to get it.
+    readable
+};
+
+struct write_request {
+    std::string type, key; // an empty key lets `create` choose one
+    write_action action = write_action::change;
+
+    // ---- the change is one of these
+    std::string operations{}; // as JSON (crdt/type/operation.hpp)
+    std::string words{};      // a JSON list with the text of each value of these, for a field that takes only a string
+    std::optional<draft> values{};
+    rules::filler function{};
+    std::vector<operation> checked{}; // `values` and `function` travel in this form
+    std::string method{}, arguments{};
+
+    write_condition condition{};
+    write_repeat repeat{};
+    std::vector<std::string> tokens{}; // of changes that must be there first
+    confirmation confirm = confirmation::readable;
+    std::size_t copies = 0;
+    bool waits_for_rights = false;
+    /// For each wait for tokens, rights, the disk or copies. Without it, the disk has no limit, and the others 10 s.
+    std::optional<std::chrono::milliseconds> deadline{};
+    bool shows_json = false;
+    /// The schema lines of the program that has made `checked`. It gets a snapshot.
+    std::optional<std::vector<std::string>> lines{};
+
+    // ---- these do not travel
+    struct_ops const* declared = nullptr;       // the type in the caller's program; the result then has the object
+    bool is_of_program = false;                 // see rules::write_options
+    std::chrono::milliseconds patience{30'000}; // for a holder; a unique value may take ten seconds
+    bool translates = true;                     // for a holder of an older release
+    bool may_share_entry = false;               // a single operation may stay in the running turn, unconfirmed
+    std::function<bool()> may_begin{};          // asked after the waits
+    std::function<awaitable<void>(any_ref)> prepare{};   // the last wait before `edit`
+    std::function<std::string(any_ref const&)> edit{};   // a change with a reply of its own
+    std::function<awaitable<std::string>(pinned)> run{}; // the method
+
+    /// By name, only a request that expects no object creates one whose erase wins.
+    bool creates() const {
+        auto const& unless = condition.if_none_match;
+        return action == write_action::create ||
+               (action == write_action::change && unless && std::ranges::count(*unless, "*"));
+    }
+};
+
+enum class verdict : std::uint8_t {
+    made,
+    in_turn,         // see may_share_entry
+    no_match,        // if_match or `version`
+    has_match,       // if_none_match or `unwritten`
+    key_reused,      // another request had this repeat key
+    too_many_kept,   // see kept_max
+    too_many_copies, // `value` says why
+    too_late,        // see may_begin
+    older_holder     // see `translates`
+};
+
+struct write_result {
+    verdict is = verdict::made;
+    bool existed = false, exists = false;
+    std::optional<std::string> json{}; // of the object, or the reply of an edit
+    std::string problem{};             // a refused spend that is kept for its repeats, as in RFC 9457
+    std::string value{};               // of a method
+    std::string snapshot{};            // from a holder
+    std::int64_t now_ms = 0;
+    std::string token{};
+    bool has_entry = false; // the token is that of a new entry, so it covers those of the request
+    bool is_spread = true;  // all holders that take calls have the change
+
+    // ---- these do not travel
+    pinned object{}; // for `declared`; a snapshot in a sharded space
+    receipt made{};
+};
+
+/// The change was made, but the wait for its confirmation has failed.
+struct unconfirmed : boost::system::system_error {
+    std::string token;
+    unconfirmed(boost::system::error_code why, std::string of) : system_error(why), token(std::move(of)) {}
+};
+
+awaitable<write_result> write(query_scope const& in, write_request r);
+/// write() and a space call this for a transactional type (lib/transact/requests.cpp).
+awaitable<write_result> write_by_transaction(query_scope in, write_request r);
+
+/// All but its `life`.
+verdict check_condition(write_condition const& wanted, object const& o);
+/// `words` is write_request::words, or null.
+void apply_all(std::vector<operation> const& all, boost::json::value const& words,
+               std::function<void(operation const&)> const& change);
+
+/// `set` and `erase` in the words of the tool. Returns the JSON that it prints.
+awaitable<std::string> write_words(query_scope in, std::vector<std::string> words);
+
+/// The ETag of an object with this JSON. It is the same on every node.
+std::string entity_tag(std::string_view json);
+std::uint64_t version_of(bytes_view snapshot);
+/// True if only the rules can make these changes.
+bool sets_guarded_field(object_type const& type, std::vector<operation> const& all);
+
+/// Waits for the disk, and for `copies` nodes. Throws `unconfirmed`.
+awaitable<void> confirm_change(receipt made, std::size_t copies, std::chrono::nanoseconds deadline);
+/// The error for a change whose confirmation has failed with `ec`.
+boost::system::error_code after_change(boost::system::error_code ec);
+
+} // namespace dunlin::service
