@@ -378,7 +378,9 @@ rollouts  needed_voter_is_removed                sim_tests   disposable_machines
 spaces    kept_copies_share_a_disk               sim_tests   kept_plan.counts_disks*
 spaces    kept_copies_share_a_zone               sim_tests   kept_plan.counts_disks*
 spaces    kept_copies_move_at_a_restart          sim_tests   kept_spaces.stay_where*
-spaces    kept_young_space_stays_with_newcomers  sim_tests   kept_spaces.of_a_newcomer*
+spaces    kept_copies_count_on_newcomers         sim_tests   a_failed_release.leaves_three_copies*
+spaces    empty_shards_hold_up_a_leave           sim_tests   a_failed_release.leaves_no_empty_shards*
+spaces    kept_young_space_stays_with_newcomers  sim_tests   kept_plan.gives_a_young*
 spaces    kept_copy_relies_on_a_newcomer         sim_tests   kept_plan.relies*
 spaces    kept_copy_bounces_back                 sim_tests   kept_spaces.do_not_return*
 spaces    kept_copy_of_a_lost_member_counts      sim_tests   kept_spaces.are_restored*

@@ -25,6 +25,11 @@ std::string why_one_loss_away(node_body& node, node_stats const& s) {
     if (auto const machines = view.disks_of(running); machines < resilient_machines)
         return "it has only " + std::to_string(machines) +
                (machines == 1 ? " machine that runs" : " machines that run");
+    auto proven = running;
+    std::erase_if(proven, [&](node_id const& n) { return !view.proven.contains(n); });
+    if (!view.proven.empty() && proven.empty())
+        return "no machine that is past probation runs, and copies(2) waits for one until it is removed";
+    if (view.disks_of(proven) == 1) return "only one machine is past probation, and copies(2) needs its disk";
     if (s.decisions && !s.decisions->voters.empty()) {
         auto const& voters = s.decisions->voters;
         auto const left = std::ranges::count_if(voters, [&](node_id const& n) { return running.contains(n); });

@@ -28,7 +28,8 @@ bool must_stand_in(shard_records const& records, cluster_view const& view, node_
     // All that name the space may be of a release that fails.
     if (view.proven.contains(self) && !staying.empty() && std::ranges::includes(view.on_probation, staying))
         return true;
-    if (!records.has_data()) return false;
+    // An empty space must not hold up the leave of its last holders.
+    if (!records.has_data()) return is_disposable && staying.empty() && is_handed_over;
     return is_disposable ? view.disks_of(staying) < stand_in_copies(records, view) : staying.empty() && is_handed_over;
 }
 

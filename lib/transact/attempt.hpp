@@ -92,6 +92,11 @@ public:
     std::vector<copy> write_to(deciding::commit& to, flight& sent);
     /// Call it when that commit has succeeded.
     void note_committed_types();
+    /// For each shard that the commit has changed: one of its keys, and a token for a wait for copies.
+    struct shard_change {
+        std::string sharded_space, key, token;
+    };
+    std::vector<shard_change> shard_changes;
 
 private:
     std::shared_ptr<flights> const shared_;

@@ -2,6 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
 #include "../call/awaited.hpp"
+#include "../call/change_token.hpp"
 #include "../decide/names.hpp"
 #include "../node/node_body.hpp"
 #include "../transaction.hpp"
@@ -198,6 +199,13 @@ awaitable<std::uint64_t> call::decide(deciding::request what, flight& sent) {
 /// The file of a lone voter may be read without its decisions, as by an export. So it waits for that disk too.
 awaitable<void> call::show(std::vector<attempt::copy> written, std::uint64_t position) {
     try {
+        for (auto const& one : written) {
+            if (!one.in.shards()) continue;
+            auto const& shard = one->from().name;
+            auto const last = co_await feed().stream_at(shard, position);
+            attempt_->shard_changes.push_back(
+                {rules::name_of(one.in), one.object.key(), change_token{last.writer, last.number}.text(shard)});
+        }
         auto const arguments = sharding::encoded(position, feed().decisions().voters().size() == 1);
         std::vector<awaitable<void>> all;
         all.reserve(written.size());

@@ -120,7 +120,11 @@ awaitable<service::write_result> service::write_by_transaction(query_scope in, w
     if (is_in_space) in = co_await rules::scope_of(here);
     if (is_in_space && r.declared) here.body()->type_of(*r.declared);
     write_result done;
-    auto const make = [&](transaction t) { return transacting::write_and_keep(std::move(t), in, r, done); };
+    std::shared_ptr<transacting::attempt> last;
+    auto const make = [&](transaction t) {
+        if (!is_in_space) last = transacting::attempt_of(t).shared_from_this();
+        return transacting::write_and_keep(std::move(t), in, r, done);
+    };
     std::optional<std::string> id;
     if (!r.repeat.key.empty()) id = to_hex(view_of(hash128(rules::name_of(in) + '\0' + r.repeat.key)));
     auto const kept = co_await transacting::run_at_node(own, in, make, id);
@@ -131,6 +135,11 @@ awaitable<service::write_result> service::write_by_transaction(query_scope in, w
         if (!json.empty() && done.is == verdict::made) done.json = json;
     }
     auto const copy = std::exchange(done.object, {});
+    for (auto const& one : last ? last->shard_changes : decltype(last->shard_changes)())
+        if (auto const& shards = *in.shards();
+            one.sharded_space == shards.name &&
+            sharding::shard_of(shards, one.key) == sharding::shard_of(shards, copy.is_empty() ? r.key : copy.key()))
+            done.token = one.token;
     if (is_in_space && r.confirm != confirmation::readable) try {
             co_await transacting::reach_position(here, 0); // another holder may have served the transaction
             here.body()->turns().note_commit();

@@ -39,6 +39,14 @@ class Attempt(bytearray):
             found.origin = origin_in(place)
         return found
 
+    def note_shard_changes(self, committed: _native.Call) -> None:
+        """So that a receipt of the node covers them."""
+        for place in self._scopes:
+            if isinstance(place, _native.Sharded):
+                for name, key, token in committed.shard_changes():
+                    if name == place.place_of(key)[0]:
+                        place.note_change(key, token, True)
+
     def note_change(self) -> None:
         self[0] = 1
 

@@ -117,6 +117,7 @@ class Life:
         self.spaces = {"main"}
         self.sharded: dict[str, Part[_native.Sharded]] = {}
         self.shard_changes = ShardChanges()
+        self.is_replicated = False  # a middleware waits for a second machine
         self.after_start: Callable[[_native.Node], None] = lambda _: None
         self._texts = texts
         self._numbers = numbers

@@ -100,6 +100,7 @@ class _Middleware:
         self._space = node.space(text(space, "space"))
         self._is_saved = saved
         self._is_replicated = waits_for_second_machine("replicated", replicated)
+        self._life.is_replicated |= self._is_replicated
         self._timeout = seconds(timeout)
         self._name = space
         self._header = f"dunlin-token{suffix_of(space)}"

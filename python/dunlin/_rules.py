@@ -64,19 +64,19 @@ class Written(NamedTuple):
     outcome: bytes  # of a method
 
 
-def written(cls: type[Object], scope: Scope, name: str, request: _native.Operation) -> Steps[Written]:
+def written(scope: Scope, name: str, request: _native.Operation) -> Steps[Written]:
     done = Written(*(yield request))
     if isinstance(scope, _native.Scope) and (attempt := running()):
         attempt.note_change()
-    if done.token:
-        cls._dunlin_sharded._note_change(scope, done.field.key() if done.field else name, done.token, done.is_spread)
+    if done.token and isinstance(scope, _native.Sharded):
+        scope.note_change(done.field.key() if done.field else name, done.token, done.is_spread)
     return done
 
 
 def _write(cls: type[T], scope: Scope, name: str, how: str, values: dict[str, object], life: int | None) -> Steps[T]:
     call = type_of(cls), name, how, _states(cls, values), life
     field = _native.write_now(scope, *call) if isinstance(scope, _native.Space) else None
-    field = field or (yield from written(cls, scope, name, _native.write(scope, *call))).field
+    field = field or (yield from written(scope, name, _native.write(scope, *call))).field
     assert field
     return object_of(cls, scope, field)
 
@@ -144,7 +144,7 @@ def erase_stored(of: Object, scope: Scope) -> Steps[None]:
     if space := origin_in(scope):
         declare_followers(type(of), space)
     if of._dunlin_transactional or not isinstance(scope, _native.Space):
-        yield from written(type(of), scope, name, _native.write(scope, kind, name, "erase", {}, life_of(of)))
+        yield from written(scope, name, _native.write(scope, kind, name, "erase", {}, life_of(of)))
     else:
         field = scope.local(kind, name) or (yield scope.open(kind, name))
         erase(object_of(type(of), scope, _native.tied(field, life_of(of))))

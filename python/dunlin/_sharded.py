@@ -64,6 +64,30 @@ def _unless_late(function: Callable[..., Any]) -> Callable[..., Any]:
     return functools.wraps(function)(coroutine if inspect.iscoroutinefunction(function) else plain)
 
 
+def _replicating(life: Life, function: Callable[..., Any]) -> Callable[..., Any]:
+    """A shard function returns no token. So its holder waits for a second machine if a middleware promises that."""
+
+    def replicate(here: Space, before: str) -> Steps[None]:
+        if (made := here.receipt()).token != before:
+            yield from made._replicated()
+
+    def plain(here: Space, *arguments: object) -> Any:
+        before = here.receipt().token if life.is_replicated else None
+        result = function(here, *arguments)
+        if before is not None:
+            wait(replicate(here, before))
+        return result
+
+    async def coroutine(here: Space, *arguments: object) -> Any:
+        before = here.receipt().token if life.is_replicated else None
+        result = await function(here, *arguments)
+        if before is not None:
+            await await_(replicate(here, before))
+        return result
+
+    return functools.wraps(function)(coroutine if inspect.iscoroutinefunction(function) else plain)
+
+
 class ShardFunction(Generic[P, R]):
     """Runs its function on a node that holds the key, at most once. Call it without the shard.
 
@@ -90,7 +114,7 @@ class ShardFunction(Generic[P, R]):
         self._arguments = [codec_of(hints[one.name]) for one in parameters]
         self._result = [] if hints["return"] is type(None) else [codec_of(hints["return"])]
         handler = Handler(
-            _unless_late(function),
+            _unless_late(_replicating(part.life, function)),
             lambda sent: (sent[2], Space(sent[0]), *_decoded(self._arguments, sent[1])),
             lambda result: _encoded(self._result, [result] if self._result else []),
         )
@@ -177,7 +201,7 @@ class _RemoteMethod:
         data = _encoded(list(self._arguments.values()), list(bound.arguments.values()))
         scope = yield from self._sharded._scope()
         request = _native.call_method(scope, type_of(type(of)), key(of), self._name, data, life_of(of))
-        done = yield from written(type(of), scope, key(of), request)
+        done = yield from written(scope, key(of), request)
         of._field, outcome = done.field or of._field, done.outcome
         if outcome.startswith(b"y"):
             described, code, reason = _decoded(_RAISED, outcome)
@@ -258,8 +282,13 @@ class Sharded:
     """A space of which each node holds only some shards. `Node.sharded` gives one."""
 
     def __init__(self, life: Life, name: str, shards: int, copies: int) -> None:
+        def make(node: _native.Node) -> _native.Sharded:
+            made = node.sharded(name, shards, copies)
+            made.note_change = lambda *change: life.shard_changes.add(self._part.native, *change)
+            return made
+
         self._name = name
-        self._part = Part(life, lambda node: node.sharded(name, shards, copies))
+        self._part = Part(life, make)
         life.set_up_shards(lambda node, _: self._part.of(node))
         life.sharded[name] = self._part
 
@@ -292,9 +321,6 @@ class Sharded:
     def _declare_in_main(self, cls: type[Object]) -> None:
         """For a class whose objects are erased with those of this space."""
         self._part.life.set_up_shards(lambda node, _: node.space("main").declare(type_of(cls)))
-
-    def _note_change(self, scope: _native.Sharded, key: str, token: str, is_spread: bool) -> None:
-        self._part.life.shard_changes.add(scope, key, token, is_spread)
 
     def _shard_name(self, key: str) -> str:
         return "{}#{}".format(*self._part.now().place_of(key))

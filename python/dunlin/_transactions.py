@@ -43,6 +43,7 @@ class _Call:
             if self._failure:
                 raise self._failure
             self._attempt.clear()
+            self._attempt.note_shard_changes(self._call)
             return False
         if (earlier := (yield self._call.begin())) is not None:
             self.result = json.loads(earlier or "null")

@@ -239,7 +239,7 @@ void offer_function(any_sharded const& s, std::string const& name, mailbox const
 }
 
 void bind_shards(nb::module_& m) {
-    bind_class<any_sharded>(m, "Sharded")
+    nb::class_<any_sharded>(m, "Sharded", nb::is_final(), nb::dynamic_attr())
         .def("declare",
              [](any_sharded const& s, dynamic_type type) { s.read([&](sharded const& all) { all.declare(type); }); })
         .def("offer", offer_function)

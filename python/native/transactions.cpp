@@ -59,6 +59,13 @@ void bind_calls(nb::module_& m) {
             return operation(c, start, run_by::caller_with_disk);
         },
         nb::arg().none());
+    calls.def("shard_changes", [](any_call const& c) {
+        return c.read([](shared_call const& one) {
+            std::vector<std::tuple<std::string, std::string, std::string>> all;
+            for (auto const& [space, key, token] : one->present()->shard_changes) all.emplace_back(space, key, token);
+            return all;
+        });
+    });
     calls.def("close", [](any_call const& c) { c.read([](shared_call const& one) { one->present()->close(); }); });
     calls.def("queue", [](any_call const& c, held<job_queue> const& q) {
         if (c.node() != q.node()) throw_bad_call("this queue belongs to a different node than the transaction");

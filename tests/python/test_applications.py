@@ -273,6 +273,55 @@ def test_the_wait_for_a_second_machine_covers_shards(pair, monkeypatch):
     wrapped({"REQUEST_METHOD": "GET"}, lambda *_: None)
 
 
+@pytest.mark.parametrize("route", ["create", "transaction", "method", "function", "async function"])
+def test_the_wait_for_a_second_machine_covers_each_route_into_a_shard(pair, monkeypatch, route):
+    def routes_at(node):
+        meters = node.sharded("meters", shards=1)
+
+        class Meter(dunlin.Object, sharded=meters, transactional=True):
+            units: int
+
+            @dunlin.method
+            def turn(self):
+                self.units += 1
+
+        @meters.function
+        def count(here: dunlin.Space, key: str, more: int) -> None:
+            if more:
+                here.open(Line, key).count += more
+
+        @meters.function
+        async def acount(here: dunlin.Space, key: str) -> None:
+            (await here.aopen(Line, key)).count += 1
+
+        node.get_or_create(Meter, "m")
+        return {
+            "create": lambda: node.create(Meter),
+            "transaction": lambda: node.transact(lambda: node.create(Meter)),
+            "method": lambda: node.get(Meter, "m").turn(),
+            "function": lambda: count("m", 1),
+            "async function": lambda: acount("m"),
+            "read": lambda: count("m", 0),
+        }
+
+    def app(environ, start_response):
+        routes[environ["PATH_INFO"]]()
+        start_response("200 OK", [])
+
+    first, second = pair
+    routes, _ = routes_at(first), routes_at(second)
+    wrapped = dunlin.WsgiMiddleware(app, first, replicated=True)
+    first.receipt().copies(2, 60)
+    wrapped({"REQUEST_METHOD": "POST", "PATH_INFO": route}, lambda *_: None)
+    second.stop()
+    eventually(lambda: first.claim("probe", "decisions", "go on"))
+    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    monkeypatch.setattr("dunlin._receipt.Receipt._replicated", lambda self: self._on_disks(2, 0.1))
+    with pytest.raises(dunlin.Error, match="1 of 2 copies"):
+        wrapped({"REQUEST_METHOD": "POST", "PATH_INFO": route}, lambda *_: None)
+    routes["read"]()
+
+
 # ---- atomics
 
 

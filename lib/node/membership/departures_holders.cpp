@@ -74,12 +74,13 @@ awaitable<std::string> departures::loss_without(node_id n, std::set<node_id> oth
         for (auto const& [key, one] : spaces.second)
             if (node_id by; one.began && read_hex(key.substr(0, digits), by) && on_probation.contains(by))
                 kept.insert(one.space);
-        std::erase_if(lost, [&](auto const& space) {
-            auto const shard = read_shard_name(space);
-            return shard && sharded.contains(shard->first) && !sharded.at(shard->first).has_data();
-        });
     }
-    std::erase_if(lost, [&](auto const& space) { return kept.contains(space); });
+    bool const loses_disk = disposable_.contains(n) || roster_space_->context().cluster.on_probation.contains(n);
+    std::erase_if(lost, [&](auto const& space) {
+        auto const shard = read_shard_name(space);
+        bool const is_empty = shard && sharded.contains(shard->first) && !sharded.at(shard->first).has_data();
+        return kept.contains(space) || (is_empty && loses_disk);
+    });
     if (lost.empty()) co_return std::string();
     auto const more = lost.size() > 1 ? " and of " + std::to_string(lost.size() - 1) + " more" : "";
     co_return "is the last holder of the space '" + printable(*lost.begin()) + "'" + more +

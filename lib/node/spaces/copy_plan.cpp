@@ -61,8 +61,9 @@ std::set<node_id> choose_holders(members const& all, space_facts const& space) {
     auto const proven = std::ranges::find_if(ranked, [](candidate const& c) { return is_proven(*c.is); });
     if (space.is_young && proven != ranked.end()) choose(*proven);
     std::erase_if(ranked, [](candidate const& c) { return c.has == claim::declined; });
-    while (chosen.size() < space.copies && !ranked.empty())
-        choose(*std::ranges::min_element(ranked, {}, [&](candidate const& c) { return in_zone[c.is->zone]; }));
+    // Members on probation may all fail together, so they get only what the others cannot keep.
+    auto const rank = [&](candidate const& c) { return std::pair(c.is->is_on_probation, in_zone[c.is->zone]); };
+    while (chosen.size() < space.copies && !ranked.empty()) choose(*std::ranges::min_element(ranked, {}, rank));
     return chosen;
 }
 

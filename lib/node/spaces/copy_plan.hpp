@@ -2,7 +2,7 @@
 // the same facts. If they disagree for a while, that costs traffic, but no data.
 //
 // Like shards, the copies are spread over disks, then over zones, and then by rendezvous hash. Unlike shards, they stay
-// where they are: a new member gets only what is missing.
+// where they are: a new member gets only what is missing. Members on probation come last.
 // Cost     The number of members times the number of copies.
 // Threads  These functions only compute. lib/node/membership/space_keeper.hpp calls them.
 #pragma once

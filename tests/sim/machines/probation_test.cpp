@@ -187,6 +187,45 @@ TEST(a_lost_machine, is_removed_together_with_a_failed_release) {
     c.expect_ledger(1);
 }
 
+TEST(a_failed_release, leaves_three_copies_of_the_spaces_that_it_began) {
+    platform c(seed(33), disposable);
+    c.install(3);
+    auto const fresh = c.start(3);
+    matches::add_points(c, fresh[0], "young", 1);
+    c.advance(5s);
+    for (std::size_t const i : {0, 1, 2}) EXPECT_TRUE(c.node(i).body()->spaces.holds("young")) << i;
+}
+
+TEST(a_failed_release, leaves_no_empty_shards_that_hold_up_the_next_rollout) {
+    rollouts c(seed(34), 3);
+    c.found();
+    c.is_writing = false;
+    c.has_badges = true;
+    auto const fresh = c.launch(1);
+    c.pass(10s);
+    c.lose(fresh[0]);
+    c.has_badges = false;
+    c.pass(5s);
+    auto const successors = c.launch(3);
+    c.await_successors(successors);
+    for (std::size_t const i : {0, 1, 2}) c.terminate(i, ending::stops);
+    c.await_ends();
+    EXPECT_EQ(roster_size(c, successors[0]), 4U);
+}
+
+TEST(a_rollout, shows_in_health_while_it_relies_on_one_old_machine) {
+    rollouts c(seed(35), 3);
+    c.found();
+    auto const fresh = c.launch(3);
+    c.await_successors(fresh);
+    for (std::size_t const i : {0, 1}) c.terminate(i, ending::stops);
+    c.await_ends();
+    EXPECT_TRUE(health_says(c, fresh[0], "only one machine is past probation"));
+    c.lose(2);
+    c.pass(15s);
+    EXPECT_TRUE(health_says(c, fresh[0], "no machine that is past probation runs"));
+}
+
 TEST(a_failed_release, removes_nobody_while_it_is_cut_off_with_one_old_machine) {
     rollouts c(seed(32), 3, 1min);
     c.found();

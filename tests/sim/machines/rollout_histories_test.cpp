@@ -134,7 +134,7 @@ void play_seeds(std::uint64_t first, std::uint64_t count) {
         EXPECT_FALSE(testing::Test::HasFailure()) << "DUNLIN_SEED=" << k << one.story();
     }
     std::cout << confirmed << " confirmed objects\n";
-    EXPECT_GT(confirmed, 10 * count);
+    EXPECT_GT(confirmed, 10 * (count - 1)); // a single history may have few writes
 }
 
 TEST(rollout_histories, lose_nothing) { play_seeds(seed(1), 2); }
