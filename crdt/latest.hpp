@@ -17,6 +17,7 @@ namespace dunlin {
 template <class T> class latest : public register_body, public for_sums_use_dunlin_counter {
     friend class register_body;
     checked<T> value_{};
+    void reset_without_permit() { reset_of(value_); }
 
 protected:
     /// For with_default.
@@ -40,7 +41,10 @@ public:
     }
     latest& operator=(latest const& other) { return *this = other.value_; }
     /// Removes the value; reads give T().
-    void reset() { reset_of(value_); }
+    void reset() {
+        require_permit();
+        reset_of(value_);
+    }
     T const& value() const { return value_; }
     operator T const&() const { return value_; }
     T const* operator->() const { return &value_; }

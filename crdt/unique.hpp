@@ -16,18 +16,14 @@ namespace dunlin {
 /// The base of the fields that only create() and update() may set.
 template <class T> class guarded_latest : public latest<T> {
 public:
-    guarded_latest() = default;
+    guarded_latest() { this->guard(); }
     guarded_latest(guarded_latest&&) = default;
     guarded_latest(guarded_latest const&) = delete;
     guarded_latest& operator=(guarded_latest&&) = delete;
     guarded_latest& operator=(guarded_latest const&) = delete;
     ~guarded_latest() = default;
 
-    guarded_latest& operator=(T v) {
-        if (this->is_attached()) this->head().up->changes_guarded(this->head(), {});
-        latest<T>::operator=(std::move(v));
-        return *this;
-    }
+    using latest<T>::operator=;
     void reset() = delete; // assign an empty value
 };
 

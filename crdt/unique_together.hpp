@@ -17,13 +17,10 @@
 namespace dunlin {
 
 template <class F, bool IgnoresCase, rule_text Partners> class part_of_name : public F {
-    template <class V> void assign(V&& v) {
-        if (this->is_attached()) this->head().up->changes_guarded(this->head(), {});
-        F::operator=(std::forward<V>(v));
-    }
-
 public:
-    part_of_name() = default;
+    part_of_name() {
+        if constexpr (std::derived_from<F, register_body>) this->guard();
+    }
     part_of_name(part_of_name&&) = default;
     part_of_name(part_of_name const&) = delete;
     part_of_name& operator=(part_of_name&&) = delete;
@@ -31,14 +28,14 @@ public:
     ~part_of_name() = default;
 
     part_of_name& operator=(value_of_field<F> v) {
-        assign(std::move(v));
+        F::operator=(std::move(v));
         return *this;
     }
     /// For the object that a reference names.
     template <class V>
     requires requires(V const& v) { v.key(); }
     part_of_name& operator=(V const& object) {
-        assign(object);
+        F::operator=(object);
         return *this;
     }
     void reset() = delete; // assign an empty value

@@ -22,7 +22,9 @@ template <class V> struct default_argument {
 };
 
 template <class T, default_argument Default> class with_default : public latest<T> {
+    friend class register_body;
     static T empty() { return T{Default.value}; }
+    void reset_without_permit() { this->reset_to(empty()); }
 
 public:
     using latest<T>::operator=;
@@ -34,7 +36,10 @@ public:
     }
 
     /// Removes the value; reads give the default.
-    void reset() { this->reset_to(empty()); }
+    void reset() {
+        this->require_permit();
+        reset_without_permit();
+    }
 
     static type_ops const& of() {
         static auto const& one = *new auto([] {

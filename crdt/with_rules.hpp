@@ -21,23 +21,31 @@ template <class F, rule_text Rules> class field_with_rules : public F {
     static constexpr bool has_one_value = std::derived_from<F, register_body>;
     using value_in_field = std::conditional_t<has_one_value, value_of_field<F>, std::nullptr_t>;
 
-    value_in_field allowed(value_in_field v) const {
+    static void check(field const& to, bytes_view value) {
         static auto const& description = *new auto(read_description(field_words::of<field_with_rules>()));
-        encoder bytes;
-        value_codec<value_in_field>::put(bytes, v);
-        check_assigned(*this, *description, bytes.view());
-        return v;
+        check_assigned(to, *description, value);
     }
 
 public:
-    field_with_rules() = default;
+    field_with_rules() {
+        if constexpr (has_one_value) {
+            static auto const number = register_body::number_for(check);
+            this->check_values_with(number);
+        }
+    }
     field_with_rules(field_with_rules&&) = default;
     field_with_rules(field_with_rules const&) = delete;
     field_with_rules& operator=(field_with_rules&&) = delete;
     ~field_with_rules() = default;
 
     field_with_rules& operator=(value_in_field v) requires has_one_value {
-        F::operator=(allowed(std::move(v)));
+        F::operator=(std::move(v));
+        return *this;
+    }
+    /// For a text, a flag, or the object that a reference names.
+    template <class V>
+    requires(!has_one_value || requires(V const& v) { v.key(); }) field_with_rules& operator=(V const& v) {
+        F::operator=(v);
         return *this;
     }
     field_with_rules& operator=(field_with_rules const& other) { // NOLINT(cert-oop54-cpp): it copies the value first
@@ -47,15 +55,14 @@ public:
             F::operator=(other);
         return *this;
     }
-    /// For a text, a flag, or the object that a reference names.
-    template <class V>
-    requires(!has_one_value || requires(V const& v) { v.key(); }) field_with_rules& operator=(V const& v) {
-        F::operator=(v);
-        return *this;
-    }
-    bool raise(value_in_field v) { return F::raise(allowed(std::move(v))); }
-    bool lower(value_in_field v) { return F::lower(allowed(std::move(v))); }
 
+    /// A map or a list constructs its elements with these operations.
+    static type_ops const& of() requires requires { F::of(); }
+    {
+        static auto const& one =
+            has_one_value ? with_constructor(F::of(), [](void* at) { new (at) field_with_rules; }) : F::of();
+        return one;
+    }
     static std::string rule_words() {
         if constexpr (requires { F::rule_words(); })
             return F::rule_words() + " " + Rules.text.data();

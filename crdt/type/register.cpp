@@ -1,4 +1,6 @@
 #include "register.hpp"
+#include <array>
+#include <atomic>
 
 namespace dunlin {
 
@@ -11,6 +13,22 @@ register_body::register_body(register_body&& other)
     else
         stamp_ = other.stamp_;
     other.stamp_ = shown_stamp();
+}
+
+/// One for each type with rules that the program has constructed.
+static std::array<void (*)(field const&, bytes_view), 1 << 15> value_checks;
+
+std::uint16_t register_body::number_for(value_check check) {
+    static std::atomic<std::size_t> last = 0;
+    auto const number = ++last;
+    if (number >= value_checks.size()) throw_bad_struct("a program has at most 32,767 different fields with rules");
+    value_checks[number] = check;
+    return std::uint16_t(number);
+}
+
+void register_body::check_bytes(bytes_view value) const {
+    if (auto const number = std::size_t(rules_ & ~guarded)) value_checks[number](*this, value);
+    require_permit();
 }
 
 register_body::kept_beside& register_body::make_beside() {

@@ -69,6 +69,8 @@ std::unique_ptr<type_ops const> make_register_ops(value_access const& access, re
 /// The same for a register that reads as these bytes while it is empty.
 std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view,
                                                   std::string default_value);
+/// The operations of `base`, for a class that derives from its register and has a constructor of its own.
+type_ops const& with_constructor(type_ops const& base, void (*make)(void* at));
 
 /// All parts of a register except the shown value. The derived class, which is called the face, holds that value.
 class register_body : public field {
@@ -87,12 +89,13 @@ class register_body : public field {
         std::uint64_t least_stamp = 0;          // for the write of the running turn
         std::shared_ptr<void const> together{}; // for `joined`: the cached join of all writes
     };
-    /// What the running turn has done to the register. It has 32 bits, because some CPUs store a single byte more
-    /// slowly.
-    enum class change : std::uint32_t { none, written, added, erased };
+    /// What the running turn has done to the register. Some CPUs store a single byte more slowly.
+    enum class change : std::uint16_t { none, written, added, erased };
     change change_ = change::none;
-    dot at_; // the dot of the shown write; empty if the register is empty
-    union {  // few registers need a kept_beside, so the pointer shares its memory with the stamp
+    static constexpr std::uint16_t guarded = 1 << 15;
+    std::uint16_t rules_ = 0; // that bit, and the number of its value_check
+    dot at_;                  // the dot of the shown write; empty if the register is empty
+    union {                   // few registers need a kept_beside, so the pointer shares its memory with the stamp
         std::uint64_t stamp_ = 0;
         kept_beside* beside_;
     };
@@ -106,6 +109,12 @@ class register_body : public field {
         if (has_beside()) free_beside();
     }
     void free_beside();
+    void check_bytes(bytes_view value) const;
+    template <class T> [[gnu::noinline]] void check_rules(T const& value) const {
+        encoder bytes;
+        if (rules_ != guarded) value_codec<T>::put(bytes, value);
+        check_bytes(bytes.view());
+    }
 
     template <class T> class step final : public undo_step {
         T& of_;
@@ -120,6 +129,16 @@ protected:
     register_body() = default;
     register_body(register_body&& other);
     ~register_body() { drop_beside(); }
+
+    // The rules of a derived class are checked here, so that no reference to a base class gets round them.
+    using value_check = void (*)(field const& to, bytes_view value);
+    static std::uint16_t number_for(value_check check);
+    void check_values_with(std::uint16_t number) { rules_ = std::uint16_t((rules_ & guarded) | number); }
+    /// From now on, only create() and update() may set it.
+    void guard() { rules_ |= guarded; }
+    void require_permit() const {
+        if ((rules_ & guarded) && is_attached()) head().up->changes_guarded(head(), {});
+    }
 
     bool pending() const { return change_ != change::none; }
     /// Used by `presence`. If the run that made the shown write has no lease any more, returns the latest value from a
@@ -139,6 +158,8 @@ protected:
 
     /// Assigns `with` to `value`, the derived class's member for the shown value. Saves the old value for an undo.
     template <class T> void write_to(T& value, T&& with) {
+        if (rules_) [[unlikely]]
+            check_rules(with);
         check_times(with);
         if (!value_fits(with)) throw_out_of_bound("a register's value is at most 1 MiB");
         note(value);
@@ -189,6 +210,8 @@ protected:
             [](void const* v, encoder& out) { value_codec<T>::put(out, static_cast<Face const*>(v)->value_); },
             [](void* v, bytes_view b) { return value_codec<T>::get(b, static_cast<Face*>(v)->value_); },
             [](void* v) { static_cast<Face*>(v)->reset(); }};
+        if constexpr (requires(Face & f) { f.reset_without_permit(); })
+            all.reset = [](void* v) { static_cast<Face*>(v)->reset_without_permit(); };
         all.copy = [](void const* from, void* to) {
             static_cast<Face*>(to)->value_ = static_cast<Face const*>(from)->value_;
         };

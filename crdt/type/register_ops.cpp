@@ -311,6 +311,14 @@ std::unique_ptr<type_ops const> make_register_ops(value_access const& access, re
     return std::make_unique<register_ops>(access, view, std::move(default_value));
 }
 
+type_ops const& with_constructor(type_ops const& base, void (*make)(void* at)) {
+    auto const& of = static_cast<register_ops const&>(base);
+    if (of.may_end()) return base; // it has no value that rules could check
+    auto access = of.access_;
+    access.make = make;
+    return *new register_ops(access, of.view_, of.default_);
+}
+
 redo_step register_ops::redo(void const* v) const {
     return [this, how = at(v).change_, value = says(at(v)) ? bytes(v) : std::string()](void* to) {
         if (how == change::none) return;

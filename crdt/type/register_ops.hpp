@@ -10,6 +10,7 @@ namespace dunlin {
 class register_ops final : public type_ops {
     using body = register_body;
     using change = body::change;
+    friend type_ops const& with_constructor(type_ops const& base, void (*make)(void* at));
     value_access access_;
     register_view view_;
     std::string default_; // what the register reads as while it is empty
