@@ -141,6 +141,7 @@ nav:
           - docs/reference/changes_by_name.md
           - docs/reference/errors.md
           - docs/reference/guarantees.md
+          - docs/reference/places.md
           - docs/reference/limits.md
           - docs/reference/performance.md
           - CHANGELOG.md

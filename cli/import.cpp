@@ -81,35 +81,6 @@ void copy_as_utf8(std::istream& in, std::string const& to) {
     if (!out.flush()) throw std::runtime_error("there is no room for a copy of the input in TMPDIR");
 }
 
-using first_places = boost::unordered_flat_map<dunlin::octets<16>, place>; // by the hash of a key, or of a unique value
-
-/// The same text for all forms of one value. A row without a value gets the default. Empty if there is none.
-std::string unique_text(dunlin::field_shape const& f, json::value const* v) {
-    if (!v || v->is_null()) return f.described && !f.described->has_factory ? f.described->default_json : "";
-    if (*v == stored_null()) return {};
-    auto const* const either = v->is_object() ? v->get_object().if_contains("$either") : nullptr;
-    auto value = either && either->is_array() && !either->get_array().empty() ? either->at(0) : *v;
-    if (value.is_null()) return {};
-    if (f.described) value = f.described->value.normalized(std::move(value));
-    char const kind = f.inner ? f.inner : f.kind[1];
-    std::string problem;
-    if (auto const bytes = dunlin::value_from_json(kind, value, {}, problem))
-        dunlin::value_to_json(kind, *bytes, value);
-    return dunlin::json_text(value);
-}
-
-void require_once(row const& r, std::vector<dunlin::field_shape> const& fields, first_places& seen) {
-    auto const note = [&](std::string const& field, std::string const& value, std::string const& shown) {
-        auto const [first, is_new] =
-            seen.emplace(dunlin::hash128(r.space + '\0' + r.type + '\0' + field + '\0' + value), r.at);
-        if (!is_new) throw bad_row(r.at, field, shown + " is also in " + first->second.text());
-    };
-    note("", r.key, "the key '" + r.key + "'");
-    for (auto const& f : fields)
-        if (auto const text = f.is_unique ? unique_text(f, r.value.if_contains(f.name)) : ""; !text.empty())
-            note(f.name, text, "the unique value " + (is_secret(f) ? dunlin::secret_text : text));
-}
-
 void show_plans(std::vector<table_plan> const& all) {
     for (auto const& one : all) {
         std::cerr << shown_text(one.table.name + " -> " + one.type) << ": " << one.table.rows << " rows\n";
@@ -136,6 +107,14 @@ class importer {
         std::vector<place> lines;
     };
     std::map<std::pair<std::string, std::string>, batch> batches_;
+    boost::unordered_flat_map<dunlin::octets<16>, place> firsts_; // by the hash of a key, or of a unique value
+
+    void require_once(std::pair<std::string, std::string> const& of, place const& at, std::string const& field,
+                      std::string const& value, std::string const& shown) {
+        auto const hash = dunlin::hash128(of.first + '\0' + of.second + '\0' + field + '\0' + value);
+        auto const [first, is_new] = firsts_.emplace(hash, at);
+        if (!is_new) throw bad_row(at, field, shown + " is also in " + first->second.text());
+    }
 
     std::vector<dunlin::field_shape> const& fields_of(std::string const& space, std::string const& type) {
         auto it = fields_.find({space, type});
@@ -156,6 +135,13 @@ class importer {
             auto const field = plain_text(answer.at("field"));
             throw bad_row(b.lines.at(wrong->to_number<std::size_t>()),
                           columns_.contains(field) ? columns_[field] : field, plain_text(answer.at("problem")));
+        }
+        if (auto const* const names = answer.as_object().if_contains("names")) {
+            auto all =
+                json::value_to<std::vector<std::tuple<std::size_t, std::string, std::string, std::string>>>(*names);
+            std::ranges::sort(all);
+            for (auto const& [at, field, hash, text] : all)
+                require_once(to, b.lines.at(at), field, hash, "the unique value " + text);
         }
         for (auto& [name, count] : counts) count += answer.at(name).to_number<std::uint64_t>();
     }
@@ -205,13 +191,13 @@ public:
         std::ifstream in;
         if (!database_) in.open(file, std::ios::binary); // closing it would end the locks of SQLite
         auto const size = double(database_ ? database_->size() : std::filesystem::file_size(file));
-        first_places lines;
+        firsts_.clear();
         progress shown;
         auto const take = [&](row&& r) {
             shown.show(writes ? "importing" : "checking", double(r.bytes_read) / size);
             auto const& fields = fields_of(r.space, r.type);
             if (!is_verbatim_) r.key = normalized_key(fields, r.key);
-            if (!writes) require_once(r, fields, lines);
+            if (!writes) require_once({r.space, r.type}, r.at, "", r.key, "the key '" + r.key + "'");
             if (database_ && !batches_.contains({r.space, r.type})) send_all(how); // parents come first
             auto values = dunlin::json_text(std::move(r.value));
             bool const is_large = values.size() > bytes_max;

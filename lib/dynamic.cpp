@@ -97,6 +97,10 @@ dynamic_query dynamic_query::at_most(dynamic_value const& v) const {
     return with([&](query_builder& q) { q.wish.page.to = bytes_of(v); });
 }
 
+dynamic_query dynamic_query::within(std::string_view lookup, char kind, std::string_view number) const {
+    return with([&](query_builder& q) { q.keep_within(lookup, kind, number); });
+}
+
 dynamic_query dynamic_query::after_values(std::string key, std::vector<dynamic_value> const& values) const {
     auto const kinds = built_.value_kinds();
     std::vector<std::string> bytes(values.size());
@@ -190,7 +194,7 @@ dynamic_watch dynamic_objects::watch(dynamic_type type, object_watch::when w) co
 }
 
 dynamic_watch dynamic_objects::watch(dynamic_ref const& object, object_watch::when w) {
-    if (!object.path_.empty() || object.form().members.empty()) throw_bad_call("only a whole object can be watched");
+    if (!object.is_object()) throw_bad_call("only a whole object can be watched");
     return {object.space_, std::make_unique<object_watch>(object.own_space(), object.object_, object.held_type(), w),
             object.form()};
 }

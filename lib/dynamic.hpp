@@ -64,6 +64,8 @@ public:
     /// These need a field: call them behind where() or order_by().
     dynamic_query at_least(dynamic_value const& v) const;
     dynamic_query at_most(dynamic_value const& v) const;
+    /// See query_builder::keep_within().
+    dynamic_query within(std::string_view lookup, char kind, std::string_view number) const;
     dynamic_query after(std::string key, dynamic_value const& v) const;
     dynamic_query after_values(std::string key, std::vector<dynamic_value> const& values) const;
     /// For rows without values.
@@ -132,7 +134,9 @@ public:
     }
     awaitable<std::vector<dynamic_ref>> open_many(dynamic_type type, std::vector<std::string> keys) const;
     /// An empty ref if open() would have to read the file.
-    dynamic_ref local(dynamic_type type, std::string_view key) const { return {space_.find(type, key), type.form()}; }
+    dynamic_ref local(dynamic_type type, std::string_view key) const {
+        return {space_.in_memory(type, key), type.form()};
+    }
     /// Like local() for each key, but faster.
     std::vector<dynamic_ref> local_many(dynamic_type type, std::span<std::string const> keys) const;
     dynamic_ref open_now(dynamic_type type, std::string const& key) const {

@@ -195,13 +195,13 @@ void dynamic_field::require_unguarded() const {
 }
 
 bool dynamic_field::exists() const {
-    if (is_frozen() && path_.empty() && !form().members.empty()) return pinned::exists();
+    if (is_frozen() && is_object()) return pinned::exists();
     auto const* const v = find();
     return v && form_->ops->shows(v, held().now_ms());
 }
 
 void dynamic_field::erase() const {
-    if (path_.empty() && !form().members.empty()) return pinned::erase();
+    if (is_object()) return pinned::erase();
     if (form().ops == &bounded_counter::of()) throw_bad_call("a bounded_counter is erased only with its object");
     require_unguarded();
     auto const* const v = find();

@@ -66,6 +66,8 @@ public:
     bool exists() const;
     /// Removes all of it that this node has seen. That resets a counter, and empties a set or a map.
     void erase() const;
+    /// False for a field or an element.
+    bool is_object() const { return path_.empty() && !form().members.empty(); }
     /// Equal for two names of the same field on this node, and almost never otherwise.
     std::uint64_t identity(field_form::member const* inside = nullptr) const;
 

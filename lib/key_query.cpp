@@ -1,6 +1,9 @@
 #include "key_query.hpp"
+#include "../net/explain.hpp"
+#include "node/node_body.hpp"
 #include "service/in_shards/shards_place.hpp"
 #include "service/in_space/space_place.hpp"
+#include "service/rules/places.hpp"
 #include "service/spawned_call.hpp"
 #include "space/space_body.hpp"
 
@@ -30,6 +33,24 @@ service::storage& query_scope::storage() const {
 }
 
 bool query_scope::needs_transaction(struct_ops const& type) const { return type.is_transactional() && !transaction_; }
+
+query_scope query_scope::at_home(std::string_view name) const {
+    auto const beside = storage().beside(*this);
+    if (beside.body()->context().setup.is_shard) return *this;
+    auto const node = rules::living_node(beside);
+    auto address = node->context.executor == executor() ? node->sharded_address(name) : nullptr;
+    if (!address)
+        throw_bad_call("this type names the sharded space '" + printable(name) +
+                       "'; call node.sharded() with that name at the start, and use the type on the node's executor");
+    return query_scope(std::move(address)).within(transaction_);
+}
+
+query_scope space::scope() const { return *this; }
+
+void space::declare(struct_ops const& type, char const* home) const {
+    auto const in = home ? scope().at_home(home) : scope();
+    in.storage().declare(in, type);
+}
 
 key_query::key_query(query_scope in, struct_ops const& type)
     : scope_(std::move(in).for_type(type)), type_(type.name()) {

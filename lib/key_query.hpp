@@ -41,14 +41,16 @@ public:
     query_scope within(std::shared_ptr<transaction_view> of) const;
     /// A transaction reads the objects of ordinary types as anybody does.
     query_scope for_type(struct_ops const& type) &&;
+    /// For a type that names this sharded space. Inside a shard, nothing changes.
+    query_scope at_home(std::string_view name) const;
 
     /// Where its calls go, and the space or the shards below that (lib/service/place.hpp).
     service::place& place() const;
     service::storage& storage() const;
-    /// True if the memory of one space can answer without a call to the place.
-    bool is_direct() const { return !shards_ && !transaction_; }
     /// True if a write of this type must first begin a transaction.
     bool needs_transaction(struct_ops const& type) const;
+    /// True if the memory of one space can answer without a call to the place.
+    bool is_direct() const { return !shards_ && !transaction_; }
 
 private:
     space space_;

@@ -46,7 +46,7 @@ struct surroundings {
     comparison_pace comparing = {}; // how often the node compares its objects with its peers
 };
 
-class node {
+class node : public object_calls<node> {
     std::shared_ptr<node_body> body_;
     dunlin::space main_;
 
@@ -182,8 +182,7 @@ public:
     /// The queue of jobs with this name, see jobs.hpp. The name has no slash. Do not call it inside an atomic.
     job_queue queue(std::string name) const;
     /// Awaits f(transaction) as one step, and returns its result: see transaction.hpp. After the deadline, a conflict
-    /// is
-    /// no longer tried again.
+    /// is no longer tried again.
     template <class F>
     auto transact(F f, time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
     /// The same, but a repeat with this id within a day gets the first result, at any node. That must be a value.
@@ -203,33 +202,13 @@ public:
     }
     template <class T> ref<T> local(std::string_view key) const { return main_.local<T>(key); }
     template <class T> ref<T> open_now(object_key const& key) const { return main_.open_now<T>(key); }
-    template <class T, class... A> auto create(A&&... a) const { return main_.create<T>(std::forward<A>(a)...); }
     template <class T, class F> ref<T> create_now(object_key const& key, F fill) const {
         return main_.create_now<T>(key, std::move(fill));
     }
     template <class T, class F, class... A> auto update(ref<T> const& object, F f, A&&... token) const {
         return main_.update(object, std::move(f), std::forward<A>(token)...);
     }
-    template <class T, class... A> auto get(object_key key, A&&... token) const {
-        return main_.get<T>(std::move(key), std::forward<A>(token)...);
-    }
-    template <class T = void, class M, class B, class... A>
-    auto get(M B::*member, typename M::value_type value, A&&... token) const {
-        return main_.get<T>(member, std::move(value), std::forward<A>(token)...);
-    }
-    template <class T, class... A> auto find(object_key key, A&&... token) const {
-        return main_.find<T>(std::move(key), std::forward<A>(token)...);
-    }
-    template <class T = void, class M, class B, class... A>
-    auto find(M B::*member, typename M::value_type value, A&&... token) const {
-        return main_.find<T>(member, std::move(value), std::forward<A>(token)...);
-    }
-    template <class T, class... A> auto load(std::vector<std::string> keys, A&&... token) const {
-        return main_.load<T>(std::move(keys), std::forward<A>(token)...);
-    }
     template <class T, class... A> auto list(A&&... a) const { return main_.list<T>(std::forward<A>(a)...); }
-    template <class T> objects_of<T> all() const;
-    template <class T, class... A> auto count(A&&... a) const { return main_.count<T>(std::forward<A>(a)...); }
     template <class... T> void declare() const { main_.declare<T...>(); }
     template <class F> receipt atomic(F&& f) const { return main_.atomic(std::forward<F>(f)); }
     template <class F> awaitable<receipt> spend(time_span<std::chrono::nanoseconds> deadline, F f) const {
@@ -244,6 +223,7 @@ public:
     template <class... A> auto digest(A&&... a) const { return main_.digest(std::forward<A>(a)...); }
 
     any_io_executor executor() const { return main_.executor(); }
+    query_scope scope() const { return main_; }
     ///@}
     /// The id of the node. It stays the same as long as the node keeps its file.
     node_id const& id() const;

@@ -261,7 +261,7 @@ public:
     ///@{
     /// Those of them whose field has this value. A set must have it as an element. A reference takes a ref too.
     template <queried_field M, base_of<T> B>
-    basic_selection<T, field_in<M>> where(M B::*member, value_for_query<M> const& value) const {
+    basic_selection<T, field_in<M>> where(M B::*member, compared_with<M> const& value) const {
         return narrowed<field_in<M>>(the<T>(member) == value);
     }
     template <queried_field M, base_of<T> B> auto where(M B::*member, ref<typename M::target> const& object) const {
@@ -282,16 +282,16 @@ public:
     }
     ///@{
     /// Those whose value is within this bound. An optional without a value is within none.
-    template <queried_field M, base_of<T> B> auto where_at_least(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_at_least(M B::*member, compared_with<M> const& v) const {
         return narrowed<field_in<M>>(the<T>(member) >= v);
     }
-    template <queried_field M, base_of<T> B> auto where_above(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_above(M B::*member, compared_with<M> const& v) const {
         return narrowed<field_in<M>>(the<T>(member) > v);
     }
-    template <queried_field M, base_of<T> B> auto where_at_most(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_at_most(M B::*member, compared_with<M> const& v) const {
         return narrowed<field_in<M>>(the<T>(member) <= v);
     }
-    template <queried_field M, base_of<T> B> auto where_below(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_below(M B::*member, compared_with<M> const& v) const {
         return narrowed<field_in<M>>(the<T>(member) < v);
     }
     ///@}
@@ -345,7 +345,8 @@ template <class T, class F> class query : public basic_object_group<T> {
     using page_of_objects = snapshot_page<T, typename query_value<F>::type>;
     static awaitable<page_of_objects> read_page(query_body of) {
         page_of_objects page;
-        auto found = co_await load_page(std::move(of));
+        auto found = co_await load_page(of);
+        if (!of.has_limit && found.rows.has_more()) of.warn_of_cut();
         page.rows = rows(found.rows);
         for (auto& one : found.objects) page.emplace_back(std::move(one));
         co_return page;
@@ -358,6 +359,15 @@ template <class T, class F> class query : public basic_object_group<T> {
     template <class Set> query with(Set set) const { return this->template changed<query>(set); }
     query also(query_condition<T> condition) const {
         return with([&](query_builder& q) { q.also_where(std::move(condition.expression)); });
+    }
+
+    template <class V> query within(std::string_view lookup, V const& v) const {
+        return with(
+            [&](query_builder& q) { (lookup == "gte" ? q.wish.page.from : q.wish.page.to) = index_bytes_of<F>(v); });
+    }
+    template <class V> query within(std::string_view lookup, any_number<V> const& n) const {
+        if (n.other.empty()) return within(lookup, n.value);
+        return with([&](query_builder& q) { q.keep_within(lookup, n.kind, n.other); });
     }
 
     template <class G, class... Fs> static several_fields<Fs..., G> with_field(several_fields<Fs...>*);
@@ -381,7 +391,7 @@ public:
 
     ///@{
     /// As in a basic_object_group, but the rows keep their order.
-    template <queried_field M, base_of<T> B> query where(M B::*member, value_for_query<M> const& value) const {
+    template <queried_field M, base_of<T> B> query where(M B::*member, compared_with<M> const& value) const {
         return also(the<T>(member) == value);
     }
     template <queried_field M, base_of<T> B> auto where(M B::*member, ref<typename M::target> const& object) const {
@@ -395,16 +405,16 @@ public:
     query where_any(M B::*member, Values const& values) const {
         return also(the<T>(member).one_of(values));
     }
-    template <queried_field M, base_of<T> B> auto where_at_least(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_at_least(M B::*member, compared_with<M> const& v) const {
         return also(the<T>(member) >= v);
     }
-    template <queried_field M, base_of<T> B> auto where_above(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_above(M B::*member, compared_with<M> const& v) const {
         return also(the<T>(member) > v);
     }
-    template <queried_field M, base_of<T> B> auto where_at_most(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_at_most(M B::*member, compared_with<M> const& v) const {
         return also(the<T>(member) <= v);
     }
-    template <queried_field M, base_of<T> B> auto where_below(M B::*member, value_for_query<M> const& v) const {
+    template <queried_field M, base_of<T> B> auto where_below(M B::*member, compared_with<M> const& v) const {
         return also(the<T>(member) < v);
     }
     query scan() const {
@@ -432,13 +442,9 @@ public:
         return with([&](query_builder& q) { q.after(row.key, sortable(fields, row.value)); });
     }
     /// Only rows whose value is `v` or greater, in ascending and in descending order.
-    query at_least(value_type const& v) const {
-        return with([&](query_builder& q) { q.wish.page.from = index_bytes_of<F>(v); });
-    }
+    query at_least(comparable_to<value_type> const& v) const { return within("gte", v); }
     /// Only rows whose value is `v` or less.
-    query at_most(value_type const& v) const {
-        return with([&](query_builder& q) { q.wish.page.to = index_bytes_of<F>(v); });
-    }
+    query at_most(comparable_to<value_type> const& v) const { return within("lte", v); }
     /// Does not count the rows outside of the page. Then only has_more() is of use, and not first() and total().
     query without_total() const {
         return with([](query_builder& q) { q.wish.page.wants_total = false; });
@@ -475,7 +481,7 @@ public:
         return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading());
     }
     ///@{
-    /// Like read(), but returns a snapshot_page. It also works in a sharded space.
+    /// Like read(), but returns a snapshot_page. Without limit(), it raises an alarm if more than its 100 rows follow.
     awaitable<page_of_objects> page() const { return read_page(what()); }
     template <class Token> auto page(Token&& token) const {
         return with_token(what().scope().executor(), page(), std::forward<Token>(token));
@@ -510,7 +516,8 @@ public:
     /// All of them, in the order that is quickest to read. A sharded space gives snapshots.
     object_cursor<T> objects() const { return object_cursor<T>(this->built_.body_for_loop()); }
     /// Creates an object for each element of a vector or a view, with fill(T&, element). key(element) gives the keys,
-    /// which are random without it. Returns their number. After an error, those that were made stay.
+    /// which are random without it. Returns their number. It works in batches, and has the result of a loop: after an
+    /// error, which names its row, the earlier objects stay. A `fill` that throws or returns false may be called again.
     template <class Elements, class F, class Key = std::nullptr_t>
     awaitable<std::size_t> create_many(Elements elements, F fill, Key key = {}) const;
     ///@{
@@ -521,8 +528,12 @@ public:
     ///@}
 };
 
-template <class T> objects_of<T> space::all() const { return objects_of<T>(*this); }
-template <class T> objects_of<T> sharded::all() const { return objects_of<T>(scope()); }
-template <class T> objects_of<T> node::all() const { return main_.all<T>(); }
+template <class H> template <class T> query_scope object_calls<H>::scope_for() const {
+    if constexpr (names_its_home<T>) return static_cast<H const&>(*this).scope().at_home(T::home.name);
+    return static_cast<H const&>(*this).scope();
+}
+template <class H> template <class T> objects_of<T> object_calls<H>::all() const {
+    return objects_of<T>(scope_for<T>());
+}
 
 } // namespace dunlin

@@ -143,6 +143,14 @@ awaitable<loaded_page> load_page(query_body of) {
     co_return page;
 }
 
+void query_body::warn_of_cut() const {
+    node_alarm warning("page() has returned only the first 100 objects of '" + printable(type_->name()) +
+                           "'; call limit(), or loop over objects()",
+                       severity::warning, "page of " + type_->name());
+    warning.kind = alarm_kind::setting;
+    scope_.storage().beside(scope_).body()->context().setup.alarm(warning);
+}
+
 std::optional<index_page> query_body::answer_now() const {
     return index_ && !with_json && rules::serves_at_once(scope_.in()) && body().objects().may_go_on() ? at_once()
                                                                                                       : std::nullopt;

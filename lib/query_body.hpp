@@ -83,6 +83,7 @@ public:
     bool has_joins() const { return plan_.shape.examined && plan_.shape.examined->where.has_join(); }
     /// The size of the next page of a loop. It grows if each page may have to examine all selected objects again.
     std::size_t rows_at_once(std::size_t last) const;
+    void warn_of_cut() const;
     /// Throws bad_call if next() would.
     void require_watchable() const;
     /// Like at_once(), but only if read() would give the same without waiting.

@@ -5,7 +5,7 @@
 
 namespace dunlin {
 
-/// What was said of the values of one field must not be applied to those of another.
+/// Runs `f`. If that changes the field of the order, forgets the position from after().
 template <class F> void query_builder::change_values(F f) {
     wish.settle_bounds();
     auto const before = wish.value_field() ? *wish.value_field() : key_for_query(term_kind::nothing);
@@ -24,6 +24,11 @@ void query_builder::also_where(query_expression condition) {
     if (!wish.orders.empty()) return where(std::move(condition));
     if (wish.where.empty()) wish.where.emplace_back();
     wish.where.insert(wish.where.end() - 1, std::move(condition));
+}
+
+void query_builder::keep_within(std::string_view lookup, char kind, std::string_view number) {
+    if (!wish.value_field()) throw_bad_call("the rows of this query have no values: call order_by() first");
+    wish.where.insert(wish.where.begin(), query_expression::number_test(*wish.value_field(), lookup, kind, number));
 }
 
 void query_builder::order_by(field_order const& by) {

@@ -31,6 +31,8 @@ public:
     void where(query_expression condition);
     /// The same, but the rows keep their order and their values.
     void also_where(query_expression condition);
+    /// A bound for the values of the rows, see query_expression::number_test().
+    void keep_within(std::string_view lookup, char kind, std::string_view number);
     /// Replaces the order.
     void order_by(field_order const& by);
     void then_by(field_order const& by);

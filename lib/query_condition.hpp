@@ -12,6 +12,7 @@
 #include "../crdt/decimal.hpp"
 #include "../crdt/indexed.hpp"
 #include "space/core/index/expression.hpp"
+#include <charconv>
 #include <variant>
 
 namespace dunlin {
@@ -51,6 +52,36 @@ template <class V> V index_value_in(std::string const& bytes) {
 }
 
 template <class M> using value_for_query = typename query_value<field_in<M>>::type;
+
+/// A number to compare with an integer field, whose values have the type V. It is never cut to that type.
+template <class V> struct any_number {
+    using whole = typename decltype(std::optional(std::declval<V>()))::value_type;
+    static constexpr char kind = value_codec<whole>::kind;
+    V value{};
+    std::string other{}; // the number as text, if `value` may not be able to hold it
+
+    any_number() = default;
+    template <std::convertible_to<V> X> any_number(X const& x) {
+        if constexpr (std::floating_point<X>) {
+            std::array<char, 64> text{};
+            other.assign(text.data(), std::to_chars(text.data(), text.data() + text.size(), x).ptr);
+        } else if constexpr (std::integral<X>) {
+            value = whole(x);
+            if (std::cmp_not_equal(+x, +whole(x))) other = std::to_string(+x);
+        } else if constexpr (requires { bool(x), *x + 0; }) {
+            if (x) *this = any_number(*x);
+        } else if constexpr (requires { x.value() + 0; }) {
+            *this = any_number(x.value());
+        } else {
+            value = x;
+        }
+    }
+};
+template <class V> constexpr bool is_whole_number = std::integral<V> && !std::same_as<V, bool>;
+template <class V> constexpr bool is_whole_number<std::optional<V>> = is_whole_number<V>;
+/// What can be compared with values of the type V.
+template <class V> using comparable_to = std::conditional_t<is_whole_number<V>, any_number<V>, V>;
+template <class M> using compared_with = comparable_to<value_for_query<M>>;
 
 /// Describes a field for the code that does not know its type.
 template <class T, class M> indexed_field indexed_field_of(M T::*member) {
@@ -94,7 +125,11 @@ template <class T, auto* Field> class field_tests {
     condition test(char const* lookup, value const& v) const {
         return {query_expression::test(field_, lookup, {index_bytes_of<field_in<M>>(v)})};
     }
-    condition bound(char const* lookup, value const& v) const {
+    template <class V> condition test(char const* lookup, any_number<V> const& n) const {
+        if (n.other.empty()) return test(lookup, n.value);
+        return {query_expression::number_test(field_, lookup, n.kind, n.other)};
+    }
+    condition bound(char const* lookup, compared_with<M> const& v) const {
         static_assert(!is_set_field<field_in<M>>, "a set has no order: select it with where() or where_any()");
         return test(lookup, v);
     }
@@ -110,17 +145,22 @@ public:
 
     ///@{
     /// Compares the value of the field.
-    condition operator==(value const& v) const { return test("exact", v); }
-    condition operator!=(value const& v) const { return !test("exact", v); }
-    condition operator>=(value const& v) const { return bound("gte", v); }
-    condition operator>(value const& v) const { return bound("gt", v); }
-    condition operator<=(value const& v) const { return bound("lte", v); }
-    condition operator<(value const& v) const { return bound("lt", v); }
+    condition operator==(compared_with<M> const& v) const { return test("exact", v); }
+    condition operator!=(compared_with<M> const& v) const { return !test("exact", v); }
+    condition operator>=(compared_with<M> const& v) const { return bound("gte", v); }
+    condition operator>(compared_with<M> const& v) const { return bound("gt", v); }
+    condition operator<=(compared_with<M> const& v) const { return bound("lte", v); }
+    condition operator<(compared_with<M> const& v) const { return bound("lt", v); }
     ///@}
     /// It has one of up to 10,000 values.
     template <class Values = std::initializer_list<value>> condition one_of(Values const& values) const {
         std::vector<std::string> bytes;
-        for (auto const& one : values) bytes.push_back(index_bytes_of<field_in<M>>(value(one)));
+        for (auto const& one : values) {
+            if constexpr (is_whole_number<value> && std::convertible_to<decltype(one), value>)
+                std::ranges::move(test("exact", any_number<value>(one)).expression.values, std::back_inserter(bytes));
+            else
+                bytes.push_back(index_bytes_of<field_in<M>>(value(one)));
+        }
         return {query_expression::test(field_, "in", std::move(bytes))};
     }
     /// An optional has a value, a set an element, or a reference a key.

@@ -1,12 +1,12 @@
-// Rules: creating, finding and changing objects that exist or do not, with unique fields and references. space.hpp
-// describes the calls, and docs/guides/rules.md explains them.
+// Rules: creating, finding and changing objects that exist or do not, with unique fields and references.
+// object_calls.hpp describes the calls, and docs/guides/rules.md explains them.
 //
 //   auto ada = co_await node.create<user>([&](user& u) { u.email = email; });       throws `taken`
 //   auto again = co_await node.get(&user::email, email);                            throws not_found
 //   co_await node.update(ada, [&](user& u) { u.email = other; });
 //
-// Errors  A call that sets a unique field needs most voters, and fails after 10 s. If it fails with no_majority,
-//         timed_out or unsaved, it may have taken effect.
+// Errors  A call that sets a unique field needs a majority of the voters, and fails after 10 s. If it fails with
+//         no_majority, timed_out, unsaved or stopped, it may have taken effect.
 #pragma once
 #include "query.hpp"
 
@@ -54,15 +54,18 @@ awaitable<bool> erase(query_scope in, struct_ops const& type, std::string key, w
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key);
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value);
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys);
-
-// These three are in lib/service/calls/many.cpp.
+/// The one object that the query selects. `fields` names its conditions, for errors.
+awaitable<pinned> get_only(query_builder of, std::string fields);
+using getter = std::function<awaitable<pinned>()>;
+awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, struct_ops const& type, getter getting,
+                                                 std::string key, filler fill);
 using new_object_source = std::function<std::pair<std::string, filler>(std::size_t)>;
 awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at);
 /// Without `change`, it erases them.
 awaitable<std::size_t> change_selected(query_builder of, filler change);
-awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, std::function<awaitable<pinned>()> getting,
-                                                 std::function<awaitable<pinned>()> creating);
 
+/// Throws bad_name if it is empty.
+std::string given_key(std::string key);
 bool can_be_key(std::string const& key);
 /// True if the objects and indexes in memory can answer a call.
 bool serves_at_once(space const& in);
@@ -70,18 +73,9 @@ bool serves_at_once(space const& in);
 pinned get_at_once(space const& in, struct_ops const& type, std::string_view key);
 pinned get_at_once(space const& in, struct_ops const& type, std::size_t offset, bytes_view value);
 
-/// A change of an object that the caller keeps in memory, by the name of its type.
-struct change {
-    std::string type, key;
-    std::function<void()> make; // runs in an atomic
-    bool creates = false;
-    bool is_import = false; // a reference may name a missing object, and a guarded field may be empty
-    write_options how{.is_of_program = false};
-};
-awaitable<receipt> write(space in, change what);
 /// Lets an object exist that the running turn has left empty.
 void keep_if_empty(space_body& in, object& o);
-/// True if only write() can make a change in an object of this type that concerns such a field.
+/// True if only write_together() can make a change in an object of this type that concerns such a field.
 bool is_guarded(struct_ops const& type, std::string_view field);
 
 /// A change that dunlin itself makes in objects of a transactional type. As in an import, a parent may be missing.
@@ -99,15 +93,6 @@ struct transacted {
 awaitable<void> transact(space here, transacted what);
 /// For a purge: empties the kept results of transactions.
 awaitable<void> forget_results(space main);
-
-/// For the check of an import: the value of a unique field in one of its rows.
-struct wanted_name {
-    std::size_t row;
-    std::string field, value;
-};
-void add_names(std::size_t row, struct_ops const& type, void const* fields, std::vector<wanted_name>& to);
-/// The first that an object has.
-awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& type, std::vector<wanted_name> all);
 
 /// Waits until the linked peers have all entries of the space, for at most a second. False if some lack them.
 awaitable<bool> spread(space in);
@@ -151,71 +136,55 @@ template <class T, class M> awaitable<pinned> get_by(query_scope in, M T::*membe
 
 } // namespace rules
 
-template <class T, class F> awaitable<ref<T>> space::create(F fill) const {
-    return rules::as_ref<T>(rules::create(*this, struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
+template <class H> template <class T, class F> awaitable<ref<T>> object_calls<H>::create(F fill) const {
+    return rules::as_ref<T>(rules::create(scope_for<T>(), struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
 }
-template <class T, class F> awaitable<ref<T>> space::create(object_key key, F fill) const {
-    if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
-    return rules::as_ref<T>(rules::create(*this, struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
+template <class H> template <class T, class F> awaitable<ref<T>> object_calls<H>::create(object_key key, F fill) const {
+    return rules::as_ref<T>(rules::create(scope_for<T>(), struct_of<T>(), rules::given_key(std::move(key)),
+                                          rules::filler_of<T>(std::move(fill))));
 }
-template <class T, class F> ref<T> space::create_now(object_key const& key, F fill) const {
-    return ref<T>(rules::create_now(*this, struct_of<T>(), key, rules::filler_of<T>(std::move(fill))));
+template <class H> template <class T, class F>
+awaitable<ref<T>> object_calls<H>::update(ref<T> const& object, F change) const {
+    return rules::as_ref<T>(rules::update(scope_for<T>(), struct_of<T>(), object.key(),
+                                          rules::filler_of<T>(std::move(change)), {.life = object.life()}));
 }
-template <class T, class F> awaitable<receipt> space::update(ref<T> const& object, F change) const {
-    if (local<T>(object.key()) != object) throw_bad_call("update() takes an object of its own space, and no snapshot");
-    return rules::update_for_receipt(*this, struct_of<T>(), object.key(), rules::filler_of<T>(std::move(change)),
-                                     {.life = object.life()});
+template <class H> template <class T> awaitable<bool> object_calls<H>::erase(ref<T> const& object) const {
+    return rules::erase(scope_for<T>(), struct_of<T>(), object.key(), {.life = object.life()});
 }
-template <class T> awaitable<ref<T>> space::get(object_key key) const {
-    return rules::as_ref<T>(rules::get(*this, struct_of<T>(), std::move(key)));
+template <class H> template <class T> awaitable<ref<T>> object_calls<H>::get(object_key key) const {
+    return rules::as_ref<T>(rules::get(scope_for<T>(), struct_of<T>(), std::move(key)));
 }
-template <class T, class M, class B>
-awaitable<ref<named_or<T, B>>> space::get(M B::*member, typename M::value_type value) const {
-    return rules::as_ref<named_or<T, B>>(rules::get_by<named_or<T, B>, M>(*this, member, value));
+template <class H> template <class T, class M, class B>
+awaitable<ref<named_or<T, B>>> object_calls<H>::get(M B::*member, typename M::value_type value) const {
+    using type = named_or<T, B>;
+    return rules::as_ref<type>(rules::get_by<type, M>(scope_for<type>(), member, value));
 }
-template <class T, class M, class B>
-awaitable<ref<named_or<T, B>>> space::find(M B::*member, typename M::value_type value) const {
-    return rules::as_ref<named_or<T, B>>(rules::unless_missing(rules::get_by<named_or<T, B>, M>(*this, member, value)));
+template <class H> template <class T> awaitable<ref<T>> object_calls<H>::find(object_key key) const {
+    return rules::as_ref<T>(rules::unless_missing(rules::get(scope_for<T>(), struct_of<T>(), std::move(key))));
 }
-template <class T> awaitable<ref<T>> space::find(object_key key) const {
-    return rules::as_ref<T>(rules::unless_missing(rules::get(*this, struct_of<T>(), std::move(key))));
+template <class H> template <class T, class M, class B>
+awaitable<ref<named_or<T, B>>> object_calls<H>::find(M B::*member, typename M::value_type value) const {
+    using type = named_or<T, B>;
+    return rules::as_ref<type>(rules::unless_missing(rules::get_by<type, M>(scope_for<type>(), member, value)));
 }
-template <class T> awaitable<std::vector<ref<T>>> space::load(std::vector<std::string> keys) const {
-    return as_refs<T>(rules::load(*this, struct_of<T>(), std::move(keys)));
+template <class H> template <class T>
+awaitable<std::vector<ref<T>>> object_calls<H>::load(std::vector<std::string> keys) const {
+    return as_refs<T>(rules::load(scope_for<T>(), struct_of<T>(), std::move(keys)));
 }
 
-template <class T, class F> awaitable<ref<T>> sharded::create(F fill) const {
-    return rules::as_ref<T>(rules::create(scope(), struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
+template <class T, class F> ref<T> space::create_now(object_key const& key, F fill) const {
+    return ref<T>(rules::create_now(*this, type_here<T>(), key, rules::filler_of<T>(std::move(fill))));
 }
-template <class T, class F> awaitable<ref<T>> sharded::create(object_key key, F fill) const {
-    if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
-    return rules::as_ref<T>(
-        rules::create(scope(), struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
-}
-template <class T, class F> awaitable<ref<T>> sharded::update(ref<T> const& object, F change) const {
-    return rules::as_ref<T>(rules::update(scope(), struct_of<T>(), object.key(), rules::filler_of<T>(std::move(change)),
-                                          {.life = object.life()}));
-}
-template <class T> awaitable<bool> sharded::erase(ref<T> const& object) const {
-    return rules::erase(scope(), struct_of<T>(), object.key(), {.life = object.life()});
-}
-template <class T> awaitable<ref<T>> sharded::get(object_key key) const {
-    return rules::as_ref<T>(rules::get(scope(), struct_of<T>(), std::move(key)));
-}
-template <class T, class M, class B>
-awaitable<ref<named_or<T, B>>> sharded::get(M B::*member, typename M::value_type value) const {
-    return rules::as_ref<named_or<T, B>>(rules::get_by<named_or<T, B>, M>(scope(), member, value));
-}
-template <class T, class M, class B>
-awaitable<ref<named_or<T, B>>> sharded::find(M B::*member, typename M::value_type value) const {
-    return rules::as_ref<named_or<T, B>>(
-        rules::unless_missing(rules::get_by<named_or<T, B>, M>(scope(), member, value)));
-}
-template <class T> awaitable<ref<T>> sharded::find(object_key key) const {
-    return rules::as_ref<T>(rules::unless_missing(rules::get(scope(), struct_of<T>(), std::move(key))));
-}
-template <class T> awaitable<std::vector<ref<T>>> sharded::load(std::vector<std::string> keys) const {
-    return as_refs<T>(rules::load(scope(), struct_of<T>(), std::move(keys)));
+template <class T, class F> auto space::update(ref<T> const& object, F change) const
+    -> awaitable<std::conditional_t<names_its_home<T>, ref<T>, receipt>> {
+    if constexpr (names_its_home<T>) {
+        return object_calls::update(object, std::move(change));
+    } else {
+        if (local<T>(object.key()) != object)
+            throw_bad_call("update() takes an object of its own space, and no snapshot");
+        return rules::update_for_receipt(*this, struct_of<T>(), object.key(), rules::filler_of<T>(std::move(change)),
+                                         {.life = object.life()});
+    }
 }
 
 template <class T> template <class F> awaitable<std::size_t> basic_object_group<T>::update(F change) const {
@@ -231,20 +200,16 @@ awaitable<std::size_t> objects_of<T>::create_many(Elements elements, F fill, Key
     return rules::create_many(this->built_.scope(), struct_of<T>(), std::size(kept->first), [=](std::size_t k) {
         auto const element = std::begin(kept->first) + std::ptrdiff_t(k);
         std::string name;
-        if constexpr (!std::is_null_pointer_v<Key>) name = object_key(key(*element));
-        if (!std::is_null_pointer_v<Key> && name.empty())
-            throw boost::system::system_error(node_errc::bad_name, "an empty key");
+        if constexpr (!std::is_null_pointer_v<Key>) name = rules::given_key(object_key(key(*element)));
         return std::pair(name, rules::filler_of<T>([=](T& object) { return kept->second(object, *element); }));
     });
 }
 template <class T> template <class F>
 awaitable<std::pair<ref<T>, bool>> objects_of<T>::get_or_create(object_key key, F fill) const {
-    if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
     auto const in = this->built_.scope();
-    auto const make = rules::filler_of<T>(std::move(fill));
     return rules::as_ref<T>(rules::get_or_create(
-        in, [=] { return rules::get(in, struct_of<T>(), key); },
-        [=] { return rules::create(in, struct_of<T>(), key, make); }));
+        in, struct_of<T>(), [=] { return rules::get(in, struct_of<T>(), key); }, rules::given_key(key),
+        rules::filler_of<T>(std::move(fill))));
 }
 template <class T> template <class M, base_of<T> B, class F> awaitable<std::pair<ref<T>, bool>>
 objects_of<T>::get_or_create(M B::*member, typename M::value_type value, F fill) const {
@@ -254,8 +219,7 @@ objects_of<T>::get_or_create(M B::*member, typename M::value_type value, F fill)
         return rest(object);
     });
     return rules::as_ref<T>(rules::get_or_create(
-        in, [=] { return rules::get_by<T, M>(in, member, value); },
-        [=] { return rules::create(in, struct_of<T>(), {}, make); }));
+        in, struct_of<T>(), [=] { return rules::get_by<T, M>(in, member, value); }, {}, make));
 }
 
 } // namespace dunlin

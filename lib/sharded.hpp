@@ -117,13 +117,15 @@ private:
     call_start<std::optional<changed_object>> waiting() const;
 };
 
-class sharded {
+/// The function of create() or update() runs here, on a copy, and its changes travel to a holder.
+class sharded : public object_calls<sharded> {
 public:
     /// node::sharded() calls this.
     explicit sharded(sharding::address in) : in_(std::move(in)) {}
 
     std::string const& name() const { return in_.name; }
     sharding::address const& address() const { return in_; }
+    any_io_executor executor() const { return in_.executor; }
 
     /// Offers `f` to all nodes, and returns what calls it. `f` takes the shard, the key as a std::string, and further
     /// values, and returns an awaitable. The values and the result are of types that fields can hold. Every node
@@ -143,73 +145,12 @@ public:
         auto shard = shard_of(key);
         return open_in<T>(std::move(shard), std::move(key));
     }
-    ///@{
-    /// Like those of a space (rules.hpp). They return snapshots from a holder. Await them on the node's executor.
-    template <class T> awaitable<ref<T>> get(object_key key) const;
-    template <class T = void, class M, class B>
-    awaitable<ref<named_or<T, B>>> get(M B::*member, typename M::value_type value) const;
-    template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
-    ///@}
-    ///@{
-    /// Like those of a space. The function runs here, on a copy, and its changes travel to a holder. If the object has
-    /// changed meanwhile, the function runs again. They return a snapshot when the holder has saved the change.
-    template <class T, class F> awaitable<ref<T>> create(F fill) const;
-    template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const;
-    template <class T, class F> awaitable<ref<T>> update(ref<T> const& object, F change) const;
-    ///@}
-    /// Erases the object of a snapshot. Returns false if it was gone already.
-    template <class T> awaitable<bool> erase(ref<T> const& object) const;
-    ///@{
-    /// Like get(), but a missing object gives an empty ref.
-    template <class T> awaitable<ref<T>> find(object_key key) const;
-    template <class T = void, class M, class B>
-    awaitable<ref<named_or<T, B>>> find(M B::*member, typename M::value_type value) const;
-    ///@}
-    ///@{
-    /// The calls of the rules with a completion token.
-    template <class T, class F, class Token>
-    requires(!std::convertible_to<F, object_key>) auto create(F fill, Token&& token) const {
-        return with_token(in_.executor, create<T>(std::move(fill)), std::forward<Token>(token));
-    }
-    template <class T, class F, class Token> auto create(object_key key, F fill, Token&& token) const {
-        return with_token(in_.executor, create<T>(std::move(key), std::move(fill)), std::forward<Token>(token));
-    }
-    template <class T, class F, class Token> auto update(ref<T> const& object, F change, Token&& token) const {
-        return with_token(in_.executor, update(object, std::move(change)), std::forward<Token>(token));
-    }
-    template <class T, class Token> auto get(object_key key, Token&& token) const {
-        return with_token(in_.executor, get<T>(std::move(key)), std::forward<Token>(token));
-    }
-    template <class T = void, class M, class B, class Token>
-    auto get(M B::*member, typename M::value_type value, Token&& token) const {
-        return with_token(in_.executor, get<T>(member, std::move(value)), std::forward<Token>(token));
-    }
-    template <class T, class Token> auto find(object_key key, Token&& token) const {
-        return with_token(in_.executor, find<T>(std::move(key)), std::forward<Token>(token));
-    }
-    template <class T = void, class M, class B, class Token>
-    auto find(M B::*member, typename M::value_type value, Token&& token) const {
-        return with_token(in_.executor, find<T>(member, std::move(value)), std::forward<Token>(token));
-    }
-    template <class T, class Token> auto load(std::vector<std::string> keys, Token&& token) const {
-        return with_token(in_.executor, load<T>(std::move(keys)), std::forward<Token>(token));
-    }
-    template <class T, class Token> auto erase(ref<T> const& object, Token&& token) const {
-        return with_token(in_.executor, erase(object), std::forward<Token>(token));
-    }
-    ///@}
     /// The nodes that take calls for the key, the best first. It is empty until this node has heard from the cluster.
     std::vector<node_id> holders(std::string_view key) const;
 
     /// Makes these types known in all shards. Queries, the gateway and tools need that on every node.
     template <class... T> void declare() const { (declare(struct_of<T>()), ...); }
     void declare(struct_ops const& type) const;
-    /// The objects of a type in all shards, for queries and listings: see query.hpp.
-    template <class T> objects_of<T> all() const;
-    /// Adds up the counts of all shards.
-    template <class T, class Token = default_token> auto count(Token&& token = Token()) const {
-        return all<T>().keys().count(std::forward<Token>(token));
-    }
     /// Watches all objects of a type. The watch reports what changes after this call has ended.
     template <class T> awaitable<shard_watch> watch() const { return watch(struct_of<T>()); }
     awaitable<shard_watch> watch(struct_ops const& type) const;

@@ -52,8 +52,12 @@ receipt space::atomic_scope::commit() {
     return {body_, body_->last_own_entry()};
 }
 
-void space::declare(struct_ops const& type) const { body()->type_of(type); }
-pinned space::find(struct_ops const& type, std::string_view key) const {
+void space::require_shard(struct_ops const& type) const {
+    if (body()->context().setup.is_shard) return;
+    throw_bad_call("the objects of '" + printable(type.name()) +
+                   "' are in a sharded space, perhaps on other nodes; use get() and update(), or a shard function");
+}
+pinned space::in_memory(struct_ops const& type, std::string_view key) const {
     if (body()->is_shut_out()) return {body_, nullptr};
     return {body_, body()->objects().local(body()->type_of(type), key)};
 }

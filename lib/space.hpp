@@ -5,10 +5,8 @@
 #pragma once
 #include "../net/system/seams.hpp"
 #include "call/prompt_call.hpp"
-#include "call/with_token.hpp"
 #include "drop_options.hpp"
-#include "object_key.hpp"
-#include "ref.hpp"
+#include "object_calls.hpp"
 #include "rights_wait.hpp"
 
 namespace dunlin {
@@ -17,7 +15,6 @@ class node_body;
 namespace rules {
 struct insider;
 }
-template <class T> class objects_of;
 
 struct page_cursor { // where the next page of a listing begins; a default cursor means the first page
     std::int64_t after = -1;
@@ -33,7 +30,7 @@ template <class T> awaitable<std::vector<ref<T>>> as_refs(awaitable<std::vector<
     co_return all;
 }
 
-class space {
+class space : public object_calls<space> {
     friend class dynamic_objects;
     friend struct rules::insider;
     std::shared_ptr<space_body> body_;
@@ -46,6 +43,7 @@ public:
 
     std::string const& name() const;
     any_io_executor executor() const;
+    query_scope scope() const;
 
     /// Gets or creates the object. First starts the node if it has not started. Then waits until the space is synced
     /// with the cluster, but at most for options.sync_deadline. Then loads the object if it is not in memory. Writes
@@ -59,7 +57,7 @@ public:
     template <class T, class Token = default_token>
     auto open(object_key key, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
         return wait_unless_ready<ref<T>>(std::forward<Token>(token),
-                                         opening(*this, struct_of<T>(), std::move(key), deadline));
+                                         opening(*this, type_here<T>(), std::move(key), deadline));
     }
     /// Opens the object that a key<T> names.
     template <class T, class... A> auto open(key<T> const& k, A&&... a) const {
@@ -68,73 +66,23 @@ public:
     /// Like open() for each key, in their order. The objects that are not in memory are loaded together. If one fails,
     /// the whole call does. Await it on the executor of the space.
     template <class T> awaitable<std::vector<ref<T>>> open_many(std::vector<std::string> keys) const {
-        return as_refs<T>(open_all(*this, struct_of<T>(), std::move(keys)));
+        return as_refs<T>(open_all(*this, type_here<T>(), std::move(keys)));
     }
     /// The object, without waiting. A null ref if open() would have to read the file, or if this copy is not valid.
-    template <class T> ref<T> local(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
+    template <class T> ref<T> local(std::string_view key) const { return ref<T>(in_memory(type_here<T>(), key)); }
     /// The object, also inside an atomic. If it is not in memory, this blocks the executor while the file is read. It
     /// does not start the node, and does not wait for the cluster.
-    template <class T> ref<T> open_now(object_key const& key) const { return ref<T>(load_now(struct_of<T>(), key)); }
+    template <class T> ref<T> open_now(object_key const& key) const { return ref<T>(load_now(type_here<T>(), key)); }
 
-    // ---- objects that exist, or do not (rules.hpp). Await these on the executor of the space. With g++ 12, a lambda
-    // that is written into the call must capture by reference
-
-    ///@{
-    /// Makes an object, and calls fill(T&) in one atomic. Without a key, it makes a UUID. Throws `taken` if the key or
-    /// a unique value is in use, and not_found if the target of a cascade is missing. `fill` runs again only if
-    /// an object that it has changed gets another change while the call waits (docs/guides/rules.md).
-    template <class T, class F> awaitable<ref<T>> create(F fill) const;
-    template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const;
-    ///@}
-    /// The same inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key
+    /// create() inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key
     /// becomes a UUID.
     template <class T, class F> ref<T> create_now(object_key const& key, F fill) const;
-    /// Changes an object that exists, in the same way. If a function of these calls returns false, nothing is changed,
-    /// and the result converts to false.
-    template <class T, class F> awaitable<receipt> update(ref<T> const& object, F change) const;
     ///@{
-    /// The object with this key, or with this value of a unique field. Throws not_found. For an inherited field,
-    /// name the type: get<admin>(&admin::email, ...).
-    template <class T> awaitable<ref<T>> get(object_key key) const;
-    template <class T = void, class M, class B>
-    awaitable<ref<named_or<T, B>>> get(M B::*member, typename M::value_type value) const;
-    ///@}
-    /// Snapshots of the objects with these keys, which are loaded together. A missing object gives an empty ref.
-    template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
-    ///@{
-    /// Like get(), but a missing object gives an empty ref.
-    template <class T> awaitable<ref<T>> find(object_key key) const;
-    template <class T = void, class M, class B>
-    awaitable<ref<named_or<T, B>>> find(M B::*member, typename M::value_type value) const;
-    ///@}
-    ///@{
-    /// The calls of the rules with a completion token.
-    template <class T, class F, class Token>
-    requires(!std::convertible_to<F, object_key>) auto create(F fill, Token&& token) const {
-        return with_token(executor(), create<T>(std::move(fill)), std::forward<Token>(token));
-    }
-    template <class T, class F, class Token> auto create(object_key key, F fill, Token&& token) const {
-        return with_token(executor(), create<T>(std::move(key), std::move(fill)), std::forward<Token>(token));
-    }
+    /// As in object_calls, but it returns a receipt, unless the type names its sharded space.
+    template <class T, class F> auto update(ref<T> const& object, F change) const
+        -> awaitable<std::conditional_t<names_its_home<T>, ref<T>, receipt>>;
     template <class T, class F, class Token> auto update(ref<T> const& object, F change, Token&& token) const {
         return with_token(executor(), update(object, std::move(change)), std::forward<Token>(token));
-    }
-    template <class T, class Token> auto get(object_key key, Token&& token) const {
-        return with_token(executor(), get<T>(std::move(key)), std::forward<Token>(token));
-    }
-    template <class T = void, class M, class B, class Token>
-    auto get(M B::*member, typename M::value_type value, Token&& token) const {
-        return with_token(executor(), get<T>(member, std::move(value)), std::forward<Token>(token));
-    }
-    template <class T, class Token> auto find(object_key key, Token&& token) const {
-        return with_token(executor(), find<T>(std::move(key)), std::forward<Token>(token));
-    }
-    template <class T = void, class M, class B, class Token>
-    auto find(M B::*member, typename M::value_type value, Token&& token) const {
-        return with_token(executor(), find<T>(member, std::move(value)), std::forward<Token>(token));
-    }
-    template <class T, class Token> auto load(std::vector<std::string> keys, Token&& token) const {
-        return with_token(executor(), load<T>(std::move(keys)), std::forward<Token>(token));
     }
     ///@}
 
@@ -143,24 +91,17 @@ public:
     template <class T, class Token = default_token>
     auto list(page_cursor cursor, std::size_t limit, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, listed_keys)>(std::forward<Token>(token),
-                                                                      listing(struct_of<T>(), cursor, limit));
+                                                                      listing(type_here<T>(), cursor, limit));
     }
 
-    /// The objects of a type, for queries that sort them by a field: see query.hpp.
-    template <class T> objects_of<T> all() const;
-    /// How many objects of the type exist, see key_query::count().
-    template <class T, class Token = default_token> auto count(Token&& token = Token()) const {
-        return all<T>().keys().count(std::forward<Token>(token));
-    }
     /// Makes these types known before the program first uses them, so that tools can import objects of them.
-    template <class... T> void declare() const { (declare(struct_of<T>()), ...); }
+    template <class... T> void declare() const { (declare(struct_of<T>(), home_of<T>), ...); }
 
     /// Runs f now. Either all of its changes are made, here and on every peer, or none. If f throws, its changes are
     /// undone and the exception propagates. If f returns false, they are undone, and the receipt converts to false. f
-    /// must not suspend, and may change only objects of this space. A change in another space,
-    /// seal() and snapshot() throw bad_call there. An atomic inside becomes part of this one. If the inner one fails,
-    /// and f
-    /// goes on, all is undone at the end, and this throws bad_call.
+    /// must not suspend, and may change only objects of this space. A change in another space, seal() and snapshot()
+    /// throw bad_call there. An atomic inside becomes part of this one. If the inner one fails, and f goes on, all is
+    /// undone at the end, and this throws bad_call.
     template <class F> receipt atomic(F&& f) const {
         atomic_scope scope(body());
         if constexpr (std::is_same_v<std::invoke_result_t<F>, bool>) {
@@ -194,7 +135,7 @@ public:
     }
     /// Watches all objects of a type, from now on.
     template <class T> dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {
-        return dunlin::watch<T>(body_, watching(struct_of<T>(), w));
+        return dunlin::watch<T>(body_, watching(type_here<T>(), w));
     }
     /// After an `overloaded` error: waits until the space accepts changes again.
     template <class Token = default_token> auto ready(Token&& token = Token()) const {
@@ -232,6 +173,12 @@ public:
     void when_synced(std::function<void(boost::system::error_code)> then) const;
 
 private:
+    /// Only a shard has the live objects of a type that names its sharded space.
+    template <class T> struct_ops const& type_here() const {
+        if constexpr (names_its_home<T>) require_shard(struct_of<T>());
+        return struct_of<T>();
+    }
+    void require_shard(struct_ops const& type) const;
     /// The atomic lasts as long as this object. If the object is destroyed without commit(), all changes are undone.
     class atomic_scope {
         std::shared_ptr<space_body> const& body_;
@@ -266,8 +213,8 @@ private:
     call_start<nothing> reaching(std::string token, std::chrono::nanoseconds deadline) const;
     call_start<std::string> digesting() const;
     call_start<nothing> ending(std::optional<drop_options> drop) const;
-    void declare(struct_ops const& type) const;
-    pinned find(struct_ops const& type, std::string_view key) const;
+    void declare(struct_ops const& type, char const* home = nullptr) const;
+    pinned in_memory(struct_ops const& type, std::string_view key) const;
     std::vector<pinned> find_all(struct_ops const& type, std::span<std::string const> keys) const;
     pinned load_now(struct_ops const& type, std::string const& key) const;
     std::unique_ptr<object_watch> watching(struct_ops const& type, object_watch::when w) const;

@@ -44,6 +44,7 @@ public:
     /// Opens the object, calls f(T&) in an atomic, and returns its result. If f throws or returns false, nothing is
     /// changed. If the disk is behind, the call first waits for up to ten seconds.
     template <class T, class F> auto change(std::string_view key, F&& f) const {
+        static_assert(!names_its_home<T>, "the objects of this type are on other nodes: use create() or update()");
         using result = std::remove_cvref_t<std::invoke_result_t<F&, T&>>;
         outcome<result> made;
         change(struct_of<T>(), key, [&](pinned const& object) {
@@ -57,7 +58,10 @@ public:
 
     ///@{
     /// A snapshot of the object with this key, or with this value of a unique field. An empty ref if there is none.
-    template <class T> ref<T> find(std::string_view key) const { return ref<T>(find(struct_of<T>(), key)); }
+    template <class T> ref<T> find(std::string_view key) const {
+        if constexpr (names_its_home<T>) return run([&](node& n) { return n.find<T>(key); });
+        return ref<T>(find(struct_of<T>(), key));
+    }
     template <class T = void, class M, class B> auto find(M B::*member, typename M::value_type const& value) const {
         return run([&](node& n) { return n.find<T>(member, value); });
     }
@@ -71,12 +75,12 @@ public:
     template <class T, class F> ref<T> update(std::string_view key, F f) const {
         return run([&](node& n) {
             return rules::as_ref<T>(
-                rules::update(n.space("main"), struct_of<T>(), std::string(key), rules::filler_of<T>(std::move(f))));
+                rules::update(n.scope_for<T>(), struct_of<T>(), std::string(key), rules::filler_of<T>(std::move(f))));
         });
     }
     /// Returns false if there was no such object.
     template <class T> bool erase(std::string_view key) const {
-        return run([&](node& n) { return rules::erase(n.space("main"), struct_of<T>(), std::string(key)); });
+        return run([&](node& n) { return rules::erase(n.scope_for<T>(), struct_of<T>(), std::string(key)); });
     }
 
     ///@{

@@ -18,7 +18,8 @@
 namespace dunlin {
 
 /// One run of the function. Its objects are private copies, which refuse changes once the function has returned.
-class transaction {
+/// Queries show its changes, and page() gives its copies.
+class transaction : public object_calls<transaction> {
 public:
     /// node::transact() calls this.
     explicit transaction(query_scope in) : scope_(std::move(in)) {}
@@ -29,41 +30,13 @@ public:
     transaction in(sharded const& other) const { return transaction(other.scope().within(scope_.transaction())); }
     ///@}
 
-    ///@{
-    /// As the functions of a space. An object of an ordinary type is a snapshot, and the transaction does not check it.
-    template <class T> awaitable<ref<T>> get(object_key key) const {
-        return rules::as_ref<T>(rules::get(scope_, struct_of<T>(), std::move(key)));
-    }
-    template <class T> awaitable<ref<T>> find(object_key key) const {
-        return rules::as_ref<T>(rules::unless_missing(rules::get(scope_, struct_of<T>(), std::move(key))));
-    }
-    template <class T = void, class M, class B> auto get(M B::*member, typename M::value_type const& value) const {
-        return rules::as_ref<named_or<T, B>>(rules::get_by<named_or<T, B>, M>(scope_, member, value));
-    }
-    template <class T = void, class M, class B> auto find(M B::*member, typename M::value_type const& value) const {
-        return rules::as_ref<named_or<T, B>>(
-            rules::unless_missing(rules::get_by<named_or<T, B>, M>(scope_, member, value)));
-    }
-    template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const {
-        return as_refs<T>(rules::load(scope_, struct_of<T>(), std::move(keys)));
-    }
-    template <class T, class F> awaitable<ref<T>> create(F fill) const {
-        return rules::as_ref<T>(rules::create(scope_, struct_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
-    }
-    template <class T, class F> awaitable<ref<T>> create(object_key key, F fill) const {
-        if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
-        return rules::as_ref<T>(
-            rules::create(scope_, struct_of<T>(), std::move(key), rules::filler_of<T>(std::move(fill))));
-    }
-    ///@}
-    /// Queries show the changes of this transaction, and page() gives its copies.
-    template <class T> objects_of<T> all() const { return objects_of<T>(scope_); }
     /// As job_queue::push(). The job exists only if the transaction commits.
     template <class... A> std::string push(job_queue const& to, A&&... a) const {
         return to.within(scope_.transaction()).push(std::forward<A>(a)...);
     }
     /// For bindings, and for queries of dynamic types.
     query_scope const& scope() const { return scope_; }
+    any_io_executor executor() const { return scope_.executor(); }
 
 private:
     query_scope scope_;

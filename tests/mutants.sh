@@ -134,6 +134,10 @@ rules     void_leaves_the_rename                 sim_tests   rules.*
 rules     write_ignores_its_revocation           sim_tests   rules.*
 rules     cascade_ignores_lives                  sim_tests   rules.*
 rules     cleanup_waits_for_nobody               sim_tests   rules.*
+rules     batch_writes_without_its_name          sim_tests   places/*
+rules     batch_passes_a_failed_row              sim_tests   places/*
+rules     batch_forgets_a_first_run              sim_tests   places/*
+rules     rows_overtake_in_shards                sim_tests   places/*
 index     index_keeps_the_first_value            lib_tests   object_index.*
 index     index_keeps_what_is_erased             sim_tests   query.*
 index     index_leaves_cold_objects              sim_tests   query.*

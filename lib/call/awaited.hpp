@@ -41,10 +41,21 @@ template <class Value = void, class Start> boost::asio::awaitable<Value> awaited
         return wait_for<void(error_code, Value)>(use_awaitable, call_with_callback<Value>(no_home, std::move(start)));
 }
 
-/// Runs all at once, and waits for all. Throws the first exception.
+/// Call it in a catch block. Returns the exception, but throws a cancellation again.
+inline std::exception_ptr failure_unless_cancelled() {
+    try {
+        throw;
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == boost::asio::error::operation_aborted) throw;
+        return std::current_exception();
+    } catch (...) { return std::current_exception(); }
+}
+
+/// Runs all at once, and waits for all. Throws the first exception. Await it on that executor.
 inline boost::asio::awaitable<void> run_together(boost::asio::any_io_executor executor,
                                                  std::vector<boost::asio::awaitable<void>> all) {
     if (all.empty()) co_return;
+    if (all.size() == 1) co_return co_await std::move(all.front());
     struct progress {
         std::size_t running;
         std::exception_ptr failure{};

@@ -45,16 +45,15 @@ public:
     }
 
     void add_to(service::write_request& r) {
-        r.operations.clear();
         r.shows_json = r.repeat.shows_current = false;
-        r.prepare = [this](any_ref object) { return prepare(std::move(object)); };
-        r.edit = [this](any_ref const& object) {
+        auto const edit = [this](any_ref const& object) {
             auto& body = *in_.body();
             std::string reply;
             text_.edit(found(object), edit_, body.known(), dot(body.self(), body.known()[body.self()].number + 1),
                        reply);
             return reply;
         };
+        r.change = service::own_edit{[this](any_ref object) { return prepare(std::move(object)); }, edit};
     }
 
 private:

@@ -56,7 +56,8 @@ service::write_request write_request_of(request const& q, target& t, earlier_cha
     bool const erases = q.method == verb::delete_;
     service::write_request r{std::string(t[2]), std::string(t[3]),
                              erases ? service::write_action::erase : service::write_action::change};
-    if (!erases) r.operations = q.body.empty() ? " " : q.body; // an empty body is no JSON
+    // An empty body is no JSON.
+    if (!erases) r.change = service::json_operations{std::string(q.body.empty() ? " " : q.body)};
     r.shows_json = !erases && !q.prefers_minimal;
     // Users choose their keys independently. Those who may change the same object can share its replies.
     r.repeat = repeat_of(q, is_authorized ? r.type + "/" + r.key : "", kept_max);
@@ -109,7 +110,7 @@ awaitable<service::verdict> answer_write(query_scope in, service::write_request 
     };
     std::string sent;
     for (auto const& one : r.tokens) sent.append(sent.empty() ? "" : ",").append(one);
-    bool const is_edit = bool(r.edit);
+    bool const is_edit = r.as<service::own_edit>() != nullptr;
     try {
         auto const done = co_await service::write(in, std::move(r));
         if (!show_result(done, a)) co_return done.is;

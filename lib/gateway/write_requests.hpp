@@ -1,4 +1,5 @@
-// Write requests: reads a PATCH or a DELETE as a write request (lib/service/write_request.hpp), and shows its result as HTTP.
+// Write requests: reads a PATCH or a DELETE as a write request (lib/service/write_request.hpp), and shows its result as
+// HTTP.
 #pragma once
 #include "../service/write_request.hpp"
 #include "earlier_changes.hpp"

@@ -38,6 +38,21 @@ awaitable<std::vector<pinned>> place::open(query_scope const& in, struct_ops con
     return load(in, type, std::move(keys));
 }
 
+awaitable<write_result> with_failure(awaitable<write_result> writing) {
+    try {
+        co_return co_await std::move(writing);
+    } catch (...) { co_return write_result{.failure = failure_unless_cancelled()}; }
+}
+
+awaitable<write_results> write_in_turn(query_scope in, std::span<write_request> rows) {
+    write_results all;
+    while (all.size() < rows.size() && (all.empty() || !all.back().failure)) {
+        auto done = co_await with_failure(in.place().write(in, rows[all.size()]));
+        all.push_back(std::move(done));
+    }
+    co_return all;
+}
+
 struct_ops const* declared_type(query_scope const& in, std::string_view name) {
     auto const all = in.storage().declared(in);
     auto const found = std::ranges::find(all, name, &struct_ops::name);

@@ -19,7 +19,8 @@ struct step {
 
 class place {
 public:
-    /// The live object in a space, a snapshot from a shard, or the private copy of a transaction. Empty if it is missing.
+    /// The live object in a space, a snapshot from a shard, or the private copy of a transaction. Empty if it is
+    /// missing.
     virtual awaitable<pinned> find(query_scope in, struct_ops const& type, std::string key) = 0;
     /// Like find() for each key, but a space gives snapshots too.
     virtual awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type,
@@ -34,6 +35,10 @@ public:
     virtual awaitable<key_page> ask(query_scope in, keys_request r) = 0;
     virtual awaitable<std::size_t> ask(query_scope in, count_request r) = 0;
     virtual awaitable<write_result> write(query_scope in, write_request r) = 0;
+    /// Makes the first of these requests, and those after it that can share its waits, with the result of a loop. They
+    /// have one declared type, one action and different keys. Throws the error of the first. Those without a result are
+    /// not made, but the place may have noted something in them for the next try.
+    virtual awaitable<write_results> write_some(query_scope in, std::span<write_request> rows) = 0;
     /// Throws bad_call in a transaction, which could not check what `call` reads.
     virtual void allow_unchecked(char const* /*call*/) const {}
 
@@ -86,6 +91,15 @@ struct_ops const* declared_type(query_scope const& in, std::string_view name);
 /// For place::load(): calls find() for so many keys at a time.
 awaitable<std::vector<pinned>> find_each(query_scope in, struct_ops const& type, std::vector<std::string> keys,
                                          std::size_t at_once);
+/// For place::write_some(): calls write() for each, until one fails.
+awaitable<write_results> write_in_turn(query_scope in, std::span<write_request> rows);
+/// Puts an error into the result. Only a cancellation is thrown.
+awaitable<write_result> with_failure(awaitable<write_result> writing);
+///@{
+/// For a transactional type outside of a transaction: these begin one (lib/transact/requests.cpp).
+awaitable<write_result> write_by_transaction(query_scope in, write_request r);
+awaitable<write_results> write_by_transaction(query_scope in, std::span<write_request> rows);
+///@}
 /// Starts the node, and waits for the cluster.
 awaitable<void> ready(space const& in);
 

@@ -8,6 +8,11 @@
 #include "../any_objects.hpp"
 #include "../rules.hpp"
 #include "draft.hpp"
+#include <variant>
+
+namespace dunlin::rules {
+class first_run;
+}
 
 namespace dunlin::service {
 
@@ -44,17 +49,33 @@ enum class confirmation : std::uint8_t {
     readable
 };
 
+// ---- the forms of a change
+
+/// Operations (crdt/type/operation.hpp). Drafts and functions travel in this form.
+struct operation_list {
+    std::vector<operation> all{};
+    boost::json::value words{}; // see json_operations
+    rules::filler source{};     // the function that has made them for `condition.version`, if any. It does not travel
+};
+struct json_operations {
+    std::string text;
+    std::string words{}; // a JSON list with the text of each value, for a field that takes only a string
+};
+/// A change with a reply of its own. It does not travel.
+struct own_edit {
+    std::function<awaitable<void>(any_ref)> prepare; // the last wait
+    std::function<std::string(any_ref const&)> make;
+};
+struct method_request {
+    std::string name{}, arguments{};
+    std::function<awaitable<std::string>(pinned)> run{}; // at the holder
+};
+using write_change = std::variant<operation_list, json_operations, draft, rules::filler, own_edit, method_request>;
+
 struct write_request {
     std::string type, key; // an empty key lets `create` choose one
     write_action action = write_action::change;
-
-    // ---- the change is one of these
-    std::string operations{}; // as JSON (crdt/type/operation.hpp)
-    std::string words{};      // a JSON list with the text of each value of these, for a field that takes only a string
-    std::optional<draft> values{};
-    rules::filler function{};
-    std::vector<operation> checked{}; // `values` and `function` travel in this form
-    std::string method{}, arguments{};
+    write_change change{};
 
     write_condition condition{};
     write_repeat repeat{};
@@ -65,20 +86,19 @@ struct write_request {
     /// For each wait for tokens, rights, the disk or copies. Without it, the disk has no limit, and the others 10 s.
     std::optional<std::chrono::milliseconds> deadline{};
     bool shows_json = false;
-    /// The schema lines of the program that has made `checked`. It gets a snapshot.
+    /// The schema lines of the program that has checked the change. It gets a snapshot.
     std::optional<std::vector<std::string>> lines{};
 
     // ---- these do not travel
-    struct_ops const* declared = nullptr;       // the type in the caller's program; the result then has the object
-    bool is_of_program = false;                 // see rules::write_options
-    std::chrono::milliseconds patience{30'000}; // for a holder; a unique value may take ten seconds
-    bool translates = true;                     // for a holder of an older release
-    bool may_share_entry = false;               // a single operation may stay in the running turn, unconfirmed
-    std::function<bool()> may_begin{};          // asked after the waits
-    std::function<awaitable<void>(any_ref)> prepare{};   // the last wait before `edit`
-    std::function<std::string(any_ref const&)> edit{};   // a change with a reply of its own
-    std::function<awaitable<std::string>(pinned)> run{}; // the method
+    struct_ops const* declared = nullptr;          // the type in the caller's program; the result then has the object
+    bool is_of_program = false;                    // see rules::write_options
+    std::chrono::milliseconds patience{30'000};    // for a holder; a unique value may take ten seconds
+    bool translates = true;                        // for a holder of an older release
+    bool may_share_entry = false;                  // a single operation may stay in the running turn, unconfirmed
+    std::function<bool()> may_begin{};             // asked after the waits
+    std::shared_ptr<rules::first_run> first_run{}; // of its function, if a batch has tried it and left it out
 
+    template <class Form> Form const* as() const { return std::get_if<Form>(&change); }
     /// By name, only a request that expects no object creates one whose erase wins.
     bool creates() const {
         auto const& unless = condition.if_none_match;
@@ -114,7 +134,9 @@ struct write_result {
     // ---- these do not travel
     pinned object{}; // for `declared`; a snapshot in a sharded space
     receipt made{};
+    std::exception_ptr failure{}; // only in a list of results
 };
+using write_results = std::vector<write_result>;
 
 /// The change was made, but the wait for its confirmation has failed.
 struct unconfirmed : boost::system::system_error {
@@ -123,14 +145,18 @@ struct unconfirmed : boost::system::system_error {
 };
 
 awaitable<write_result> write(query_scope const& in, write_request r);
-/// write() and a space call this for a transactional type (lib/transact/requests.cpp).
-awaitable<write_result> write_by_transaction(query_scope in, write_request r);
+/// Has the result of a loop of write() over requests with one declared type and one action, but works in batches. An
+/// update of an object that is gone, and a function that declines, give no_match. The last result may be a failure.
+awaitable<write_results> write_many(query_scope in, std::vector<write_request> rows);
+/// Makes the `create` unless `getting` finds an object. That gives has_match.
+awaitable<write_result> write_unless_found(query_scope in, write_request r, rules::getter getting);
 
+/// Makes an operation_list of json_operations. Throws bad_operation.
+void parse_change(write_request& r);
+/// Makes the change in an object that the place has loaded, with `apply` for each operation. Call parse_change() first.
+void apply_change(write_request const& r, pinned const& object, std::function<void(operation const&)> const& apply);
 /// All but its `life`.
 verdict check_condition(write_condition const& wanted, object const& o);
-/// `words` is write_request::words, or null.
-void apply_all(std::vector<operation> const& all, boost::json::value const& words,
-               std::function<void(operation const&)> const& change);
 
 /// `set` and `erase` in the words of the tool. Returns the JSON that it prints.
 awaitable<std::string> write_words(query_scope in, std::vector<std::string> words);

@@ -107,6 +107,7 @@ void shard_keeper::declare(struct_ops const& type) {
     if (std::ranges::count(types_, &type)) return;
     check_type_of_shard(type);
     types_.push_back(&type);
+    node_.spaces.at("main")->note_sharded(type.name(), name_);
     if (type.is_transactional()) own_fields_ += type.name() + '\0' + transactional_line + '\0' + "F\n";
     for (auto const& line : schema_lines(type))
         if (own_fields_.size() + line.size() < bytes_max && is_utf8(line)) own_fields_ += line + '\n';

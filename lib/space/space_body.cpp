@@ -63,7 +63,20 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     features_.type_declared(type);
     if (known)
         for (auto o : type.by_hash->all()) objects_.unpin(*o);
+    if (auto const it = sharded_types_.find(name); it != sharded_types_.end()) note_sharded(name, it->second);
     return type;
+}
+
+void space_body::note_sharded(std::string const& type, std::string const& sharded_space) {
+    sharded_types_.emplace(type, sharded_space);
+    if (auto const* const used = types_.registry.find(type); !used || !used->known) return;
+    node_alarm warning("the program uses the type '" + printable(type) + "' in `main` and in the sharded space '" +
+                           printable(sharded_space) +
+                           "', and each has its own objects. If that is not intended, let the type name its sharded "
+                           "space: with dunlin::sharded_in, or in Python with sharded=",
+                       severity::warning, "two places of " + type);
+    warning.kind = alarm_kind::setting;
+    context_.setup.alarm(warning);
 }
 
 void space_body::prefetch() const {

@@ -27,21 +27,22 @@ namespace dunlin {
 void check_type_of_shard(struct_ops const& ops);
 
 class space_body final : public parts_owner, public replica, public object_host {
-    space_context context_;      // the settings, the state, the writers and the observer
-    space_file file_;            // its share of the node's file, and whether that works
-    space_types types_;          // the types of objects, the schema and the codec
-    space_log log_;              // the heads, the entries, and which of them are on disk
-    gossip_runner gossip_;       // the links, and the replication machine
-    space_objects objects_;      // the objects, in memory and in rows
-    space_turns turns_;          // the changes of this node, until they are an entry
-    space_runs runs_;            // closed runs and removed nodes
-    peer_checks checks_;         // which entries and states of peers are accepted
-    entry_applier applier_;      // entries of peers
-    checkpointer checkpoints_;   // when objects are written, so that the log can be cut
-    object_lister lister_;       // pages of objects
-    catch_up catch_up_;          // the log or the whole state, for a peer
-    state_intake intake_;        // the whole state of a peer
-    space_recovery recovery_;    // the start, and a file that is open again
+    std::map<std::string, std::string> sharded_types_; // see note_sharded()
+    space_context context_;                            // the settings, the state, the writers and the observer
+    space_file file_;                                  // its share of the node's file, and whether that works
+    space_types types_;                                // the types of objects, the schema and the codec
+    space_log log_;                                    // the heads, the entries, and which of them are on disk
+    gossip_runner gossip_;                             // the links, and the replication machine
+    space_objects objects_;                            // the objects, in memory and in rows
+    space_turns turns_;                                // the changes of this node, until they are an entry
+    space_runs runs_;                                  // closed runs and removed nodes
+    peer_checks checks_;                               // which entries and states of peers are accepted
+    entry_applier applier_;                            // entries of peers
+    checkpointer checkpoints_;                         // when objects are written, so that the log can be cut
+    object_lister lister_;                             // pages of objects
+    catch_up catch_up_;                                // the log or the whole state, for a peer
+    state_intake intake_;                              // the whole state of a peer
+    space_recovery recovery_;                          // the start, and a file that is open again
     space_features features_;    // waits, expiry, rights, watches, indexes, and all else that observes
     space_ending ending_{*this}; // a close or a drop; it steers the space as a whole
 
@@ -92,6 +93,8 @@ public:
     /// Declares a struct of this program, and returns its type. If only the schema knew the type, this seals the turn
     /// and moves the objects to new addresses. `reserved`: the name may begin with "dunlin".
     object_type& type_of(struct_ops const& ops, bool reserved = false);
+    /// For `main`: the program has declared this type in that sharded space too.
+    void note_sharded(std::string const& type, std::string const& sharded_space);
     /// A message of a peer, for a feature or for the replication.
     void receive(peer_number from, space_message&& content);
     /// Has the processor fetch the parts that each entry needs. Any thread may call it.

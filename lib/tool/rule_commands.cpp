@@ -1,4 +1,5 @@
-// Rule commands: the questions with which `dunlin verify` checks unique fields and cascades (lib/service/rules/audit.hpp).
+// Rule commands: the questions with which `dunlin verify` checks unique fields and cascades
+// (lib/service/rules/audit.hpp).
 #include "../../net/explain.hpp"
 #include "../decide/space_values.hpp"
 #include "../node/node_body.hpp"

@@ -10,7 +10,7 @@
 // conflicts end the run early, with the error `conflict`. Only the check of the decider counts for the result.
 // Threads  Used only on the executor of the node.
 #pragma once
-#include "../service/place.hpp"
+#include "../service/rules/guards.hpp"
 #include "at_holder.hpp"
 #include "flights.hpp"
 #include "private_copy.hpp"
@@ -82,6 +82,9 @@ public:
 
     // ---- write requests (requests.cpp)
     awaitable<service::write_result> write(query_scope in, service::write_request r) override;
+    awaitable<service::write_results> write_some(query_scope in, std::span<service::write_request> rows) override {
+        return service::write_in_turn(in.within(shared_from_this()), rows);
+    }
 
     // ---- unique fields and cascades (guards.cpp)
     /// Call it when the function has returned. Throws `taken` or not_found.
@@ -131,7 +134,7 @@ private:
     awaitable<void> cascade();
     awaitable<void> erase_children(copy& parent, std::vector<std::uint64_t> lives);
     awaitable<void> check_guards(copy& one);
-    awaitable<void> bind_to_parent(copy& child, struct_ops::member const& field, std::string key);
+    awaitable<void> bind_to_parent(copy& child, rules::guard wanted);
 
     void add_written_names(std::uint64_t name, copy const& one, std::vector<std::uint64_t>& to) const;
     pinned schema_for(std::shared_ptr<copied_space> const& in, std::vector<private_copy*> const& all);

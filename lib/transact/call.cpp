@@ -211,8 +211,7 @@ awaitable<void> call::show(std::vector<attempt::copy> written, std::uint64_t pos
         all.reserve(written.size());
         for (auto const& one : written)
             all.push_back(ignoring(rules::run_step(main_, one.in, show_step, one.object.key(), arguments)));
-        auto showing = all.size() == 1 ? std::move(all[0]) : run_together(main_.executor(), std::move(all));
-        co_await std::move(showing);
+        co_await run_together(main_.executor(), std::move(all));
     } catch (system_error const&) {} // the commit holds all the same
 }
 

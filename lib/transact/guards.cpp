@@ -1,6 +1,5 @@
 // Guards: unique fields and cascades inside a transaction. They are ordinary reads and writes, so they need no
 // holdings. An erase still leaves a note (lib/space/features/cleanups.hpp), for the children that it cannot reach.
-#include "../../crdt/type/register_ops.hpp"
 #include "../../net/explain.hpp"
 #include "../service/rules/references.hpp"
 #include "../space/core/schema/schema.hpp"
@@ -84,7 +83,9 @@ awaitable<void> attempt::cascade() {
 }
 
 /// An ordinary parent may be erased meanwhile. The note of that erase lasts long enough to find the child.
-awaitable<void> attempt::bind_to_parent(copy& child, struct_ops::member const& field, std::string key) {
+awaitable<void> attempt::bind_to_parent(copy& child, rules::guard wanted) {
+    auto const& field = *wanted.member;
+    auto const key = wanted.parent_key();
     auto const& type = field.rules->cascade_from;
     auto const home = rules::space_beside(child.in);
     auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, type));
@@ -105,7 +106,7 @@ awaitable<void> attempt::bind_to_parent(copy& child, struct_ops::member const& f
             life = co_await rules::find_life(main_, *it, type, key);
         }
     }
-    if (!key.empty() && !life && !child.is_import) throw_not_found(type, key);
+    if (wanted.needs_parent(*child->get().made_by) && !life && !child.is_import) throw_not_found(type, key);
     if (life && rules::is_named(home) && place != home.name()) {
         if (field.rules->with_target == on_erase::protect)
             throw_bad_call("an object of the space '" + printable(home.name()) + "' cannot protect one of '" +
@@ -117,27 +118,18 @@ awaitable<void> attempt::bind_to_parent(copy& child, struct_ops::member const& f
 
 awaitable<void> attempt::check_guards(copy& one) {
     auto& o = one->get();
-    for (auto const& m : o.made_by->members()) {
-        if (!m.is_guarded() || !one->is_dirty() || !o.shows()) continue;
-        auto const& ops = *static_cast<register_ops const*>(m.type);
-        auto* const field = rules::field_in(o.value(), m);
-        auto const value = ops.shown(field);
+    if (!one->is_dirty() || !o.shows()) co_return;
+    rules::fill_guarded_fields(o, one.is_import);
+    for (auto const& wanted : rules::guards_of(o)) {
+        auto const& m = *wanted.member;
         if (auto const it = one.checked.find(m.id); it != one.checked.end() && it->second == rules::guarded_state(o, m))
             continue;
         one.checked.erase(m.id);
-        if (!ops.live(field) && !ops.default_value() && (one.is_import || ops.kind() == "Ra")) continue;
-        if (!ops.live(field) && !ops.default_value())
-            throw_bad_call(printable(o.type->name + "." + m.name) +
-                           " needs a value; set it, or make the field optional");
-        if (!ops.live(field)) ops.offer(field, value);
-        if (!m.rules->cascade_from.empty()) co_await bind_to_parent(one, m, rules::target_key(m, value));
-        if (auto const name = unique_name_in(*o.made_by, o.value(), m);
-            m.rules->is_unique && !hash_of_name(m, name).empty()) {
+        if (wanted.is_reference()) co_await bind_to_parent(one, wanted);
+        if (wanted.takes_name()) {
             rules::scoped_field const where{one.in, o.made_by, &m, true};
-            auto const holders = co_await keys_with(where, name, 2);
-            if (holders.size() > 1)
-                throw boost::system::system_error(node_errc::taken, printable(o.type->name + "." + m.name) + " " +
-                                                                        rules::name_text(*o.made_by, m, name));
+            auto const holders = co_await keys_with(where, wanted.name, 2);
+            if (holders.size() > 1) wanted.throw_taken(*o.made_by);
         }
         one.checked[m.id] = rules::guarded_state(o, m);
     }

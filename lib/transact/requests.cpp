@@ -1,9 +1,9 @@
 // Requests: write requests, imports, cascades and expiries of transactional objects. Outside of a transaction, each
 // becomes one.
 #include "../../crdt/bytes/digits.hpp"
-#include "../../crdt/json/parse_json.hpp"
 #include "../../crdt/type/description.hpp"
 #include "../../net/explain.hpp"
+#include "../call/awaited.hpp"
 #include "../node/node_body.hpp"
 #include "../service/in_space/kept_reply.hpp"
 #include "../service/in_space/space_place.hpp"
@@ -13,7 +13,7 @@
 
 namespace dunlin::transacting {
 
-using service::verdict, service::write_action, service::write_request, service::write_result;
+using service::verdict, service::write_action, service::write_request, service::write_result, service::write_results;
 
 namespace {
 using maybe_result = std::optional<std::string>;
@@ -22,26 +22,33 @@ attempt& attempt_of(transaction const& t) { return static_cast<attempt&>(*t.scop
 
 void change_copy(attempt::copy const& one, write_request const& r) {
     auto& o = one->get();
-    boost::system::error_code no_json;
-    auto const words = r.words.empty() ? boost::json::value() : parse_json(r.words, no_json);
-    service::apply_all(
-        r.operations.empty() ? r.checked : read_operations(r.operations), words, [&](operation const& change) {
-            if (o.made_by->members().empty() && !change.path.empty() &&
-                is_guarded_in(one->kinds(), o.type->name, change.path[0]))
-                throw_bad_call("the field " + printable(change.path[0]) +
-                               " is unique or has a cascade; set it at a node whose program has the type");
-            dunlin::apply(o.fields(), o.value(), change, &one->kinds());
-        });
-    if (r.values) r.values->write_to(one.object);
-    if (r.function) r.function(one.object);
+    service::apply_change(r, one.object, [&](operation const& change) {
+        if (o.made_by->members().empty() && !change.path.empty() &&
+            is_guarded_in(one->kinds(), o.type->name, change.path[0]))
+            throw_bad_call("the field " + printable(change.path[0]) +
+                           " is unique or has a cascade; set it at a node whose program has the type");
+        dunlin::apply(o.fields(), o.value(), change, &one->kinds());
+    });
 }
 
-awaitable<maybe_result> write_and_keep(transaction t, query_scope const& in, write_request const& r,
-                                       write_result& done) {
-    done = co_await attempt_of(t).write(in, r);
-    if (done.is != verdict::made) co_return std::nullopt;
-    bool const keeps_json = done.json && done.json->size() < service::reply_keeper::body_max;
-    co_return sharding::encoded(r.repeat.change, done.existed, keeps_json ? *done.json : std::string());
+/// It leaves a later request that fails to the next transaction. So it does with those that might not fit into the
+/// commit, because their functions would then have to run again.
+awaitable<maybe_result> write_and_keep(transaction t, query_scope const& in, std::span<write_request> rows,
+                                       write_results& all) {
+    constexpr std::size_t bytes_max = 64 << 10;
+    all.clear();
+    for (std::size_t bytes = 0; all.size() < rows.size() && bytes < bytes_max;) {
+        auto done = co_await service::with_failure(attempt_of(t).write(in, rows[all.size()]));
+        if (done.failure && all.empty()) std::rethrow_exception(done.failure);
+        if (done.failure) break;
+        auto const* const o = done.object.is_empty() ? nullptr : &object_in(done.object);
+        bytes += 64 + (o ? o->key.size() + o->made_by->weigh(o->value()) : 0);
+        all.push_back(std::move(done));
+    }
+    auto const& first = all.front();
+    if (all.size() == 1 && first.is != verdict::made) co_return std::nullopt;
+    bool const keeps_json = first.json && first.json->size() < service::reply_keeper::body_max;
+    co_return sharding::encoded(rows.front().repeat.change, first.existed, keeps_json ? *first.json : std::string());
 }
 
 awaitable<maybe_result> change_each(transaction t, query_scope const& in, rules::transacted const& what,
@@ -63,6 +70,50 @@ awaitable<maybe_result> run_at_node(any_io_executor const& own, query_scope cons
     auto running = run(in, std::move(f), std::move(id), std::chrono::seconds(10));
     return executor_of_node(in) == own ? std::move(running) : run_on(executor_of_node(in), std::move(running));
 }
+
+/// Replaces the private copy by the live object, or by a snapshot. A write to a shard also gets its token.
+void complete(write_result& done, write_request const& r, query_scope const& in, attempt const* committed) {
+    auto const copy = std::exchange(done.object, {});
+    auto const& key = copy.is_empty() ? r.key : copy.key();
+    for (auto const& one : committed ? std::span(committed->shard_changes) : std::span<attempt::shard_change const>())
+        if (one.sharded_space == rules::name_of(in) &&
+            in.storage().space_of(in, one.key) == in.storage().space_of(in, key))
+            done.token = one.token;
+    if (!r.declared || copy.is_empty()) return;
+    done.object = copy.exists() ? copy.frozen() : copy;
+    if (auto live = in.shards() ? pinned() : rules::get_at_once(in.in(), *r.declared, key); !live.is_empty())
+        done.object = std::move(live).tied(copy.life());
+}
+
+awaitable<write_results> transact_some(query_scope given, std::span<write_request> rows) {
+    auto const& r = rows.front();
+    auto const& here = given.in();
+    bool const is_in_space = !given.shards();
+    auto in = given;
+    if (is_in_space) in = co_await rules::scope_of(here);
+    if (is_in_space && r.declared) here.body()->type_of(*r.declared);
+    write_results all;
+    std::shared_ptr<attempt> last;
+    auto const make = [&](transaction t) {
+        if (!is_in_space) last = attempt_of(t).shared_from_this();
+        return write_and_keep(std::move(t), in, rows, all);
+    };
+    maybe_result id;
+    if (!r.repeat.key.empty()) id = to_hex(view_of(hash128(rules::name_of(in) + '\0' + r.repeat.key)));
+    auto const kept = co_await run_at_node(given.executor(), in, make, id);
+    if (kept) {
+        auto const [change, existed, json] = sharding::decoded<std::string, bool, std::string>(*kept);
+        all.assign(1, {change == r.repeat.change ? verdict::made : verdict::key_reused, existed,
+                       r.action != write_action::erase});
+        if (!json.empty() && all[0].is == verdict::made) all[0].json = json;
+    }
+    if (is_in_space && r.confirm != service::confirmation::readable) try {
+            co_await reach_position(here, 0); // another holder may have served the transaction
+            here.body()->turns().note_commit();
+        } catch (boost::system::system_error const&) {} // the commit holds all the same
+    for (std::size_t k = 0; k < all.size(); ++k) complete(all[k], rows[k], given, last.get());
+    co_return all;
+}
 } // namespace
 
 awaitable<write_result> attempt::write(query_scope in, write_request r) {
@@ -70,7 +121,8 @@ awaitable<write_result> attempt::write(query_scope in, write_request r) {
         throw_bad_call("a transaction cannot change the ordinary type '" + printable(r.type) +
                        "'; declare that as transactional, change it afterwards, or push a job");
     if (r.key.empty() && r.declared) r.key = rules::new_key_for(*r.declared, main_.body()->context());
-    if (r.values) r.values->check(r.creates() ? &r.key : nullptr);
+    service::parse_change(r);
+    if (auto const* const values = r.as<service::draft>()) values->check(r.creates() ? &r.key : nullptr);
     co_await cascade();
     auto* const found = co_await copy_of(in, r.type, r.declared, r.key);
     auto& one = *found;
@@ -114,41 +166,18 @@ awaitable<write_result> attempt::write(query_scope in, write_request r) {
 namespace dunlin {
 
 awaitable<service::write_result> service::write_by_transaction(query_scope in, write_request r) {
-    auto const own = in.executor();
-    auto const here = in.in();
-    bool const is_in_space = !in.shards();
-    if (is_in_space) in = co_await rules::scope_of(here);
-    if (is_in_space && r.declared) here.body()->type_of(*r.declared);
-    write_result done;
-    std::shared_ptr<transacting::attempt> last;
-    auto const make = [&](transaction t) {
-        if (!is_in_space) last = transacting::attempt_of(t).shared_from_this();
-        return transacting::write_and_keep(std::move(t), in, r, done);
-    };
-    std::optional<std::string> id;
-    if (!r.repeat.key.empty()) id = to_hex(view_of(hash128(rules::name_of(in) + '\0' + r.repeat.key)));
-    auto const kept = co_await transacting::run_at_node(own, in, make, id);
-    if (kept) {
-        auto const [change, existed, json] = sharding::decoded<std::string, bool, std::string>(*kept);
-        done = {change == r.repeat.change ? verdict::made : verdict::key_reused, existed,
-                r.action != write_action::erase};
-        if (!json.empty() && done.is == verdict::made) done.json = json;
-    }
-    auto const copy = std::exchange(done.object, {});
-    for (auto const& one : last ? last->shard_changes : decltype(last->shard_changes)())
-        if (auto const& shards = *in.shards();
-            one.sharded_space == shards.name &&
-            sharding::shard_of(shards, one.key) == sharding::shard_of(shards, copy.is_empty() ? r.key : copy.key()))
-            done.token = one.token;
-    if (is_in_space && r.confirm != confirmation::readable) try {
-            co_await transacting::reach_position(here, 0); // another holder may have served the transaction
-            here.body()->turns().note_commit();
-        } catch (boost::system::system_error const&) {} // the commit holds all the same
-    if (!r.declared || copy.is_empty()) co_return done;
-    done.object = copy.exists() ? copy.frozen() : copy;
-    if (auto live = is_in_space ? rules::get_at_once(here, *r.declared, copy.key()) : pinned(); !live.is_empty())
-        done.object = std::move(live).tied(copy.life());
-    co_return done;
+    auto all = co_await transacting::transact_some(in, std::span(&r, 1));
+    co_return std::move(all.front());
+}
+
+/// Cascades run late, so their errors do not say to which row they belong.
+awaitable<service::write_results> service::write_by_transaction(query_scope in, std::span<write_request> rows) {
+    for (;; rows = rows.first(rows.size() / 2)) try {
+            co_return co_await transacting::transact_some(in, rows);
+        } catch (boost::system::system_error const& e) {
+            if (rows.size() == 1 || (e.code() != node_errc::turn_too_large && e.code() != node_errc::is_protected))
+                throw;
+        }
 }
 
 awaitable<void> rules::transact(space here, transacted what) {

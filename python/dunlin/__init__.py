@@ -1,6 +1,6 @@
 """Objects that outlive the request: replicated between processes, and saved without a database server.
 
-docs/guides/objects.md is the manual. This package only translates: the C++ library does the work.
+docs/guides/objects.md is the manual. This package converts values and runs the workers. The C++ library does the rest.
 """
 
 from ._aggregates import Aggregate

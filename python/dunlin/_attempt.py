@@ -1,16 +1,15 @@
 """Attempt: one run of the function of a transaction, which the calls inside of it find through their context."""
 
 import contextlib
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextvars import ContextVar
-from typing import Any, TypeAlias
+from typing import TypeAlias
 
 from . import _native
 from ._errors import error
-from ._waiting import Steps
 
-Place: TypeAlias = _native.Space | _native.Sharded
-Scope: TypeAlias = Place | _native.Scope
+Home: TypeAlias = _native.Space | _native.Sharded
+Scope: TypeAlias = Home | _native.Scope
 
 
 class Attempt(bytearray):
@@ -23,16 +22,17 @@ class Attempt(bytearray):
         super().__init__(1)
         self.call: _native.Call | None = call
         self.copies: dict[_native.Field, _native.Field] = {}  # of the objects that were opened outside
+        self.replaced: set[int] = set()  # the identities of the collections that it has assigned
         self.spoiled_by: BaseException | None = None
         self.open_parts = self._changes = 0
-        self._scopes: dict[Place, _native.Scope] = {}
+        self._scopes: dict[Home, _native.Scope] = {}
 
     def open_call(self) -> _native.Call:
         if not self.call:
             raise error("bad_call", "this transaction has ended; await all its calls before its function returns")
         return self.call
 
-    def scope(self, place: Place) -> _native.Scope:
+    def scope(self, place: Home) -> _native.Scope:
         call = self.open_call()
         if not (found := self._scopes.get(place)):
             found = self._scopes[place] = call.scope(place)
@@ -46,9 +46,6 @@ class Attempt(bytearray):
                 for name, key, token in committed.shard_changes():
                     if name == place.place_of(key)[0]:
                         place.note_change(key, token, True)
-
-    def note_change(self) -> None:
-        self[0] = 1
 
     @contextlib.contextmanager
     def nested(self) -> Iterator[None]:
@@ -79,22 +76,6 @@ running = current.get
 def origin_in(scope: Scope) -> _native.Space | None:
     """What its objects have as their parent (_origins.py)."""
     return scope if isinstance(scope, _native.Space) else getattr(scope, "origin", None)
-
-
-def within(place: Place) -> Scope:
-    attempt = running()
-    return attempt.scope(place) if attempt else place
-
-
-def scope_for(cls: Any, place: Callable[[], Steps[Place]]) -> Callable[[], Steps[Scope]]:
-    """A query joins the transaction that runs when it is read."""
-    if not cls._dunlin_transactional:
-        return place
-
-    def scope() -> Steps[Scope]:
-        return within((yield from place()))
-
-    return scope
 
 
 def refuse_in_transaction(call: str, advice: str = "call it afterwards, or from a job") -> None:

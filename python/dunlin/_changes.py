@@ -132,11 +132,12 @@ def look_at_stored(sharded: dict[str, Part[_native.Sharded]], node: _native.Node
     space = node.space("main")
     stored, known = _native.stored_fields(space), _known_classes()
     for name in json.loads(stored):
-        if (cls := known.get(name)) and cls._dunlin_erase_wins and not cls._dunlin_sharded:
+        if (cls := known.get(name)) and cls._dunlin_sharded:
+            if not space.lacks_data() and wait(_count(space, name)):
+                log.warning("%s", _moved(cls, "main"))
+        elif cls and cls._dunlin_erase_wins:
             space.declare(type_of(cls))
             declare_followers(cls, space)
-        if cls and cls._dunlin_sharded and not space.lacks_data() and wait(_count(space, name)):
-            log.warning("%s", _moved(cls, "main"))
     _warn_of_hidden(stored, known)
     for part in list(sharded.values()):
         _warn_of_hidden(_native.stored_sharded_fields(part.of(node)), known)

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from . import _native
+from ._attempt import running
 from ._collections import List, Map, Set
 from ._fields import BoundedCounter, Expiry, Text
 from ._keys import keys_of
@@ -45,11 +46,18 @@ class Form:
         return self.read(snapshot(field(), state))
 
     def assign(self, field: _native.Field, value: Any) -> None:
-        if not is_of(field, value):
+        attempt = running()
+        if attempt and was_removed(value) and (field.identity() in attempt.replaced or not is_of(field, value)):
+            raise TypeError(f"this {self.name} is a live view of a field that has been replaced since; keep a copy with dunlin.plain()")
+        if attempt and not is_of(field, value):  # a transaction has no concurrent changes
+            _native.replace(field, self.state_of(value))
+            note_removal(field)
+            attempt.replaced.add(field.identity())
+        elif not is_of(field, value):
             raise TypeError(
                 f"assigning to a {self.name} would lose the concurrent changes of other nodes; {self.advice}"
             )
-        if was_removed(value) and not field.exists():
+        elif was_removed(value) and not field.exists():
             raise TypeError(
                 f"this {self.name} is a live view of a field that was removed, so it is empty; "
                 "remove only what you do not keep, or take an element out with pop() and assign that"
@@ -171,6 +179,10 @@ class CounterForm(Form):
         return field().count_of(state or 0)
 
     def assign(self, field: _native.Field, value: Any) -> None:
+        if running():  # a transaction has no concurrent additions
+            count = field.count()
+            count += self._state_of(value) - count
+            value = count
         field.store_count(value)
 
     def _state_of(self, value: Any) -> Any:

@@ -42,7 +42,7 @@ from ._forms import (
 )
 from ._life import Life
 from ._node import Node
-from ._object import Object, type_of
+from ._object import Object, followers_of, type_of
 from ._sharded import used_in_shards
 from ._values import Codec, Reference, Watched, inside_optional, strictly
 from ._waiting import Lasting, Steps, await_, wait
@@ -242,13 +242,6 @@ def _refusal_of_program(cls: type[Object], body: bytes) -> _Answer | None:
     return None
 
 
-def _followers_of(cls: type[Object]) -> list[_native.Type]:
-    found = [cls]
-    for one in found:
-        found += [other for other in one._dunlin_followers if other not in found and not other._dunlin_sharded]
-    return list(map(type_of, found[1:]))
-
-
 class _Inspector:
     """What does not depend on the server's interface."""
 
@@ -339,7 +332,7 @@ class _Inspector:
                 added.add(new)
         names = [unquote(name) for name in urlsplit(target).path.split("/")[2:4]]
         if names[1:] and (cls := known.get(names[1])) and not cls._dunlin_sharded:
-            native.declare(names[0], type_of(cls), _followers_of(cls))
+            native.declare(names[0], type_of(cls), followers_of(cls))
         return native
 
 

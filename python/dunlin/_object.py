@@ -8,7 +8,7 @@ import itertools
 import typing
 import weakref
 from collections.abc import Iterable, Iterator
-from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self, TypeAlias, TypeVar
+from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias, TypeVar
 from uuid import UUID
 
 from . import _native
@@ -40,12 +40,13 @@ from ._forms import (
     TextForm,
     ValueForm,
 )
-from ._origins import note_removal, origin, read_from
+from ._origins import keep_frozen, name_of_space, note_removal, origin, read_from
+from ._places import Place
 from ._plain import View, plain
 from ._pydantic import schema_of
 from ._references import Later, Ref, refs_to, typed_key
 from ._snapshot import are_equal
-from ._transactional import keep_frozen, redirect_fields
+from ._transactional import InTransactions, redirect_fields
 from ._values import (
     FIELD_MARKS,
     KEY,
@@ -55,9 +56,6 @@ from ._values import (
     is_strict,
     warn_of_marks,
 )
-
-if TYPE_CHECKING:
-    from ._sharded import Sharded
 
 T = TypeVar("T")
 Stored = TypeVar("Stored", bound="Object")
@@ -79,6 +77,13 @@ Key: TypeAlias = Annotated[T, KEY]
 
 classes: "weakref.WeakSet[type[Object]]" = weakref.WeakSet()
 """All that have fields."""
+
+
+class ShardedSpace(Protocol):
+    """The result of `Node.sharded`."""
+
+    def _place_of(self, cls: "type[Object]") -> Place: ...
+    def _adopt(self, cls: "type[Object]") -> None: ...
 
 
 def refusal_of(cls: "type[Object]", name: str, value: object, problem: Exception) -> Exception:
@@ -228,20 +233,21 @@ class Object(View, metaclass=_WithoutDict):
     _dunlin_declared: ClassVar[dict[str, Declared]] = {}
     _dunlin_erase_wins: ClassVar[bool] = False
     _dunlin_transactional: ClassVar[bool] = False
-    _dunlin_own_field: _native.Field  # of a transactional object, whose `_field` may be a private copy
+    _dunlin_own_field: _native.Field  # the same as `_field`, unless a transaction shows its private copy there
+    _dunlin_place: ClassVar[Place] = Place()
     _dunlin_validates: ClassVar[bool] = False
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
     _dunlin_key_type: ClassVar[type] = str
     _dunlin_label: ClassVar[str] = ""
     _dunlin_columns: ClassVar[tuple[str, ...]] = ()
     _dunlin_sharded: ClassVar[Any] = None
-    _dunlin_followers: ClassVar[list[Any]] = []  # their objects are erased with those of this class
+    _dunlin_followers: ClassVar[list[Any]] = []  # their objects are in its space, and are erased with its own
 
     def __init_subclass__(
         cls,
         name: str | None = None,
         erase_wins: bool = False,
-        sharded: "Sharded | None" = None,
+        sharded: ShardedSpace | None = None,
         validate: bool | None = _NOT_GIVEN,
         transactional: bool = _NOT_GIVEN,
         label: str | None = _NOT_GIVEN,
@@ -273,7 +279,7 @@ class Object(View, metaclass=_WithoutDict):
         words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *_KEY_WORDS[cls._dunlin_key_type]]
         if cls._dunlin_transactional:
             words.append("transactional")
-            redirect_fields(cls, Object)
+            redirect_fields(cls)
         whole = [("", word) for word in words]
         cls._type = _native.Type(cls._name, declared + whole, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
@@ -308,10 +314,14 @@ class Object(View, metaclass=_WithoutDict):
             return self._dunlin_plain_copy() == other
         if isinstance(other, Ref):
             return other == self
-        return isinstance(other, Object) and are_equal(self._field, other._field)
+        if not isinstance(other, Object):
+            return False
+        if not (_is_whole(self) and _is_whole(other)):
+            return are_equal(self._field, other._field)
+        return (self._name, key(self)) == (other._name, key(other)) and name_of_space(origin(self)[0]) == name_of_space(origin(other)[0])
 
     def __hash__(self) -> int:
-        return self._field.identity()
+        return hash(_own_key(self)) if _is_whole(self) else self._field.identity()
 
     def __iter__(self) -> Iterator[tuple[str, Any]]:
         """So dict() takes an object, and FastAPI can return one."""
@@ -338,7 +348,13 @@ class Object(View, metaclass=_WithoutDict):
             return f"<{type(self).__name__} {key(self)!r}, which is gone>"
 
 
+Object._dunlin_own_field = vars(Object)["_field"]
 _KEY_WORDS: dict[type, list[str]] = {str: [], int: ["key<int>"], UUID: ["key<uuid>"]}
+
+
+def _is_whole(of: Object) -> bool:
+    """False for an element of a Map or a List."""
+    return isinstance(of._dunlin_own_field, _native.Field) and _native.is_object(of._dunlin_own_field)
 
 
 def _shown_field(of: Object, name: str, value: object) -> str:
@@ -406,12 +422,19 @@ def type_of(cls: type[Object]) -> _native.Type:
     return cls._type
 
 
-def _register(cls: type[Object], sharded: "Sharded | None") -> None:
+def place_of(cls: type[Object]) -> Place:
+    type_of(cls)  # refuses what is no class of objects
+    return cls._dunlin_place
+
+
+def _register(cls: type[Object], sharded: ShardedSpace | None) -> None:
     cls._dunlin_followers = []
     cls._dunlin_sharded = sharded
     if sharded is not None and not hasattr(sharded, "_adopt"):
         given = shown(sharded)
         raise error("bad_struct", f"'{cls.__name__}' has sharded={given}; pass the result of node.sharded(name)")
+    place = sharded._place_of(cls) if sharded else Place()
+    cls._dunlin_place = InTransactions(place) if cls._dunlin_transactional else place
     if not cls._type:
         return
     classes.add(cls)
@@ -420,22 +443,25 @@ def _register(cls: type[Object], sharded: "Sharded | None") -> None:
             FIELD_NAMES[cls._name, declared.stored_as] = name
         if declared.on_erase():
             target = target_of(cls._forms[name])
-            target._dunlin_followers.append(cls)
-            if target._dunlin_sharded and not sharded:
-                target._dunlin_sharded._declare_in_main(cls)
+            if not sharded and (home := target._dunlin_sharded):
+                home._declare_in_main(cls)
+            elif not sharded:
+                target._dunlin_followers.append(cls)
     if sharded:
         sharded._adopt(cls)
 
 
+def followers_of(cls: type[Object]) -> list[_native.Type]:
+    found = [cls]
+    for one in found:
+        found += [other for other in one._dunlin_followers if other not in found]
+    return list(map(type_of, found[1:]))
+
+
 def declare_followers(cls: type[Object], space: _native.Space) -> None:
     """A node erases the children of an object only if it knows their classes."""
-    if cls._dunlin_sharded:
-        return
-    todo = [cls]
-    for one in todo:
-        todo += [other for other in one._dunlin_followers if other not in todo and not other._dunlin_sharded]
-    for one in todo[1:]:
-        space.declare(type_of(one))
+    for one in followers_of(cls):
+        space.declare(one)
 
 
 def _set_or_warn(self: Object, name: str, value: object) -> None:
@@ -638,9 +664,7 @@ def ref(to: Stored) -> Ref[Stored]:
 def snapshot(of: Stored) -> Stored:
     """A copy that later changes and an erase do not affect. It refuses changes. Raises NotFound for a missing object."""
     require_object(of, "snapshot")
-    copy: Stored = read_from(origin(of)[0], of._of(_native.freeze(of._field)))
-    if of._dunlin_transactional:
-        keep_frozen(copy)
+    copy: Stored = keep_frozen(origin(of)[0], of._of(_native.freeze(of._field)))
     return copy
 
 

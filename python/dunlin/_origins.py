@@ -19,6 +19,7 @@ from ._attempt import running
 
 _REMEMBERED_MAX = 1024
 _UNKNOWN = (None, 0)
+_FROZEN = -1  # in place of the time of reading
 _now = itertools.count(1).__next__
 
 
@@ -38,6 +39,21 @@ def read_from(parent: object, value: Any) -> Any:
 
 def origin(value: object) -> tuple[Any, int]:
     return getattr(value, "_dunlin_read_from", _UNKNOWN)
+
+
+def name_of_space(space: _native.Space | None) -> str:
+    """Empty for a shard, because a snapshot from its holder has no origin."""
+    return "" if not space or "#" in space.name() else space.name()
+
+
+def keep_frozen(parent: object, value: Any) -> Any:
+    """For the result of `snapshot`, which neither a transaction nor a method brings up to date."""
+    value._dunlin_read_from = parent, _FROZEN
+    return value
+
+
+def is_kept_frozen(value: object) -> bool:
+    return origin(value)[1] == _FROZEN
 
 
 def note_removal(field: _native.Field, *, only_parts: bool = False) -> None:

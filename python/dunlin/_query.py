@@ -15,10 +15,10 @@ from typing import (
     overload,
 )
 
-from . import _conditions, _many, _native, _rules
+from . import _conditions, _native, _rules
 from ._aggregates import aggregate_of, sum_of
 from ._arguments import count_of, shown, text, typed
-from ._attempt import Scope, running
+from ._attempt import Scope
 from ._caller import warn
 from ._collections import Set
 from ._conditions import BOUNDS, Q, field_of
@@ -27,9 +27,8 @@ from ._fields import BoundedCounter
 from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, type_of
-from ._origins import read_from
 from ._references import AnyKey, key_text
-from ._values import Codec, stored_native
+from ._values import Codec, as_number, stored_native
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Watch
 
@@ -130,7 +129,6 @@ class Source(Generic[T]):
 
     cls: type[T]
     scope: Callable[[], Steps[Scope]]
-    is_sharded: bool = False
     scans: bool = False
     has_total: bool = True
     limit: int | None = None
@@ -187,7 +185,7 @@ class _Selection(Generic[T]):
                 query = narrowed = query._with_condition(name, how, value)
             else:
                 joins[path] = value
-        return query._with_expression(Q(*others, **joins)._expression(cls)) if others or joins else narrowed
+        return query._with_expression(Q(*others, **joins)._lookup(cls)) if others or joins else narrowed
 
     def exclude(self, /, *others: Q, **conditions: object) -> "Query[T]":
         """Selects the objects that `where` would leave out. As in Django, `exclude(year=2020)` keeps those with None."""
@@ -335,18 +333,18 @@ class _Selection(Generic[T]):
 
         Outside of a transaction this is no lock: two callers may both find an object, and both change it.
         """
-        _rules.check_values(self._source.cls, fields)
-        return self._write_each("update()", lambda one, scope: _many.update_unless_gone(one, scope, fields))
+        return self._write_each("update", _rules.states_for_update(self._source.cls, fields))
 
     def _erase(self) -> Steps[int]:
         """Erases each selected object, and returns their number. Like `update`, it is no lock."""
-        return self._write_each("erase()", _rules.erase_stored)
+        return self._write_each("erase", {})
 
-    def _write_each(self, call: str, write: Callable[[T, Scope], Steps[object]]) -> Steps[int]:
+    def _write_each(self, how: str, states: dict[str, Any]) -> Steps[int]:
         query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
-        selection = query.selection(call)
+        selection = query.selection(f"{how}()")
         while fields := (yield query.next_selected(selection)):
-            count += yield from _many.write_each(_rules.objects_of(self._source.cls, scope, fields), lambda one: write(one, scope))
+            rows = [(one.key(), states, _native.life(one)) for one in fields]
+            count += yield from _rules.write_rows(self._source.cls, scope, how, rows)
         return count
 
     exists, aexists = twins(_exists)
@@ -374,15 +372,8 @@ class _Selection(Generic[T]):
     count_by, acount_by = twins(_count_by)
 
     def objects(self) -> Loop[T]:
-        """For a loop over the objects themselves, which are read a page at a time.
-
-        A class that names its sharded space gives snapshots. For other objects in a sharded space, use `json`.
-        """
+        """For a loop over the objects themselves, which are read a page at a time. A sharded space gives snapshots."""
         source = self._source
-        if (source.is_sharded and source.cls._dunlin_sharded) or (source.cls._dunlin_transactional and running()):
-            return Loop(self._pages_of_snapshots)
-        if source.is_sharded:
-            raise error("bad_call", "the objects of a sharded space are on other nodes; use json(), or a shard function")
 
         def begin() -> Pages[T]:
             iteration: _native.Iteration | None = None
@@ -391,31 +382,14 @@ class _Selection(Generic[T]):
             def read() -> Steps[list[T] | None]:
                 nonlocal iteration
                 iteration = iteration or (yield from self._make()).objects()
-                space = yield from source.scope()
+                scope = yield from source.scope()
                 fields: list[_native.Field] = yield iteration.next()
                 new = [field for field in fields if seen.is_new(field.key())] if seen else fields
-                return [read_from(space, source.cls._of(field)) for field in new] if fields else None
+                return _rules.objects_of(source.cls, scope, new) if fields else None
 
             return read
 
         return Loop(begin)
-
-    def _pages_of_keys(self) -> Pages[str]:
-        raise NotImplementedError
-
-    def _pages_of_snapshots(self) -> Pages[T]:
-        next_keys = self._pages_of_keys()
-
-        def read() -> Steps[list[T] | None]:
-            keys = yield from next_keys()
-            return None if keys is None else (yield from self._snapshots(keys))
-
-        return read
-
-    def _snapshots(self, keys: list[str]) -> Steps[list[T]]:
-        scope = yield from self._source.scope()
-        fields: list[_native.Field] = yield (yield from self._make()).load(list(dict.fromkeys(keys)))
-        return _rules.objects_of(self._source.cls, scope, fields)
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         cls = self._source.cls
@@ -423,19 +397,13 @@ class _Selection(Generic[T]):
             return self._with_condition(field, "gte", value[0])._with_condition(field, "lte", value[1])
         if how != "exact" and how not in BOUNDS:
             return self._with_expression(_conditions.test(cls, field, how, value))
-        name, codec = field_of(cls, field)
+        codec = field_of(cls, field)[1]
         if value is None and how != "exact":
             _conditions.test(cls, field, how, value)  # it raises
+        # The value is converted only when the query is read, because the class of a Ref may not have been defined before.
+        return self._narrowed(lambda query: query.where(_conditions.test(cls, field, how, value)), (codec,), has_order=how != "exact")
 
-        def change(query: _native.Query) -> _native.Query:
-            """The value is converted only now, because the class of a Ref may not have been defined before."""
-            if name != field:
-                return query.where(_conditions.test(cls, field, how, value))
-            return query.where(_native.Expression.test(type_of(cls), name, how, codec.kind, [_conditions.native_of(codec, name, how, value)]))
-
-        return self._narrowed(change, (codec,), has_order=how != "exact")
-
-    def _with_expression(self, condition: _native.Expression) -> "Query[T]":
+    def _with_expression(self, condition: _native.Lookup) -> "Query[T]":
         return self._narrowed(lambda query: query.where(condition), (), has_order=False)
 
     def _narrowed(self, change: _Change, codecs: tuple[Codec, ...], *, has_order: bool) -> "Query[T]":
@@ -648,11 +616,11 @@ class Query(_Selection[T]):
 
     def at_least(self, value: object) -> "Query[T]":
         """Keeps the rows whose value is this or greater."""
-        return self._then(lambda query: query.at_least(self._native_value(value)), has_order=True)
+        return self._within("gte", value)
 
     def at_most(self, value: object) -> "Query[T]":
         """Keeps the rows whose value is this or less."""
-        return self._then(lambda query: query.at_most(self._native_value(value)), has_order=True)
+        return self._within("lte", value)
 
     def scan(self) -> "Query[T]":
         """As that of Objects."""
@@ -664,23 +632,19 @@ class Query(_Selection[T]):
             raise error("bad_call", "a scan cannot be watched; declare its fields as dunlin.Indexed")
         return Watch(wait(self._make()).watch(), self._converted)
 
-    def _native_value(self, value: object) -> object:
-        if not self._source.codecs:
-            raise error("bad_call", "the rows of this query have no values; call order_by() first")
-        return self._source.codecs[0].to_native(value)
+    def _within(self, how: str, value: object) -> "Query[T]":
+        def change(query: _native.Query) -> _native.Query:
+            if not self._source.codecs:
+                raise error("bad_call", "the rows of this query have no values; call order_by() first")
+            codec = self._source.codecs[0]
+            try:
+                return (query.at_least if how == "gte" else query.at_most)(codec.to_native(value))
+            except (TypeError, ValueError, OverflowError):
+                if number := as_number(codec, value):
+                    return query.within(how, *number)
+                raise
 
-    def _pages_of_keys(self) -> Pages[str]:
-        cursor = _Cursor(self._source, self._make)
-        ahead: list[Row] | None = []
-
-        def read() -> Steps[list[str] | None]:
-            nonlocal ahead
-            if (rows := ahead or (yield from cursor.rows())) is None:
-                return None
-            ahead = rows[_PAGE:]
-            return [row.key for row in rows[:_PAGE]]
-
-        return read
+        return self._then(change, has_order=True)
 
     def _count(self) -> Steps[int]:
         """How many rows there are, whatever `after`, `skip` and `limit` say."""

@@ -12,14 +12,16 @@ import functools
 import io
 import pickle
 import uuid
+from collections.abc import Iterator
 from typing import Any
 
-from ._errors import CallFailed, Error
+from ._errors import CallFailed, Error, NotFound, Protected, Taken, error
 from ._plain import plain
 
 _VALUE_MAX = 10_000  # bytes
 _VALUES_MAX = 32
 _VALUE_CLASSES = (datetime.datetime, datetime.date, datetime.timedelta, datetime.timezone, decimal.Decimal, uuid.UUID)
+_ABOUT_OBJECTS = {one.__name__: one for one in (NotFound, Taken, Protected)}
 _ENDS_GENERATORS = (StopIteration, StopAsyncIteration)
 
 
@@ -68,6 +70,20 @@ def describe(raised: Exception) -> bytes:
 @functools.lru_cache(maxsize=256)
 def _with_call_failed(cls: type) -> Any:
     return type(cls.__name__, (cls, CallFailed), {"__module__": __name__, "__str__": lambda self: self._dunlin_text})
+
+
+@contextlib.contextmanager
+def with_own_class() -> Iterator[None]:
+    """A shard function sends only the text of its exception. That is enough for those about an object."""
+    try:
+        yield
+    except CallFailed as failed:
+        name, _, text = str(failed).partition(": ")
+        if name not in _ABOUT_OBJECTS:
+            raise
+        made = error("call_failed", text, _with_call_failed(_ABOUT_OBJECTS[name]))
+        vars(made)["_dunlin_text"] = str(failed)
+        raise made from None
 
 
 def rebuild(described: bytes, failed: Error) -> Error:

@@ -1,23 +1,24 @@
-"""Rules: create, get, update and erase, in a space or at a holder. lib/rules/ does the work."""
+"""Rules: create, get, update and erase, for one object or for many. lib/service/ does the work."""
 
 import re
-from collections.abc import Callable, Iterable
-from typing import Any, NamedTuple, TypeVar
+from collections.abc import Iterable
+from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
 from ._arguments import shown, text
-from ._attempt import Scope, origin_in, running
+from ._attempt import Scope, origin_in
 from ._caller import warn
 from ._declarations import NO_DEFAULT
-from ._errors import NotFound, error
+from ._errors import error
 from ._forms import BoundedCounterForm
-from ._object import Object, declare_followers, erase, key, refusal_of, type_of
-from ._origins import read_from
+from ._object import Object, declare_followers, key, refusal_of, type_of
+from ._origins import note_removal, read_from
 from ._references import Ref, key_text, typed_key
 from ._values import require
-from ._waiting import Lasting, Steps
+from ._waiting import Steps
 
 T = TypeVar("T", bound=Object)
+Row: TypeAlias = tuple[str, dict[str, Any], int | None]  # the key, the states of fields, and the life
 _COUNTS = re.compile(r"(indexed<|map<.*[ ,])?(bounded_)?counter>*")
 
 
@@ -36,7 +37,7 @@ def _no_field(cls: type[Object], name: str) -> TypeError:
     return TypeError(f"'{cls.__name__}' has no field {shown(name)}; it has {', '.join(cls._forms)}")
 
 
-def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
+def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
     states = {}
     for name, value in values.items():
         if name not in cls._forms:
@@ -50,7 +51,7 @@ def _states(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
 
 def life_of(of: Object) -> int | None:
     """None for an object from `open`, which stands for its key."""
-    field = of._dunlin_own_field if of._dunlin_transactional else of._field
+    field = of._dunlin_own_field
     return _native.life(field) if isinstance(field, _native.Field) else None
 
 
@@ -64,42 +65,50 @@ class Written(NamedTuple):
     outcome: bytes  # of a method
 
 
-def written(scope: Scope, name: str, request: _native.Operation) -> Steps[Written]:
-    done = Written(*(yield request))
-    if isinstance(scope, _native.Scope) and (attempt := running()):
-        attempt.note_change()
-    if done.token and isinstance(scope, _native.Sharded):
-        scope.note_change(done.field.key() if done.field else name, done.token, done.is_spread)
+def written(scope: Scope, name: str, request: _native.Operation | tuple[Any, ...]) -> Steps[Written]:
+    done = Written(*((yield request) if isinstance(request, _native.Operation) else request))
+    if done.token:
+        _note_changes(scope, [(done.field.key() if done.field else name, done.token, done.is_spread)])
     return done
 
 
-def _write(cls: type[T], scope: Scope, name: str, how: str, values: dict[str, object], life: int | None) -> Steps[T]:
-    call = type_of(cls), name, how, _states(cls, values), life
-    field = _native.write_now(scope, *call) if isinstance(scope, _native.Space) else None
-    field = field or (yield from written(scope, name, _native.write(scope, *call))).field
-    assert field
-    return object_of(cls, scope, field)
+def _note_changes(scope: Scope, of_holders: list[tuple[str, str, bool]]) -> None:
+    """Only a holder gives a token."""
+    for change in of_holders:
+        cast(_native.Sharded, scope).note_change(*change)
 
 
-def fill(cls: type[Object], scope: Scope, names: list[str], field: str, factory: Callable[[], object]) -> Steps[int]:
-    """Gives the field a value in those objects that have none at that moment. Returns how many it has changed."""
-    found = (yield from load(cls, scope, names)).values()
-    requests = {
-        key(one): _native.write(scope, type_of(cls), key(one), "fill", _states(cls, {field: factory()}), life_of(one))
-        for one in found
-        if not one._field.member(field).exists()
-    }
-    count = 0
-    for name, request in requests.items():
-        yield Lasting(request, None)
+def write(cls: type[T], scope: Scope, how: str, row: Row, sought: object = None) -> Steps[tuple[T, bool]]:
+    """Returns the object, and False if `sought` has found it."""
+    done = yield from written(scope, row[0], _native.write(scope, type_of(cls), how, *row, sought))
+    assert done.field
+    return object_of(cls, scope, done.field), done.is_made
+
+
+def write_rows(cls: type[Object], scope: Scope, how: str, rows: list[Row], first: int | None = None) -> Steps[int]:
+    """Returns how many were not left out. An error names the key of its row, or its number from `first` on."""
+    if how == "erase" and (space := origin_in(scope)):
+        declare_followers(cls, space)
+    at = made = 0
+    while at < len(rows):
         try:
-            done = Written(*request.result())
-        except NotFound:
-            if name in map(key, (yield from load(cls, scope, [name])).values()):  # so the target of a cascade is missing
-                raise
-        else:
-            count += done.is_made
-    return count
+            request = _native.write_many(scope, type_of(cls), how, rows[at:])
+            ended, count, of_holders, failure = (yield request) if isinstance(request, _native.Operation) else request
+            _note_changes(scope, of_holders)
+            at, made = at + ended, made + count
+            if failure:
+                raise failure
+        except Exception as problem:
+            name_row(problem, f"key {shown(rows[at][0])}" if first is None else f"row {first + at}")
+            raise
+    return made
+
+
+def name_row(problem: Exception, row: str) -> None:
+    if len(problem.args) == 1 and isinstance(problem.args[0], str) and not isinstance(problem, KeyError):
+        problem.args = (f"{problem} ({row})",)
+    else:
+        problem.add_note(f"at {row}")
 
 
 def _warn_of_first_counts(cls: type[Object], values: dict[str, object]) -> None:
@@ -113,7 +122,7 @@ def _warn_of_first_counts(cls: type[Object], values: dict[str, object]) -> None:
             )
 
 
-def create(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
+def new_row(cls: type[Object], name: str | None, values: dict[str, object]) -> Row:
     if name is None and "key" not in cls._forms:
         name = key_text(cls, values.pop("key", None))
     if name is not None:
@@ -125,51 +134,41 @@ def create(cls: type[T], scope: Scope, name: str | None, values: dict[str, objec
             values[field] = declared.default_factory() if declared.default_factory else declared.default
     if name and not cls._dunlin_erase_wins:
         _warn_of_first_counts(cls, values)
-    return _write(cls, scope, name or "", "create", values, None)
+    return name or "", states_of(cls, values), None
 
 
-def update(of: T, scope: Scope, values: dict[str, object]) -> Steps[T]:
+def states_for_update(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
     for name in values:
-        if isinstance(of._forms.get(name), BoundedCounterForm):
+        if isinstance(cls._forms.get(name), BoundedCounterForm):
             raise TypeError(f"update() cannot set the BoundedCounter '{name}'; use deposit() and spend()")
-    return _write(type(of), scope, key(of), "update", values, life_of(of))
+    return states_of(cls, values)
 
 
-def check_values(cls: type[Object], values: dict[str, object]) -> None:
-    _states(cls, values)
+def row_of(of: Object, values: dict[str, object]) -> Row:
+    return key(of), states_for_update(type(of), values), life_of(of)
 
 
-def erase_stored(of: Object, scope: Scope) -> Steps[None]:
-    kind, name = type_of(type(of)), key(of)
+def erase(of: Object, scope: Scope) -> Steps[None]:
     if space := origin_in(scope):
         declare_followers(type(of), space)
-    if of._dunlin_transactional or not isinstance(scope, _native.Space):
-        yield from written(scope, name, _native.write(scope, kind, name, "erase", {}, life_of(of)))
-    else:
-        field = scope.local(kind, name) or (yield scope.open(kind, name))
-        erase(object_of(type(of), scope, _native.tied(field, life_of(of))))
+    done = yield from written(scope, key(of), _native.write(scope, type_of(type(of)), "erase", *row_of(of, {}), None))
+    if done.field:
+        note_removal(done.field, only_parts=True)
 
 
 def is_unique_alone(cls: type[Object], field: str) -> bool:
     return field in cls._forms and cls._forms[field].rules.startswith(" unique") and not cls._dunlin_declared[field].unique_with
 
 
-def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object]) -> Steps[T]:
-    kind = type_of(cls)
+def sought_by(cls: type[Object], name: str | None, values: dict[str, object]) -> object:
+    """A key, or a unique field and its value."""
     if name is None and list(values) == ["key"] and "key" not in cls._forms:
         name = key_text(cls, values.pop("key"))
     if len(values) != (name is None):
         raise TypeError(f"get() takes a key or one Unique field, as in get({cls.__name__}, key) or get({cls.__name__}, field=value)")
     if name is not None:
         require(name, str)
-        name = name.encode(errors="backslashreplace").decode()
-        field = scope.local(kind, name) if name and isinstance(scope, _native.Space) else None
-        field = field and _native.tied(field, None)
-        if field and not field.exists():
-            if isinstance(scope, _native.Space) and scope.is_synced():
-                raise error("not_found", f"{cls._name} {name!r:.80}: there is no such object")
-            field = None
-        return object_of(cls, scope, field or (yield _native.get_by_key(scope, kind, name)))
+        return name.encode(errors="backslashreplace").decode()
     [(by, value)] = values.items()
     form = cls._forms.get(by)
     if not form:
@@ -178,12 +177,25 @@ def get(cls: type[T], scope: Scope, name: str | None, values: dict[str, object])
         raise error("bad_call", f"'{cls.__name__}.{by}' is unique only with {', '.join(partners)}; pass all their values")
     if not (form.codec and is_unique_alone(cls, by)):
         raise error("bad_call", f"'{cls.__name__}.{by}' is not a Unique field; use all({cls.__name__}).where({by}=...)")
-    return object_of(cls, scope, (yield _native.get_by_value(scope, kind, by, form.codec.sought(value))))
+    return by, form.codec.sought(value)
+
+
+def get(cls: type[T], scope: Scope, sought: object, *, may_miss: bool = False) -> Steps[Any]:
+    """An object in memory needs no wait, so it can also be read in an atomic."""
+    if isinstance(scope, _native.Space) and sought and isinstance(sought, str) and (field := scope.local(type_of(cls), sought)):
+        if (field := _native.tied(field, None)).exists():
+            return object_of(cls, scope, field)
+        if scope.is_synced() and may_miss:
+            return None
+        if scope.is_synced():
+            raise error("not_found", f"{cls._name} {sought!r:.80}: there is no such object")
+    found = yield _native.get(scope, type_of(cls), sought, may_miss)
+    return found and object_of(cls, scope, found)
 
 
 def get_same(cls: type[T], scope: Scope, name: str, life: int | None) -> Steps[T]:
     """Like `get`, but not for a later object of the key."""
-    field = _native.tied((yield from get(cls, scope, name, {}))._field, life)
+    field = _native.tied((yield from get(cls, scope, name))._field, life)
     if not field.exists():
         raise error("not_found", f"{cls._name} {name!r:.80}: this object was erased, and another one has its key now")
     return object_of(cls, scope, field)

@@ -10,15 +10,16 @@ from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, overload
 
 from . import _native, _raised
 from ._arguments import Duration, require_function, seconds, text
-from ._attempt import refuse_in_transaction, scope_for
+from ._attempt import Home, Scope, refuse_in_transaction
 from ._dispatcher import Dispatcher, Handler, lending_place, log
 from ._errors import CallFailed, Error, error
 from ._life import Life, Part, running_loop
-from ._object import Object, hints_of, is_snapshot, key, type_of
-from ._origins import origin
+from ._object import Object, hints_of, is_snapshot, key, place_of, type_of
+from ._origins import is_kept_frozen, origin
+from ._places import Handle, Place
 from ._query import Objects, Source
 from ._rules import get_same, life_of, object_of, written
-from ._space import Space, shard_of_method
+from ._space import Space, running_method
 from ._transactional import MethodCall
 from ._values import Codec, Reader, codec_of
 from ._waiting import Steps, await_, twins, wait
@@ -127,12 +128,13 @@ class ShardFunction(Generic[P, R]):
     def __call__(self, *arguments: P.args, **named: P.kwargs) -> R:
         if self._is_async and running_loop():
             raise error("bad_call", f"this would block the loop that must run it; use await {self._name}.acall(...)")
-        with lending_place():
+        with lending_place(), _raised.with_own_class():
             return wait(self._call(*arguments, **named))
 
     async def acall(self, *arguments: P.args, **named: P.kwargs) -> R:
         """The call for asyncio."""
-        return await await_(self._call(*arguments, **named))
+        with _raised.with_own_class():
+            return await await_(self._call(*arguments, **named))
 
     def within(self, timeout: Duration) -> Self:
         """The same function with another timeout than 10 s, in seconds."""
@@ -202,7 +204,9 @@ class _RemoteMethod:
         scope = yield from self._sharded._scope()
         request = _native.call_method(scope, type_of(type(of)), key(of), self._name, data, life_of(of))
         done = yield from written(scope, key(of), request)
-        of._field, outcome = done.field or of._field, done.outcome
+        if done.field and not is_kept_frozen(of):
+            of._field = done.field
+        outcome = done.outcome
         if outcome.startswith(b"y"):
             described, code, reason = _decoded(_RAISED, outcome)
             raise _raised.rebuild(described, error(code, reason))
@@ -278,6 +282,58 @@ def method(code: F) -> F:
     return typing.cast(F, marked)
 
 
+def shard_of_method(cls: type[Object], key: object, *, needs_atomic: bool = True) -> _native.Space | None:
+    """The shard of the running method, if the object is in it. Outside of an atomic, calls give snapshots as usual."""
+    method = running_method()
+    if not (method and cls._dunlin_sharded and isinstance(key, str)) or method.has_ended:
+        return None
+    if needs_atomic and not method.is_in_atomic():
+        return None
+    if cls._dunlin_sharded._shard_name(key) != method.shard.name():
+        raise error(
+            "bad_call",
+            f"{cls.__name__} {key!r:.80} is in another shard than the object of this method; give both keys the same "
+            "part in braces, as in 'ada' and '{ada}/cart', or use get() and a method of it, outside of an atomic",
+        )
+    return method.shard
+
+
+class _InShards(Place):
+    """Calls go to a holder. Only those at a shard itself, in a shard function, stay there."""
+
+    def __init__(self, sharded: "Sharded", cls: type[Object]) -> None:
+        self._sharded, self._cls = sharded, cls
+
+    def home(self, at: Handle) -> Steps[Home]:
+        return self._sharded._scope() if isinstance(at, Part) else super().home(at)
+
+    def scope(self, at: Handle, key: object = None) -> Steps[Scope]:
+        return shard_of_method(self._cls, key) or (yield from self.home(at))
+
+    def space_to_open(self, at: Handle, keys: list[str]) -> Steps[_native.Space]:
+        if not isinstance(at, Part):
+            return (yield from super().space_to_open(at, keys))
+        shards = [shard_of_method(self._cls, key, needs_atomic=False) for key in keys]
+        if not shards[0]:
+            raise error(
+                "bad_call",
+                f"the objects of '{self._cls.__name__}' are in a sharded space, perhaps on other nodes; read one with get(), "
+                "and change it with update() or in a method that has @dunlin.method",
+            )
+        return shards[0]
+
+    def declare(self, at: Handle, kind: _native.Type) -> None:
+        if not isinstance(at, Part):
+            at.declare(kind)
+
+    def watch(self, at: Handle, kind: _native.Type, saved: bool) -> Watch[Change]:
+        if not isinstance(at, Part):
+            return super().watch(at, kind, saved)
+        if saved:
+            raise error("bad_call", f"'{self._cls.__name__}' is sharded, so its watch cannot have saved=True; leave that out")
+        return self._sharded.watch(self._cls)
+
+
 class Sharded:
     """A space of which each node holds only some shards. `Node.sharded` gives one."""
 
@@ -308,6 +364,9 @@ class Sharded:
         used_in_shards.add(cls)
         return cls
 
+    def _place_of(self, cls: type[Object]) -> Place:
+        return _InShards(self, cls)
+
     def _adopt(self, cls: type[Object]) -> None:
         """For a class that names this space."""
         self.declare(cls)
@@ -330,8 +389,12 @@ class Sharded:
 
     def all(self, cls: type[T]) -> Objects[T]:
         """All objects of a class in all shards, to list, count or query them. It reads nothing yet."""
-        type_of(cls)  # refuses what is no class of objects
-        return Objects(Source(cls, scope_for(cls, self._part.get), is_sharded=True))
+        place = place_of(cls)
+
+        def scope() -> Steps[Scope]:
+            return place.scope_in((yield from self._part.get()))
+
+        return Objects(Source(cls, scope))
 
     def _shard_of(self, key: str) -> Steps[Space]:
         """The shard that has this key. A node that does not hold the shard fetches it first."""

@@ -3,35 +3,27 @@
 import contextlib
 import dataclasses
 import functools
-from collections.abc import Iterable, Iterator, Mapping
+import itertools
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextvars import ContextVar
-from typing import Any, TypeVar, overload
+from typing import Any, TypeAlias, TypeVar, overload
 
-from . import _many, _native, _rules
+from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed
-from ._attempt import (
-    Place,
-    Scope,
-    origin_in,
-    refuse_in_transaction,
-    running,
-    scope_for,
-    within,
-)
+from ._attempt import Scope, origin_in, refuse_in_transaction, running
 from ._board import USUAL_WAIT
-from ._errors import Error, NotFound, Taken, error
+from ._errors import Error, error
 from ._life import Part
-from ._object import Object, require_object, type_of
+from ._object import Object, is_snapshot, place_of, require_object, type_of
 from ._object import key as key_of
-from ._origins import origin, read_from
+from ._origins import name_of_space, origin, read_from
+from ._places import space_of
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import AnyKey, Ref, key_text
-from ._transactions import atransact, transact
 from ._values import require
 from ._waiting import (
     Lasting,
-    Pause,
     Steps,
     await_,
     only,
@@ -43,9 +35,10 @@ from ._waiting import (
 from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
+_RowAt: TypeAlias = tuple[type[Object], Scope, _rules.Row]
 _NO_KEYS = (str, type(Object))  # slips in place of the keys of open_many
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
-_FILLS_MAX = 128  # at a time
+_ROWS_MAX = 256  # at a time
 _SHARD_TOKENS_MAX = 32
 
 
@@ -62,22 +55,7 @@ class _Method:
 
 
 _method: ContextVar[_Method | None] = ContextVar("dunlin.method", default=None)
-
-
-def shard_of_method(cls: type[Object], key: object, *, needs_atomic: bool = True) -> _native.Space | None:
-    """The shard of the running method, if the object is in it. Outside of an atomic, calls give snapshots as usual."""
-    method = _method.get()
-    if not (method and cls._dunlin_sharded and isinstance(key, str)) or method.has_ended:
-        return None
-    if needs_atomic and not method.is_in_atomic():
-        return None
-    if cls._dunlin_sharded._shard_name(key) != method.shard.name():
-        raise error(
-            "bad_call",
-            f"{cls.__name__} {key!r:.80} is in another shard than the object of this method; give both keys the same "
-            "part in braces, as in 'ada' and '{ada}/cart', or use get() and a method of it, outside of an atomic",
-        )
-    return method.shard
+running_method = _method.get
 
 
 def _given_key(cls: type[Object], key: AnyKey | None, values: dict[str, object]) -> Any:
@@ -88,6 +66,28 @@ def _given_key(cls: type[Object], key: AnyKey | None, values: dict[str, object])
 def _refuse_query(objects: object, call: str) -> None:
     if isinstance(objects, Objects | Query):
         raise TypeError(f"{call}_many() takes objects; for a query, call its own {call}()")
+
+
+def _write_each(how: str, elements: Iterable[Any], row_of: Callable[[Any], Steps[_RowAt]]) -> Steps[int]:
+    """Gathers the rows that follow each other in one place. If Python refuses one, those before it are still written."""
+    rest, count, at = iter(elements), 0, 0
+    size = 1 if running() or _native.is_in_atomic() else _ROWS_MAX  # there, a generator sees the earlier rows for free
+    while True:
+        some, refusal = [], None
+        try:
+            for element in itertools.islice(rest, size):
+                some.append((yield from row_of(element)))  # noqa: PERF401
+        except Exception as problem:  # noqa: BLE001
+            refusal = problem
+        for (cls, scope), group in itertools.groupby(some, lambda one: one[:2]):
+            rows = [one[2] for one in group]
+            count += yield from _rules.write_rows(cls, scope, how, rows, at)
+            at += len(rows)
+        if refusal:
+            _rules.name_row(refusal, f"row {at}")
+            raise refusal
+        if len(some) < size:
+            return count
 
 
 class Space:
@@ -155,16 +155,14 @@ class Space:
         Concurrent callers get the same object if the fields are unique, or the class is transactional.
         """
         steps = functools.partial(self._get_or_create, cls, key, fields, defaults or {})
-        needs_transaction = type_of(cls) and cls._dunlin_transactional
-        return transact(self._get, lambda: wait(steps())) if needs_transaction else wait(steps())
+        return place_of(cls).get_or_create(self._of, steps)
 
     async def aget_or_create(
         self, cls: type[T], key: AnyKey | None = None, /, *, defaults: Mapping[str, object] | None = None, **fields: object
     ) -> tuple[T, bool]:
         """`get_or_create` for asyncio."""
         steps = functools.partial(self._get_or_create, cls, key, fields, defaults or {})
-        needs_transaction = type_of(cls) and cls._dunlin_transactional
-        return await (atransact(self._get, lambda: await_(steps())) if needs_transaction else await_(steps()))
+        return await place_of(cls).aget_or_create(self._of, steps)
 
     def update(self, of: T, /, **fields: object) -> T:
         """Sets these fields in one atomic, also Unique ones, and returns the object. `of` may be a snapshot.
@@ -203,20 +201,12 @@ class Space:
 
     def declare(self, cls: type[T]) -> type[T]:
         """Makes a type known before its first `open`, so that its objects expire. It can decorate the class."""
-        of, kind = self._of, type_of(cls)
-        if self._is_elsewhere(cls):
-            return cls
-        if isinstance(of, Part):
-            of.life.set_up(lambda *_: of.native.declare(kind))
-        else:
-            of.declare(kind)
+        place_of(cls).declare(self._of, type_of(cls))
         return cls
 
     def all(self, cls: type[T]) -> Objects[T]:
         """All objects of a class, to list, count or query them. It reads nothing yet."""
-        type_of(cls)  # refuses what is no class of objects
-        found: Objects[T] = cls._dunlin_sharded.all(cls) if self._is_elsewhere(cls) else Objects(Source(cls, scope_for(cls, self._get)))
-        return found
+        return Objects(Source(cls, functools.partial(place_of(cls).scope, self._of)))
 
     def atomic(self) -> Atomic:
         """For a with statement. Inside, you may open objects, but not wait for anything else. An inner one joins the outer."""
@@ -226,7 +216,7 @@ class Space:
         space = of.native if isinstance(of, Part) and of.life.node else self._now()
         if method and space.name() == "main":  # so a method is the same with shards and without
             space = method.shard
-        if not space.is_synced():  # open() cannot wait for the cluster inside
+        if not (space.is_synced() or _native.is_in_atomic()):  # open() cannot wait for the cluster inside
             wait(only(space.sync()))
         atomic = Atomic(space)
         if method and space is method.shard and not method.is_in_atomic():
@@ -254,12 +244,7 @@ class Space:
             raise TypeError("watch() takes a class or an object; to watch a query, call its own watch()")
         if isinstance(what, Object):
             return Watch(_native.watch_object(what._field, saved), Change._make)
-        if type_of(what) and self._is_elsewhere(what):
-            if saved:
-                raise error("bad_call", f"'{what.__name__}' is sharded, so its watch cannot have saved=True; leave that out")
-            changes: Watch[Change] = what._dunlin_sharded.watch(what)
-            return changes
-        return Watch(self._now().watch(type_of(what), saved), Change._make)
+        return place_of(what).watch(self._of, type_of(what), saved)
 
     def _reach(self, token: str | None, timeout: Duration = 5) -> Steps[None]:
         """Waits until the changes of a receipt's token have arrived here. Raises TimedOut after `timeout` seconds."""
@@ -306,8 +291,10 @@ class Space:
         if not (declared and declared.default_factory and cls._forms[field].is_value and not is_flag):
             raise error("bad_call", f"'{cls.__name__}' has no field {shown(field)} with a single value and a default_factory")
         scope, count, last = (yield from self._scope(cls)), 0, ""
-        while keys := (yield from objects._keys(after=last, limit=_FILLS_MAX)):
-            count += yield from _rules.fill(cls, scope, keys, field, declared.default_factory)
+        while keys := (yield from objects._keys(after=last, limit=_ROWS_MAX)):
+            found = (yield from _rules.load(cls, scope, keys)).values()
+            rows = [_rules.row_of(one, {field: declared.default_factory()}) for one in found if not one._field.member(field).exists()]
+            count += yield from _rules.write_rows(cls, scope, "fill", rows)
             yield (yield from self._get()).seal().saved()
             last = keys[-1]
         return count
@@ -319,22 +306,32 @@ class Space:
         """
         if isinstance(rows, Mapping):
             raise TypeError("create_many() takes several dicts; for one, use create()")
-        return _many.write_each(({**row} for row in rows), lambda row: self._create(cls, None, dict(row)))  # a generator may reuse its dict
+
+        def new_row(given: Mapping[str, object]) -> Steps[_RowAt]:
+            values = {**given}
+            name = _given_key(cls, None, values)
+            return cls, (yield from self._scope(cls, name)), _rules.new_row(cls, name, values)
+
+        return _write_each("create", rows, new_row)
 
     def _update_many(self, objects: Iterable[Object | tuple[Object, Mapping[str, object]]], /, **fields: object) -> Steps[int]:
         """Calls `update` for each object, or for each pair of an object and its own values. Returns how many still existed."""
 
-        def update(one: tuple[Object, dict[str, object]]) -> Steps[bool]:
-            return (yield from _many.update_unless_gone(one[0], (yield from self._scope_of(one[0], "update_many")), one[1]))
+        def row_of(given: Any) -> Steps[_RowAt]:
+            one, own = given if isinstance(given, tuple) else (given, {})
+            return type(one), (yield from self._scope_of(one, "update_many")), _rules.row_of(one, {**fields, **own})
 
         _refuse_query(objects, "update")
-        pairs = ((one[0], {**fields, **one[1]}) if isinstance(one, tuple) else (one, fields) for one in objects)
-        return _many.write_each(pairs, update, lambda one: isinstance(one[0], Object) and key_of(one[0]))
+        return _write_each("update", objects, row_of)
 
     def _erase_many(self, objects: Iterable[Object], /) -> Steps[int]:
         """Calls `erase` for each object. Returns their number."""
+
+        def row_of(one: Object) -> Steps[_RowAt]:
+            return type(one), (yield from self._scope_of(one, "erase_many")), _rules.row_of(one, {})
+
         _refuse_query(objects, "erase")
-        return _many.write_each(objects, self._erase)
+        return _write_each("erase", objects, row_of)
 
     create_many, acreate_many = twins(_create_many)
     update_many, aupdate_many = twins(_update_many)
@@ -345,7 +342,7 @@ class Space:
     ready, aready = twins(_ready)
 
     def _get(self) -> Steps[_native.Space]:
-        return (yield from self._of.get()) if isinstance(self._of, Part) else self._of
+        return space_of(self._of)
 
     @contextlib.contextmanager
     def _as_shard_of_method(self) -> Iterator[None]:
@@ -356,38 +353,26 @@ class Space:
             method.has_ended = True
             _method.reset(before)
 
-    def _is_elsewhere(self, cls: type[Object]) -> bool:
-        """A shard itself is no Part."""
-        return cls._dunlin_sharded is not None and isinstance(self._of, Part)
-
-    def _refuse_sharded(self, cls: type[Object]) -> None:
-        if self._is_elsewhere(cls):
-            raise error(
-                "bad_call",
-                f"the objects of '{cls.__name__}' are in a sharded space, perhaps on other nodes; read one with get(), "
-                "and change it with update() or in a method that has @dunlin.method",
-            )
-
     def _scope(self, cls: type[Object], key: object = None) -> Steps[Scope]:
-        type_of(cls)  # refuses what is no class of objects
-        if cls._dunlin_sharded and not cls._dunlin_transactional and (shard := shard_of_method(cls, key)):
-            return shard
-        place: Place = yield from (cls._dunlin_sharded._scope() if self._is_elsewhere(cls) else self._get())
-        return within(place) if cls._dunlin_transactional else place
+        return place_of(cls).scope(self._of, key)
 
     def _scope_of(self, of: Object, call: str) -> Steps[Scope]:
         require_object(of, call)
-        scope = yield from self._scope(type(of), of._field.key() if of._dunlin_sharded else None)
+        scope = yield from self._scope(type(of), key_of(of))
         came_from = origin(of)[0]
-        if (space := origin_in(scope)) and came_from not in (space, None):
-            is_same = isinstance(came_from, _native.Space) and came_from.name() == space.name()
+        if (space := origin_in(scope)) and came_from is not space:
+            if came_from is None:  # a holder has sent it
+                is_same = not is_snapshot(of) or not name_of_space(space)
+            else:
+                is_same = isinstance(came_from, _native.Space) and came_from.name() == space.name()
             if not is_same:
                 raise error("bad_call", f"this {type(of).__name__} is not an object of the space '{space.name()}'")
         return scope
 
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
         name = _given_key(cls, key, fields)
-        return (yield from _rules.create(cls, (yield from self._scope(cls, name)), name, fields))
+        scope = yield from self._scope(cls, name)
+        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, name, fields)))[0]
 
     def _find(self, what: type[T] | Ref[T], key: AnyKey | None, unique: dict[str, object]) -> Steps[T]:
         if what is None:
@@ -396,45 +381,37 @@ class Space:
             raise TypeError(f"get() of {what!r} got a Ref[{key.target().__name__}]")
         cls: type[T] = what.target() if isinstance(what, Ref) else what
         name = str(what) if isinstance(what, Ref) else _given_key(cls, key, unique)
-        if name is None and len(unique) > 1 and any({n, *one.unique_with} == set(unique) for n, one in cls._dunlin_declared.items()):
-            return (yield from self._only_one(cls, unique))
-        return (yield from _rules.get(cls, (yield from self._scope(cls, name)), name, unique))
+        scope = yield from self._scope(cls, name)
+        is_pair = name is None and len(unique) > 1 and any({n, *one.unique_with} == set(unique) for n, one in cls._dunlin_declared.items())
+        sought = (yield from self._query_for(cls, unique)) if is_pair else _rules.sought_by(cls, name, unique)
+        found: T = yield from _rules.get(cls, scope, sought)
+        return found
 
-    def _only_one(self, cls: type[T], fields: dict[str, object]) -> Steps[T]:
+    def _query_for(self, cls: type[T], fields: dict[str, object]) -> Steps[tuple[str, _native.Query]]:
         folded = [name for name, one in cls._dunlin_declared.items() if one.ignore_case]
         conditions = {name + "__iexact" * (name in folded and v is not None): v for name, v in fields.items()}
-        rows = yield from self.all(cls).where(**dict(sorted(conditions.items()))).without_total().limit(1)._rows()
-        if rows.has_more:
-            raise error("bad_call", f"several objects of '{cls.__name__}' have these values of {', '.join(fields)}; use a query with first()")
-        if not rows:
-            raise error("not_found", f"{cls._name} with these values of {', '.join(fields)}: there is no such object")
-        return (yield from self._find(cls, rows[0].key, {}))
+        return ", ".join(fields), (yield from self.all(cls).where(**dict(sorted(conditions.items())))._make())
 
     def _get_or_create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object], defaults: Mapping[str, object]) -> Steps[tuple[T, bool]]:
-        """The object of a rival may take a moment to arrive. If none does, another of the unique values was taken."""
-        fields, pause = dict(fields), 0.001
+        fields = dict(fields)
         given: Any = next((fields.pop(one) for one in ("key", "pk") if key is None and one in fields and one not in cls._forms), key)
         name = _given_key(cls, given, fields)
         if (name is None) == (not fields):
             raise TypeError("get_or_create() takes either a key or fields to look for; pass other values as defaults={...}")
+        scope = yield from self._scope(cls, name)
         is_direct = len(fields) < 2 and all(v is not None and _rules.is_unique_alone(cls, field) for field, v in fields.items())
-        values = {field: value for field, value in fields.items() if field in cls._forms}  # without lookups
-        while True:
-            with contextlib.suppress(NotFound):
-                return (yield from _many.catchable(self._find(cls, name, fields) if is_direct else self._only_one(cls, fields))), False
-            try:
-                return (yield from _many.catchable(self._create(cls, name, {**values, **defaults}))), True
-            except Taken:
-                if running() or pause > 0.1:
-                    raise
-            yield Pause(pause)
-            pause *= 4
+        sought = _rules.sought_by(cls, name, fields) if is_direct else (yield from self._query_for(cls, fields))
+        if (found := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:  # so no factory runs in vain
+            return found, False
+        values = {field: value for field, value in fields.items() if field in cls._forms} | dict(defaults)  # without lookups
+        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, _given_key(cls, name, values), values), sought))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
-        return (yield from _rules.update(of, (yield from self._scope_of(of, "update")), fields))
+        scope = yield from self._scope_of(of, "update")
+        return (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, fields)))[0]
 
     def _erase(self, of: Object) -> Steps[None]:
-        yield from _rules.erase_stored(of, (yield from self._scope_of(of, "erase")))
+        yield from _rules.erase(of, (yield from self._scope_of(of, "erase")))
 
     def _load(self, what: Any, keys: Iterable[AnyKey] | None) -> Steps[dict[Any, Any]]:
         if keys is None:
@@ -514,12 +491,9 @@ class Space:
         for key in keys:
             require(key, str)
             key.encode()  # names a lone surrogate
-        shards = [shard_of_method(cls, key, needs_atomic=False) for key in keys] if self._is_elsewhere(cls) else []
-        if shard := next(iter(shards), None):
-            here = Space(shard)
-            return (yield from here._open_missing(cls, *here._local_many(cls, keys)))
-        self._refuse_sharded(cls)
-        space = yield from self._get()
+        space = yield from cls._dunlin_place.space_to_open(self._of, keys)
+        if all(local := [space.instance(cls, kind, key) for key in keys]):  # so a method can open them in its atomic
+            return local  # type: ignore[return-value]
         opened = []
         for load in [space.open(kind, key) for key in keys]:  # all begin before the first is awaited
             field = yield load

@@ -2,28 +2,21 @@
 
 import functools
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any, TypeAlias
 
 from . import _native
-from ._attempt import Place, running
+from ._attempt import Home, Scope, running
 from ._errors import error
-from ._origins import origin, read_from
+from ._origins import is_kept_frozen, origin, read_from
+from ._places import Found, Handle, Place
 from ._transactions import atransact, transact
 from ._waiting import Steps, await_, wait
 
-if TYPE_CHECKING:
-    from ._object import Object
-
-_FROZEN = -1  # in place of the time of reading (_origins.py)
+Stored: TypeAlias = Any  # an Object, whose module needs this one
 
 
-def keep_frozen(of: Any) -> None:
-    """The result of `snapshot` never stands for a copy."""
-    of._dunlin_read_from = origin(of)[0], _FROZEN
-
-
-def _place_of(of: "Object") -> Steps[Place]:
-    place: Place | None = (yield from of._dunlin_sharded._scope()) if of._dunlin_sharded else origin(of)[0]
+def _place_of(of: Stored) -> Steps[Home]:
+    place: Home | None = (yield from of._dunlin_sharded._scope()) if of._dunlin_sharded else origin(of)[0]
     if place is None:
         raise error(
             "bad_call",
@@ -32,47 +25,62 @@ def _place_of(of: "Object") -> Steps[Place]:
     return place
 
 
-def _copy_of(of: "Object") -> Steps[_native.Field]:
-    attempt, own = running(), of._dunlin_own_field
+def _copy_of(of: Stored) -> Steps[_native.Field]:
+    attempt = running()
+    own: _native.Field = of._dunlin_own_field
     assert attempt
-    assert of._type
     if _native.is_open_copy(own):
         return own
     copy: _native.Field = yield attempt.scope((yield from _place_of(of))).copy_of(of._type, own.key(), _native.life(own))
-    if origin(of)[1] != _FROZEN:
+    if not is_kept_frozen(of):
         attempt.copies[own] = copy
     return copy
 
 
-def _present_field(of: "Object") -> _native.Field:
-    own = of._dunlin_own_field
+def _present_field(of: Stored) -> _native.Field:
+    own: _native.Field = of._dunlin_own_field
     if not (attempt := running()):
         return own
     if copy := attempt.copies.get(own):
         return copy
-    if not isinstance(own, _native.Field) or origin(of)[1] == _FROZEN:
+    if not isinstance(own, _native.Field) or is_kept_frozen(of):
         return own
     return attempt.copies.setdefault(own, own) if _native.is_open_copy(own) else wait(_copy_of(of))
 
 
-def _name_of(of: "Object") -> tuple[str, str, str]:
-    space = None if of._dunlin_sharded else origin(of)[0]
-    return space.name() if space else "", of._name, of._dunlin_own_field.key()
+def redirect_fields(cls: Any) -> None:
+    cls._field = property(_present_field, cls._dunlin_own_field.__set__)
 
 
-def redirect_fields(cls: Any, base: Any) -> None:
-    """An object also equals its copies, unless its class has an own idea of that."""
-    slot = cls._dunlin_own_field = base._field
-    cls._field = property(_present_field, slot.__set__)
-    if cls.__eq__ is base.__eq__:
-        cls.__eq__ = lambda one, other: _name_of(one) == _name_of(other) if isinstance(other, cls) else base.__eq__(one, other)
-        cls.__hash__ = lambda one: hash(one._dunlin_own_field.key())
+class InTransactions(Place):
+    """A call joins the running transaction. Its objects are kept in another place."""
+
+    def __init__(self, below: Place) -> None:
+        self.home, self.space_to_open, self.declare, self.watch = below.home, below.space_to_open, below.declare, below.watch  # type: ignore[method-assign]
+
+    def scope_in(self, home: Home) -> Scope:
+        attempt = running()
+        return attempt.scope(home) if attempt else home
+
+    def get_or_create(self, at: Handle, steps: Callable[[], Steps[Found]]) -> Found:
+        return wait(_made_live(transact(lambda: self.home(at), lambda: wait(steps()))))
+
+    async def aget_or_create(self, at: Handle, steps: Callable[[], Steps[Found]]) -> Found:
+        return await await_(_made_live(await atransact(lambda: self.home(at), lambda: await_(steps()))))
+
+
+def _made_live(found: Found) -> Steps[Found]:
+    """After its transaction, a private copy would show no later change."""
+    copy = found[0]._dunlin_own_field
+    if (space := origin(found[0])[0]) and not running():
+        found[0]._field = _native.tied((yield space.open(found[0]._type, copy.key())), _native.life(copy))
+    return found
 
 
 class MethodCall:
     """A method as a transaction. The object on which it was called then shows its changes."""
 
-    def __init__(self, of: "Object", code: Callable[["Object"], Any]) -> None:
+    def __init__(self, of: Stored, code: Callable[[Stored], Any]) -> None:
         self._of, self._code = of, code
 
     def run(self) -> Any:
@@ -94,7 +102,7 @@ class MethodCall:
         return self._code(read_from(origin(self._of)[0], self._of._of(copy)))
 
     def _after(self, result: object) -> object:
-        is_stale = _native.is_frozen(self._of._dunlin_own_field) and origin(self._of)[1] != _FROZEN
+        is_stale = _native.is_frozen(self._of._dunlin_own_field) and not is_kept_frozen(self._of)
         if is_stale and not running() and self._copy.exists():
             self._of._field = self._copy
         return result

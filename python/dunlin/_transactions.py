@@ -10,7 +10,7 @@ from typing import Any
 
 from . import _native
 from ._arguments import shown
-from ._attempt import Attempt, Place, current, running
+from ._attempt import Attempt, Home, current, running
 from ._caller import warn
 from ._errors import error
 from ._waiting import Steps, await_, wait
@@ -28,7 +28,7 @@ def _watch_changes() -> None:
 class _Call:
     """Each attempt is a with block, which sets `result`."""
 
-    def __init__(self, place: Callable[[], Steps[Place]], once: str | None, timeout: float) -> None:
+    def __init__(self, place: Callable[[], Steps[Home]], once: str | None, timeout: float) -> None:
         self.result: Any = None
         self._place, self._once, self._timeout = place, once, timeout
         self._call: _native.Call | None = None
@@ -103,7 +103,7 @@ async def _awaited(result: object) -> object:
     return _finished(await result if inspect.isawaitable(result) else result)
 
 
-def transact(place: Callable[[], Steps[Place]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT) -> Any:
+def transact(place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT) -> Any:
     if outer := _outer(once):
         with outer.nested():
             return _finished(function())
@@ -117,7 +117,7 @@ def transact(place: Callable[[], Steps[Place]], function: Callable[[], Any], onc
 
 
 async def atransact(
-    place: Callable[[], Steps[Place]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT
+    place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT
 ) -> Any:
     if outer := _outer(once):
         with outer.nested():

@@ -650,6 +650,20 @@ def stored_native(codec: Codec, value: object) -> Any:
     return codec.sought(value) if isinstance(inner, _Decimal) else codec.to_native(value)
 
 
+def as_number(codec: Codec, bound: object) -> tuple[str, str] | None:
+    """The kind of a field, and a bound as the text of a number, which the field need not be able to hold."""
+    inner = inside_optional(codec) or codec
+    if inner.is_usual(bound) and type(inner) is Codec:
+        return None
+    if type(inner) in (Codec, _Decimal) and inner.kind in "iudn" and isinstance(bound, int | float | Decimal) and not isinstance(bound, bool):
+        return inner.kind, float.__repr__(bound) if isinstance(bound, float) else str(Decimal(bound))
+    if isinstance(inner, _Date):
+        bound = datetime.combine(bound, time(), UTC) if type(bound) is date else None
+    if isinstance(inner, _Time):
+        bound = bound - _EPOCH if type(bound) is datetime and bound.utcoffset() is not None else None
+    return ("i", f"{bound // _MICROSECOND}000") if isinstance(inner, _Time | _TimeSpan) and type(bound) is timedelta else None
+
+
 def _family(codec: Codec) -> str:
     if isinstance(codec, _Tuple):
         return f"tuple {codec.of.kind} {_family(inside_optional(codec.of) or codec.of)}"

@@ -26,7 +26,9 @@ inline query_scope scope_in(sharded const& all) { return all.scope(); }
 inline query_scope scope_in(query_scope const& in) { return in; }
 
 template <class T> auto as_object(held<T> const& of, dynamic_type type) {
-    return [of, type](pinned object) { return later(of.with(dynamic_field(std::move(object), type.form()))); };
+    return [of, type](pinned object) {
+        return object.is_empty() ? later() : later(of.with(dynamic_field(std::move(object), type.form())));
+    };
 }
 
 /// For calls that may end the turn, or declare a type.

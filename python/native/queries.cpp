@@ -4,6 +4,7 @@
 #include "values.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/rules.hpp>
+#include <dunlin/lib/service/calls/lookups.hpp>
 
 namespace dunlin::python {
 
@@ -94,15 +95,6 @@ auto as_objects(any_query const& q) {
     };
 }
 
-operation load_selected(any_query const& q, std::vector<std::string> const& keys) {
-    return running_query(
-        q,
-        [&](dynamic_query const& rows) {
-            return only_selected(rows.builder().plan(), rules::load(rows.builder().scope(), rows.type(), keys));
-        },
-        as_objects(q));
-}
-
 /// Gives (values of the group, objects, count, exact sum, real sum, least, greatest) for each group.
 operation read_groups(any_query const& q, std::string const& field, std::vector<std::string> const& groups) {
     auto const measured = dynamic_query::field_of(q.get().type(), field);
@@ -128,36 +120,43 @@ operation read_groups(any_query const& q, std::string const& field, std::vector<
 using kept_selection = std::shared_ptr<selected_objects>;
 awaitable<std::vector<pinned>> next_selected(kept_selection of) { co_return co_await of->next(); }
 
-query_expression test_for_python(dynamic_type type, std::string const& field, std::string const& lookup, char kind,
-                                 nb::list const& values) {
-    std::vector<dynamic_value> all;
-    for (auto const one : values) all.push_back(to_value(kind, one));
-    return dynamic_query::test(type, field, lookup, all);
-}
-
-void bind_expressions(nb::module_& m) {
+void bind_lookups(nb::module_& m) {
     using form = query_expression::form;
-    bind_class<query_expression>(m, "Expression")
-        .def_static("test", test_for_python)
-        .def_static("null",
-                    [](dynamic_type type, std::string const& field, bool is_null, bool is_reference) {
-                        return query_expression::null_test(dynamic_query::field_of(type, field), is_null, is_reference);
+    using service::lookup;
+    using text = std::string const&;
+    bind_class<lookup>(m, "Lookup")
+        .def_static("test",
+                    [](dynamic_type type, text field, text how, char kind, nb::list const& values, bool asks_for_none) {
+                        std::vector<dynamic_value> all;
+                        for (auto const one : values) all.push_back(to_value(kind, one));
+                        return lookup::test(dynamic_query::test(type, field, how, all), asks_for_none);
                     })
-        .def_static("combined",
-                    [](std::string const& how, std::vector<query_expression> parts) {
-                        return query_expression::combined(how == "all"   ? form::all
-                                                          : how == "any" ? form::any
-                                                                         : form::none,
-                                                          std::move(parts));
+        .def_static("number",
+                    [](dynamic_type type, text field, text how, char kind, text number) {
+                        return lookup::test(
+                            query_expression::number_test(dynamic_query::field_of(type, field), how, kind, number),
+                            false);
+                    })
+        .def_static("null",
+                    [](dynamic_type type, text field, bool is_null, bool is_reference) {
+                        return lookup::test(
+                            query_expression::null_test(dynamic_query::field_of(type, field), is_null, is_reference),
+                            is_null);
                     })
         .def_static(
-            "target",
-            [](dynamic_type type, std::string const& field, dynamic_type target, query_expression const& inner) {
-                return query_expression::joined(form::target, dynamic_query::field_of(type, field), target, inner);
+            "combined",
+            [](text how, std::vector<lookup> parts) {
+                return lookup{{how == "all" ? form::all : how == "any" ? form::any : form::none}, std::move(parts)};
             })
-        .def_static("child", [](dynamic_type child, std::string const& field, query_expression const& inner) {
-            return query_expression::joined(form::child, dynamic_query::field_of(child, field), child, inner);
-        });
+        .def_static("join",
+                    [](dynamic_type with_field, text field, dynamic_type other, bool is_target, lookup const& inner) {
+                        return lookup{{is_target ? form::target : form::child,
+                                       dynamic_query::field_of(with_field, field),
+                                       {},
+                                       {},
+                                       &static_cast<struct_ops const&>(other)},
+                                      {inner}};
+                    });
 }
 
 void bind_results(nb::class_<any_query>& query) {
@@ -212,12 +211,16 @@ auto with_bound(dynamic_query (dynamic_query::*call)(dynamic_value const&) const
 } // namespace
 
 void bind_queries(nb::module_& m) {
-    bind_expressions(m);
+    bind_lookups(m);
     bind_class<held<kept_selection>>(m, "Selection");
     bind_class<later_rows>(m, "LaterRows").def("__call__", [](later_rows const& rows) { return (*rows.make)(); });
     auto query = bind_class<any_query>(m, "Query");
     bind_results(query);
-    query.def("where", [](any_query const& q, query_expression const& e) { return q.with(q.get().where(e)); })
+    query
+        .def("where",
+             [](any_query const& q, service::lookup const& l) { return q.with(q.get().where(l.expression())); })
+        .def("within", [](any_query const& q, std::string const& how, char kind,
+                          std::string const& number) { return q.with(q.get().within(how, kind, number)); })
         .def("scan", [](any_query const& q) { return q.with(q.get().scan()); })
         .def("without_total", [](any_query const& q) { return q.with(q.get().without_total()); })
         .def("with_json", [](any_query const& q) { return q.with(q.get().with_json()); })
@@ -237,7 +240,6 @@ void bind_queries(nb::module_& m) {
              [](any_query const& q) {
                  return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
              })
-        .def("load", load_selected)
         .def("page", read_page)
         .def("order_by",
              [](any_query const& q, std::string const& field, bool is_descending) {

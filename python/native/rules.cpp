@@ -8,7 +8,7 @@
 #include <dunlin/crdt/type/description.hpp>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/service/in_shards/translators.hpp>
-#include <dunlin/lib/service/rules/places.hpp>
+#include <dunlin/lib/service/in_space/space_place.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
 
 namespace dunlin::python {
@@ -17,7 +17,7 @@ namespace {
 using space_handle = held<dynamic_objects>;
 using sharded_handle = held<sharded>;
 using life_id = std::optional<std::uint64_t>;
-using service::write_action;
+using service::write_action, service::write_request, service::write_result;
 
 service::draft draft_of(dynamic_type type, nb::dict const& states) {
     service::draft all{type, {}};
@@ -37,15 +37,23 @@ template <class T, class Make, class Convert> operation spawning(held<T> const& 
     return operation(of, start, convert, std::same_as<T, dynamic_objects> ? run_by::caller_with_disk : run_by::caller);
 }
 
+/// `sought` is a key, a unique field with its value, or the names of some fields with a query for them.
+std::function<awaitable<pinned>(query_scope const&)> getter_of(dynamic_type type, nb::handle sought) {
+    if (nb::isinstance<nb::str>(sought))
+        return [type, key = nb::cast<std::string>(sought)](query_scope const& in) { return rules::get(in, type, key); };
+    auto const names = nb::cast<std::string>(sought[0]);
+    if (held<dynamic_query>* query = nullptr; nb::try_cast(sought[1], query) && query)
+        return [names, of = query->get().builder()](query_scope const&) { return rules::get_only(of, names); };
+    auto const& member = type.form().at(names);
+    return [type, &member, bytes = to_value(member.form->value_kind, sought[1]).bytes()](query_scope const& in) {
+        return rules::get(in, type, member.stored_name, bytes);
+    };
+}
+
 template <class T> void bind_reads(nb::module_& m) {
-    m.def("get_by_key", [](held<T> const& of, dynamic_type type, std::string const& key) {
-        return spawning(
-            of, [&](query_scope const& in) { return rules::get(in, type, key); }, as_object(of, type));
-    });
-    m.def("get_by_value", [](held<T> const& of, dynamic_type type, std::string const& field, nb::handle value) {
-        auto const& member = type.form().at(field);
-        auto const bytes = to_value(member.form->value_kind, value).bytes();
-        auto const make = [&](query_scope const& in) { return rules::get(in, type, member.stored_name, bytes); };
+    m.def("get", [](held<T> const& of, dynamic_type type, nb::handle sought, bool may_miss) {
+        auto const get = getter_of(type, sought);
+        auto const make = [&](query_scope const& in) { return may_miss ? rules::unless_missing(get(in)) : get(in); };
         return spawning(of, make, as_object(of, type));
     });
     m.def("load", [](held<T> const& of, dynamic_type type, std::vector<std::string> const& keys) {
@@ -60,43 +68,98 @@ template <class T> void bind_reads(nb::module_& m) {
     });
 }
 
-/// Python gets: the object or None, the token, whether all holders have it, whether it was made, and a method's
-/// outcome.
-template <class T> operation writing(held<T> const& of, dynamic_type type, life_id life, service::write_request r) {
+/// `how` is create, update, erase, call, or fill: that updates one field, unless it has a value.
+write_request request_of(dynamic_type type, std::string const& how, std::string key, nb::dict const& states,
+                         life_id life) {
+    auto const action = how == "create"  ? write_action::create
+                        : how == "erase" ? write_action::erase
+                        : how == "call"  ? write_action::call
+                                         : write_action::update;
+    write_request r{type.name(), std::move(key), action, draft_of(type, states), {life}};
     r.declared = &static_cast<struct_ops const&>(type);
-    r.condition.life = life;
-    engine::mark_change();
-    if (engine::transaction_mark && !std::same_as<T, query_scope>) engine::mark_transaction(false);
-    auto const make = [&](query_scope const& in) { return service::write(in, std::move(r)); };
-    return spawning(of, make, [of, type](service::write_result done) -> for_python {
-        return [object = done.object.is_empty() ? later() : as_object(of, type)(std::move(done.object)),
-                token = done.token, is_spread = done.is_spread, is_made = done.is == service::verdict::made,
-                value = later_bytes(std::move(done.value))] {
-            return nb::make_tuple(object(), token, is_spread, is_made, value());
-        };
-    });
-}
-
-/// `how` is create, update, erase, or fill: that updates one field, unless it has a value.
-template <class T> operation write_values(held<T> const& of, dynamic_type type, std::string const& key,
-                                          std::string const& how, nb::dict const& states, life_id life) {
-    service::write_request r{type.name(), key,
-                             how == "create"  ? write_action::create
-                             : how == "erase" ? write_action::erase
-                                              : write_action::update};
-    auto const& values = r.values.emplace(draft_of(type, states));
-    if (auto const* const m = how == "fill" ? values.fields.at(0).first : nullptr)
+    if (auto const* const m = how == "fill" ? r.as<service::draft>()->fields.at(0).first : nullptr)
         r.condition.unwritten = field_id(m->stored_name, m->form->ops->kind());
-    return writing(of, type, life, std::move(r));
+    return r;
 }
 
-operation call_method(sharded_handle const& of, dynamic_type type, std::string const& key, std::string const& name,
-                      nb::bytes const& arguments, life_id life) {
-    service::write_request r{type.name(), key, write_action::call};
-    r.method = name;
-    r.arguments = string_of(arguments);
+/// Python gets the parts of `Written` in _rules.py.
+template <class T> for_python as_written(held<T> const& of, dynamic_type type, write_result done) {
+    return [object = as_object(of, type)(std::move(done.object)), token = done.token, is_spread = done.is_spread,
+            is_made = done.is == service::verdict::made, value = later_bytes(std::move(done.value))] {
+        return nb::make_tuple(object(), token, is_spread, is_made, value());
+    };
+}
+
+template <class T, class Make, class Convert> nb::object writing(held<T> const& of, Make make, Convert convert) {
+    engine::mark_change();
+    if (engine::transaction_mark) engine::mark_transaction(std::same_as<T, query_scope>);
+    return nb::cast(spawning(of, make, convert));
+}
+
+/// Returns the result if nothing must wait, and otherwise an operation. With `sought`, it is get_or_create().
+template <class T> nb::object write_one(held<T> const& of, dynamic_type type, std::string const& how,
+                                        std::string const& key, nb::dict const& states, life_id life,
+                                        nb::handle sought) {
+    auto r = request_of(type, how, key, states, life);
+    if constexpr (std::same_as<T, dynamic_objects>)
+        if (auto done = of.change([&](T const& all) { return service::in_space::write_at_once(all.space(), r); }))
+            return as_written(of, type, std::move(*done))();
+    auto const get = sought.is_none() ? nullptr : getter_of(type, sought);
+    auto const make = [&](query_scope const& in) {
+        return get ? service::write_unless_found(in, std::move(r), std::bind_front(get, in))
+                   : service::write(in, std::move(r));
+    };
+    return writing(of, make, [of, type](write_result done) { return as_written(of, type, std::move(done)); });
+}
+
+nb::object exception_for(std::exception_ptr const& failure) {
+    try {
+        if (failure) std::rethrow_exception(failure);
+    } catch (...) { raise_in_python(); }
+    return failure ? nb::borrow(nb::python_error().value()) : nb::none();
+}
+
+/// A row is a key, states and a life. Python gets how many rows have ended, how many of these were made, the changes
+/// of holders, and the exception of the next row or None.
+template <class T> nb::object write_many(held<T> const& of, dynamic_type type, std::string const& how,
+                                         std::vector<std::tuple<std::string, nb::dict, life_id>> const& given) {
+    std::vector<write_request> rows;
+    std::vector<std::string> keys;
+    try {
+        for (auto const& [key, states, life] : given)
+            rows.push_back(request_of(type, how, keys.emplace_back(key), states, life));
+    } catch (...) {
+        if (rows.empty()) throw; // otherwise Python passes that row again
+    }
+    auto const convert = [keys](service::write_results all) -> for_python {
+        auto const failure = all.back().failure;
+        if (failure) all.pop_back();
+        std::vector<std::tuple<std::string, std::string, bool>> of_holders;
+        for (std::size_t k = 0; k < all.size(); ++k)
+            if (auto const& one = all[k]; !one.token.empty())
+                of_holders.emplace_back(keys[k].empty() ? one.object.key() : keys[k], one.token, one.is_spread);
+        auto const left_out =
+            std::ranges::count_if(all, [](auto const& one) { return one.is >= service::verdict::no_match; });
+        return [=, count = all.size()] {
+            return nb::make_tuple(count, count - std::size_t(left_out), of_holders, exception_for(failure));
+        };
+    };
+    if constexpr (std::same_as<T, dynamic_objects>)
+        if (engine::access(of.its_engine()).is_in_atomic())
+            return of.change(
+                [&](T const& all) { return convert(service::in_space::write_in_atomic(all.space(), rows)); })();
+    return writing(
+        of, [&](query_scope const& in) { return service::write_many(in, std::move(rows)); }, convert);
+}
+
+nb::object call_method(sharded_handle const& of, dynamic_type type, std::string const& key, std::string const& name,
+                       nb::bytes const& arguments, life_id life) {
+    auto r = request_of(type, "call", key, {}, life);
+    r.change = service::method_request{name, string_of(arguments)};
     r.patience = std::chrono::seconds(10);
-    return writing(of, type, life, std::move(r));
+    return writing(
+        of, [&](query_scope const& in) { return service::write(in, std::move(r)); },
+        [of, type](write_result done) { return as_written(of, type, std::move(done)); });
 }
 
 void offer_method(sharded_handle const& s, dynamic_type type, std::string const& name, mailbox const& box,
@@ -118,42 +181,14 @@ void offer_method(sharded_handle const& s, dynamic_type type, std::string const&
     });
 }
 
-/// True if create() has nothing to wait for.
-bool creates_at_once(space const& in, struct_ops const& type, std::string const& key) {
-    return key.empty() && !type.has_lives() && rules::makes_uuids(type) && rules::serves_at_once(in) &&
-           !in.body()->overloaded();
+template <class T> void bind_writes(nb::module_& m) {
+    m.def("write", write_one<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none(),
+          nb::arg().none());
+    m.def("write_many", write_many<T>);
 }
 
-/// Nothing if the call may have to wait, which it cannot in an atomic.
-std::optional<any_field> write_now(space_handle const& s, dynamic_type type, std::string const& key,
-                                   std::string const& how, nb::dict const& states, life_id life) {
-    if (engine::access const locked(s.its_engine());
-        !locked.is_in_atomic() && !(how == "create" && creates_at_once(s.get().space(), type, key)))
-        return std::nullopt;
-    auto const values = draft_of(type, states);
-    // The program may catch the error, and go on with its atomic. Any valid key stands for the one that create() makes.
-    std::string const some_key = rules::makes_uuids(type) ? "00000000-0000-0000-0000-000000000000" : "0";
-    values.check(how != "create" ? nullptr : key.empty() ? &some_key : &key);
-    auto const fill = [&](pinned const& object) { values.write_to(object); };
-    return s.change([&](dynamic_objects const& all) {
-        if (how == "create")
-            return s.with(dynamic_ref(rules::create_now(all.space(), type, key, fill, {false}), type.form()));
-        auto object = rules::insider::open_now(all.space(), type, key).tied(life);
-        if (!object.exists()) throw_not_found(type.name(), key);
-        fill(object);
-        return s.with(dynamic_ref(std::move(object), type.form()));
-    });
-}
-
-void bind_writes(nb::module_& m) {
-    auto const bind = [&](char const* name, auto write) {
-        m.def(name, write, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
-    };
-    bind("write", write_values<dynamic_objects>);
-    bind("write", write_values<sharded>);
-    bind("write", write_values<query_scope>);
-    bind("write_now", write_now);
-    bind("call_method", call_method);
+void bind_methods(nb::module_& m) {
+    m.def("call_method", call_method, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
     m.def("offer_method", offer_method);
     m.def("offer_older_writes", [](sharded_handle const& s, dynamic_type type) {
         s.read([&](sharded const& all) { service::offer_older_writes(all.address(), type); });
@@ -213,7 +248,10 @@ void bind_rules(nb::module_& m) {
     bind_reads<dynamic_objects>(m);
     bind_reads<sharded>(m);
     bind_reads<query_scope>(m);
-    bind_writes(m);
+    bind_writes<dynamic_objects>(m);
+    bind_writes<sharded>(m);
+    bind_writes<query_scope>(m);
+    bind_methods(m);
     bind_checks(m);
     m.def("freeze",
           [](any_field const& f) { return f.read([&](dynamic_field const& d) { return f.with(d.frozen()); }); });
@@ -224,6 +262,11 @@ void bind_rules(nb::module_& m) {
             return f.read([&](dynamic_field const& d) { return f.with(d.tied(life)); });
         },
         nb::arg(), nb::arg().none());
+    m.def("is_object", [](any_field const& f) { return f.get().is_object(); });
+    m.def("replace", [](any_field const& f, nb::handle state) {
+        auto const content = to_state(f.get().form(), state);
+        f.change([&](dynamic_field const& d) { service::write_content(d, content); });
+    });
     m.def("is_frozen", [](any_field const& f) { return f.get().is_frozen(); });
     m.def("earlier", [](any_field const& f, std::string const& name) {
         auto const found = f.read([&](dynamic_field const& d) { return d.earlier(d.form().at(name)); });

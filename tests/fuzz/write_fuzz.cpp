@@ -50,8 +50,9 @@ int fuzz_one(std::uint8_t const* data, std::size_t size) {
 std::vector<std::string> fuzz_samples() {
     using namespace dunlin::service;
     write_request r{"user", "ada", write_action::update};
-    r.checked = {
-        {{"bag:MsC", "nail"}, "add", 5}, {{"bag:MsC", "bolt"}, "add", 1}, {{"name:Rs"}, "set", {}, false, true, "Ada"}};
+    r.change = operation_list{{{{"bag:MsC", "nail"}, "add", 5},
+                               {{"bag:MsC", "bolt"}, "add", 1},
+                               {{"name:Rs"}, "set", {}, false, true, "Ada"}}};
     r.condition.if_match.emplace(1, "*");
     return {request_bytes(r), outcome_bytes(write_result{.json = "{}", .token = "t"}),
             "key date, variant<duration min PT1S> required\n\"-1 day, 23:00:00.5\"",

@@ -273,8 +273,16 @@ def test_the_wait_for_a_second_machine_covers_shards(pair, monkeypatch):
     wrapped({"REQUEST_METHOD": "GET"}, lambda *_: None)
 
 
+@pytest.fixture
+def pair_with_one_voter():
+    with dunlin.Node(data="a", listen="127.0.0.1:0", voters=1) as a:
+        assert a.claim("probe", "decisions", "begin here")
+        with dunlin.Node(data="b", join=a.address, voters=1) as b:
+            yield a, b
+
+
 @pytest.mark.parametrize("route", ["create", "transaction", "method", "function", "async function"])
-def test_the_wait_for_a_second_machine_covers_each_route_into_a_shard(pair, monkeypatch, route):
+def test_the_wait_for_a_second_machine_covers_each_route_into_a_shard(pair_with_one_voter, monkeypatch, route):
     def routes_at(node):
         meters = node.sharded("meters", shards=1)
 
@@ -308,13 +316,12 @@ def test_the_wait_for_a_second_machine_covers_each_route_into_a_shard(pair, monk
         routes[environ["PATH_INFO"]]()
         start_response("200 OK", [])
 
-    first, second = pair
+    first, second = pair_with_one_voter
     routes, _ = routes_at(first), routes_at(second)
     wrapped = dunlin.WsgiMiddleware(app, first, replicated=True)
     first.receipt().copies(2, 60)
     wrapped({"REQUEST_METHOD": "POST", "PATH_INFO": route}, lambda *_: None)
     second.stop()
-    eventually(lambda: first.claim("probe", "decisions", "go on"))
     monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
     monkeypatch.setattr("dunlin._receipt.Receipt._replicated", lambda self: self._on_disks(2, 0.1))
     with pytest.raises(dunlin.Error, match="1 of 2 copies"):

@@ -1,4 +1,4 @@
-"""The same writes, good and bad, have the same outcome from every caller and in every kind of space.
+"""The same writes, good and bad, have the same outcome from every caller, for every kind of class and in every kind of space.
 
 A C++ node (writer.cpp) and a Python node hold half of the shards each. Only the C++ node has a gateway.
 """
@@ -55,17 +55,18 @@ def operations(values):
 class Callers:
     """Each returns the text of its error."""
 
-    def __init__(self, process):
-        self.process = process
+    def __init__(self, process, name):
+        self.process, self.type = process, name
+        kind = {"name": name, "transactional": name == "strict_patron"}
         self.address, self.web = process.stdout.readline().split()
         self.node = node = dunlin.Node(data="py", listen="127.0.0.1:0", join=self.address)
-        plain = node.space("named").declare(node.declare(patrons()))
-        spread = patrons(sharded=node.sharded("spread", shards=8, copies=1))
+        plain = node.space("named").declare(node.declare(patrons(**kind)))
+        spread = patrons(sharded=node.sharded("spread", shards=8, copies=1), **kind)
         self.places = {"main": (node, plain), "named": (node.space("named"), plain), "spread": (node, spread)}
         self.admin = dunlin.WsgiInspector(node, lambda _: "write")
 
     def cpp(self, *request):
-        print(json.dumps(request), file=self.process.stdin, flush=True)
+        print(json.dumps([self.type, *request]), file=self.process.stdin, flush=True)
         return self.process.stdout.readline().removesuffix("\n")
 
     def python(self, space, action, key, values, prefix=""):
@@ -100,7 +101,7 @@ class Callers:
     def gateway(self, space, action, key, values, send=None):
         method, body = ("DELETE", "") if action == "erase" else ("PATCH", operations(values))
         headers = {"If-None-Match": "*"} if action == "create" else {}
-        status, _, text = (send or self.to_gateway)(method, f"/v1/{space}/patron/{key}", body, headers)
+        status, _, text = (send or self.to_gateway)(method, f"/v1/{space}/{self.type}/{key}", body, headers)
         assert status < 500
         assert '"1234"' not in text
         return json.loads(text)["detail"] if status >= 400 else ""
@@ -110,9 +111,9 @@ class Callers:
 
     def tool(self, space, action, key, values):
         name, *words = {
-            "create": ["import", "-", "--type", "patron"],
-            "update": ["set", "patron", key, operations(values)],
-            "erase": ["erase", "patron", key],
+            "create": ["import", "-", "--type", self.type],
+            "update": ["set", self.type, key, operations(values)],
+            "erase": ["erase", self.type, key],
         }[action]
         command = [PROGRAMS / "dunlin", name, self.address, *words, "--space", space]
         row = json.dumps({"key": key, **values})
@@ -128,10 +129,10 @@ class Callers:
         return not shards["moving"] and shards["here"] < 8
 
 
-@pytest.fixture
-def callers():
+@pytest.fixture(params=["patron", "strict_patron"])
+def callers(request):
     with subprocess.Popen([PROGRAMS / "python_writer"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
-        made = Callers(process)
+        made = Callers(process, request.param)
         with made.node:
             eventually(made.has_settled)
             yield made
@@ -154,7 +155,7 @@ def test_conditions_and_repeats(callers):
         def patch(values, **headers):
             return send("PATCH", target, operations(values), {name.replace("_", "-"): one for name, one in headers.items()})
 
-        target = f"/v1/{space}/patron/{key}"
+        target = f"/v1/{space}/{callers.type}/{key}"
         _, tag, _ = made = patch({"email": key}, If_None_Match="*")
         return [
             made,

@@ -127,8 +127,7 @@ def test_a_sharded_space_gives_json():
         posts = shards.all(Post)
         assert [post["likes"] for _, post in posts.where(tags="by3").order_by("likes").limit(2).json()] == [3, 6]
         assert posts.count_by("tags") == [("by2", 30), ("by3", 20)]
-        with pytest.raises(dunlin.BadCall, match="json"):
-            posts.objects()
+        assert sorted(post.likes for post in posts.objects()) == list(range(1, 61))
 
 
 @pytest.mark.parametrize("space", ["main", "s"])

@@ -235,7 +235,7 @@ def test_the_tool_and_imports_obey_the_rules():
         assert tool("import", "good.jsonl", "--type", "Writer").returncode == 0
         assert "line 2, column nick: another object has" in tool("import", "bad.jsonl", "--type", "Writer").stderr
         Path("twice.csv").write_text("key,nick\nf,x\ng,y\nh,x\n")
-        assert '"x" is also in line 2' in tool("import", "twice.csv", "--type", "Writer").stderr
+        assert "'x' is also in line 2" in tool("import", "twice.csv", "--type", "Writer").stderr
         assert "taken" in tool("set", "Writer", "b", "nick", "set", "ada").stderr
         assert "not_found" in tool("set", "Writer", "missing", "level", "set", "1").stderr
         assert tool("set", "Writer", "b", "nick", "set", "bob").returncode == 0

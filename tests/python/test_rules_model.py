@@ -1,4 +1,4 @@
-"""A model of unique names, lives and cascades (lib/rules/). It visits every order of the steps of a few calls.
+"""A model of unique names, lives and cascades (lib/service/rules/). It visits every order of the steps of a few calls.
 
 A call that never takes its next step has crashed, or is paused. Each rule of the design can be left out, and the model
 must then find a fault.

@@ -40,6 +40,28 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
                                       printable(type.name() + "." + field) + " " + value_text(*m, value));
 }
 
+awaitable<pinned> get_only(query_builder of, std::string fields) {
+    of.limit(1);
+    of.wish.page.wants_total = false;
+    auto const page = co_await read_exactly(of.body());
+    auto const type = printable(of.type().name());
+    if (page.has_more())
+        throw_bad_call("several objects of '" + type + "' have these values of " + fields +
+                       "; use a query with first()");
+    if (page.rows.empty())
+        throw boost::system::system_error(node_errc::not_found, type + " with these values of " + fields);
+    co_return co_await get(of.scope(), of.type(), page.rows.front().key);
+}
+
+awaitable<pinned> unless_missing(awaitable<pinned> getting) {
+    try {
+        co_return co_await std::move(getting);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != node_errc::not_found) throw;
+    }
+    co_return pinned();
+}
+
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
     return in.place().load(in, type, std::move(keys));
 }

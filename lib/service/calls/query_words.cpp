@@ -81,13 +81,40 @@ indexed_field public_field(struct_ops const& type, std::string_view name) {
     return found;
 }
 
+/// What the field holds, inside of its optional.
+static logical_type values_of(struct_ops const& type, indexed_field const& field) {
+    auto const* const said = field.is_key() ? nullptr : type.at_offset(field.offset).description.get();
+    auto as = said ? said->value.without_optional() : logical_type();
+    if (index_kind(*field.type) != 'a')
+        as.kind = index_kind(*field.type);
+    else if (!as.kind || as.kind == 'a')
+        as.kind = optional_kind(*field.type);
+    return as;
+}
+
+/// A bound need not be a value that the field can hold.
+static query_expression bound(struct_ops const& type, indexed_field const& field, std::string_view lookup,
+                              std::string_view text) {
+    try {
+        return query_expression::test(field, lookup, {read_sortable(type, name_of_field(type, field), text)});
+    } catch (boost::system::system_error const&) {
+        auto const as = values_of(type, field);
+        bool const is_date = (as.has_times() || field.type->is_time()) && text.size() >= 10 && text[4] == '-';
+        auto const year = is_date && decimal::from_text(text.substr(0, 4)) ? text.substr(0, 4) : "2000";
+        if (year < "1678" || year > "2261") text = year < "1678" ? "-1e99" : "1e99";
+        boost::system::error_code no_json;
+        if (!parse_json(text, no_json).is_number() || std::string_view("iudn").find(as.kind) == std::string_view::npos)
+            throw;
+        return query_expression::number_test(field, lookup, as.kind, text);
+    }
+}
+
 std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view text) {
     auto const found = public_field(type, field);
     if (found.term == term_kind::key || found.type->kind() == "A") return std::string(text);
-    auto const m = found.is_key() ? struct_ops::member{{}, 0, 0, found.type, 0} : type.at_offset(found.offset);
-    bool const is_optional = index_kind(*m.type) == 'a';
-    auto const as = m.description ? m.description->value.without_optional() : logical_type();
-    char const kind = !is_optional ? index_kind(*m.type) : as.kind && as.kind != 'a' ? as.kind : optional_kind(*m.type);
+    bool const is_optional = index_kind(*found.type) == 'a';
+    auto const as = values_of(type, found);
+    char const kind = as.kind;
     std::string problem;
     auto value = kind ? value_from_key(kind, as.normalized_key(text), problem) : std::nullopt;
     if (!value)
@@ -124,6 +151,10 @@ void query_reader::add_conditions(std::vector<query_word> words, std::vector<std
         auto const word = word_of_condition(parameter);
         if (word == "null" && (kind_of_terms(named) != 'a' || !text.empty()))
             throw_bad_call("'" + printable(parameter) + "' is for an optional field, and takes no value");
+        if (auto const number = number_of_condition(parameter); number < 4) {
+            query.where(bound(type, named, lookups.at(number), text));
+            continue;
+        }
         values.push_back(word == "null" ? std::string(1, '\0') : read_sortable(type, name_of_field(type, named), text));
         if (word != "any" || it + 1 == words.end() || it[1].first != parameter)
             query.where(
@@ -148,6 +179,7 @@ query_expression query_reader::test(struct_ops const& type, std::string_view nam
         return query_expression::combined(query_expression::form::all,
                                           {test(type, name, "gte", value.at(0)), test(type, name, "lte", value.at(1))});
     if (query_expression::takes_text(lookup)) return query_expression::test(named, lookup, {word_in(value)});
+    if (lookup != "in" && lookup != "exact") return bound(type, named, lookup, word_in(value));
     std::vector<std::string> values;
     for (auto const& one : takes_list ? value.get_array() : boost::json::array(1, value))
         if (!one.is_null() || kind_of_terms(named) == 'a')
@@ -157,8 +189,7 @@ query_expression query_reader::test(struct_ops const& type, std::string_view nam
 }
 
 /// `name` is a reference of this type. Or it is TYPE or TYPE.FIELD, for a reference to this type.
-query_expression query_reader::join(struct_ops const& type, std::string const& name, boost::json::object inner,
-                                    std::size_t depth) const {
+lookup query_reader::link(struct_ops const& type, std::string const& name) const {
     using form = query_expression::form;
     auto const target = target_of(type, name);
     auto const* const other = find_type(target.empty() ? name.substr(0, name.find('.')) : target);
@@ -171,59 +202,54 @@ query_expression query_reader::join(struct_ops const& type, std::string const& n
         throw_bad_call("'" + printable(name) + "' is not a field of " + printable(type.name()) +
                        " or reference to it, as far as this program has declared its types; for a reference to it, "
                        "write TYPE.FIELD");
-    auto const link = [&](query_expression part) {
-        return target.empty() ? query_expression::joined(form::child, field(*other, links[0]), *other, std::move(part))
-                              : query_expression::joined(form::target, field(type, name), *other, std::move(part));
-    };
-    // As in Django, a missing object has null in all its fields.
-    auto const asks_for_null = [](auto const& one) {
-        return one.value().is_null() || (one.key().ends_with("isnull") && is_true(one.value()));
-    };
-    bool const takes_missing = std::ranges::all_of(inner, asks_for_null);
-    if (auto const* const of_key = inner.if_contains("isnull")) {
-        inner["$key__isnull"] = boost::json::value(*of_key);
-        inner.erase("isnull");
-    }
-    auto found = link(filter(*other, inner, depth + 1));
-    return takes_missing
-               ? query_expression::combined(form::any, {found, query_expression::combined(form::none, {link({})})})
-               : found;
+    return {{target.empty() ? form::child : form::target,
+             target.empty() ? field(*other, links[0]) : field(type, name),
+             {},
+             {},
+             other}};
 }
 
-query_expression query_reader::filter(struct_ops const& type, boost::json::value const& json, std::size_t depth) const {
+lookup query_reader::condition(struct_ops const& type, std::string_view path, boost::json::value const& value,
+                               std::size_t depth) const {
+    auto const name = find_field(type, path) ? path : path.substr(0, path.find("__"));
+    std::string rest(name == path ? "exact" : path.substr(name.size() + 2));
+    bool const is_own = is_name_of_key(type, name) || find_field(type, name);
+    if (is_own ? is_lookup_of_filter(rest) || target_of(type, name).empty()
+               : name == path && !find_type(std::string(name)))
+        return lookup::test(test(type, name, rest, value), value.is_null() || (rest == "isnull" && is_true(value)));
+    if (depth > query_expression::depth_max) throw_bad_call("a filter follows at most 32 references");
+    auto made = link(type, std::string(name));
+    if (is_lookup_of_filter(rest) && !find_field(*made.own.other, rest))
+        rest = (find_field(*made.own.other, "key") ? "$key__" : "key__") + rest;
+    made.parts.push_back(condition(*made.own.other, rest, value, depth + 1));
+    return made;
+}
+
+lookup query_reader::filter(struct_ops const& type, boost::json::value const& json, std::size_t depth) const {
     using form = query_expression::form;
     if (!json.is_object() || depth > query_expression::depth_max)
         throw_bad_call(R"(a filter is a JSON object such as {"likes__gt":5}, with at most 32 levels, and not )" +
                        short_json(json));
-    std::vector<query_expression> all;
-    std::map<std::string, boost::json::object> joins;
-    for (auto const& [key, value] : json.get_object()) {
-        std::string_view const path = key, name = find_field(type, path) ? path : path.substr(0, path.find("__"));
-        auto const rest = name == path ? "exact" : path.substr(name.size() + 2);
-        if (path == "not" || ((path == "and" || path == "or") && value.is_array())) {
-            std::vector<query_expression> parts;
-            for (auto const& one : path == "not" ? boost::json::array(1, value) : value.get_array())
-                parts.push_back(filter(type, one, depth + 1));
-            all.push_back(query_expression::combined(path == "not"  ? form::none
-                                                     : path == "or" ? form::any
-                                                                    : form::all,
-                                                     std::move(parts)));
-        } else if (name == path || is_name_of_key(type, name) ||
-                   (find_field(type, name) && (is_lookup_of_filter(rest) || target_of(type, name).empty()))) {
-            all.push_back(test(type, name, rest, value));
-        } else {
-            joins[std::string(name)][rest] = value;
+    lookup all;
+    for (auto const& [path, value] : json.get_object()) {
+        if (path != "not" && ((path != "and" && path != "or") || !value.is_array())) {
+            all.parts.push_back(condition(type, path, value, depth));
+            continue;
         }
+        auto& combined = all.parts.emplace_back(lookup{{path == "not"  ? form::none
+                                                        : path == "or" ? form::any
+                                                                       : form::all}});
+        for (auto const& one : path == "not" ? boost::json::array(1, value) : value.get_array())
+            combined.parts.push_back(filter(type, one, depth + 1));
     }
-    for (auto const& [name, inner] : joins) all.push_back(join(type, name, inner, depth));
-    return query_expression::combined(form::all, std::move(all));
+    return all;
 }
 
 void query_reader::add_filter(std::string_view json) {
     std::string problem;
     auto const parsed = read_json(json, problem);
     if (!problem.empty()) throw_bad_call("the filter: " + problem);
-    query.where(filter(query.type(), parsed, 1));
+    query.where(filter(query.type(), parsed, 1).expression());
 }
 
 void query_reader::set_order(std::string_view fields, bool reverses) {

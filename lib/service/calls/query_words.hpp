@@ -8,6 +8,7 @@
 // Errors  A wrong field throws not_indexed, and a wrong value bad_call.
 #pragma once
 #include "../place.hpp"
+#include "lookups.hpp"
 
 namespace dunlin::service {
 
@@ -38,11 +39,12 @@ struct query_reader {
     indexed_field field(struct_ops const& type, std::string_view name) const;
 
 private:
-    query_expression filter(struct_ops const& type, boost::json::value const& json, std::size_t depth) const;
+    lookup condition(struct_ops const& type, std::string_view path, boost::json::value const& value,
+                     std::size_t depth) const;
+    lookup filter(struct_ops const& type, boost::json::value const& json, std::size_t depth) const;
     query_expression test(struct_ops const& type, std::string_view name, std::string_view lookup,
                           boost::json::value const& value) const;
-    query_expression join(struct_ops const& type, std::string const& name, boost::json::object inner,
-                          std::size_t depth) const;
+    lookup link(struct_ops const& type, std::string const& name) const;
 };
 
 /// The value of a row, or null if the plan has no values.

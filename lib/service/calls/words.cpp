@@ -13,10 +13,7 @@ awaitable<std::string> write_words(query_scope in, std::vector<std::string> word
     write_request r{words.at(2), words.at(3), erases ? write_action::erase : write_action::change};
     r.confirm = confirmation::saved;
     r.shows_json = !erases;
-    if (!erases) {
-        r.operations = words.at(4) + ' '; // an empty text is no JSON
-        r.words = words.at(5);
-    }
+    if (!erases) r.change = json_operations{words.at(4) + ' ', words.at(5)}; // an empty text is no JSON
     r.may_begin = [here = in.storage().beside(in), arrived = in.storage().beside(in).body()->context().now()] {
         return in_space::refuse_if_late(here, arrived), true; // it stays here; a call to a holder has its own deadline
     };

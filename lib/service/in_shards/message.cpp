@@ -9,13 +9,19 @@ namespace dunlin::service {
 namespace {
 constexpr unsigned has_names = 1, has_name = 2, has_bytes = 4, keeps_zero = 8, flags_end = 16;
 
-template <class Request> auto travelling(Request& r, std::string& checked, std::optional<std::int64_t>& deadline_ms) {
+/// The parts of a request that travel in another form.
+struct flat_parts {
+    std::string operations{}, words{}, checked{}, arguments{};
+    std::optional<std::int64_t> deadline_ms{};
+};
+
+template <class Request> auto travelling(Request& r, flat_parts& f) {
     auto& c = r.condition;
     auto& again = r.repeat;
-    return std::tie(r.type, r.key, r.action, r.operations, r.words, checked, r.arguments, c.life, c.if_match,
+    return std::tie(r.type, r.key, r.action, f.operations, f.words, f.checked, f.arguments, c.life, c.if_match,
                     c.if_none_match, c.version, c.unwritten, again.key, again.request, again.change,
-                    again.shows_current, again.kept_max, r.tokens, r.confirm, r.copies, r.waits_for_rights, deadline_ms,
-                    r.shows_json, r.lines);
+                    again.shows_current, again.kept_max, r.tokens, r.confirm, r.copies, r.waits_for_rights,
+                    f.deadline_ms, r.shows_json, r.lines);
 }
 
 /// An optional could not hold a large object.
@@ -73,19 +79,27 @@ std::vector<operation> read_checked_operations(bytes_view bytes) {
 } // namespace
 
 std::string request_bytes(write_request const& r) {
-    auto checked = operations_bytes(r.checked);
-    auto deadline_ms = r.deadline ? std::optional<std::int64_t>(r.deadline->count()) : std::nullopt;
-    return parts_as_bytes(travelling(r, checked, deadline_ms));
+    flat_parts f;
+    if (auto const* const json = r.as<json_operations>()) f = {json->text, json->words};
+    if (auto const* const list = r.as<operation_list>()) f.checked = operations_bytes(list->all);
+    if (auto const* const values = r.as<draft>()) f.checked = operations_bytes(values->operations());
+    if (auto const* const method = r.as<method_request>()) f.arguments = method->arguments;
+    if (r.deadline) f.deadline_ms = r.deadline->count();
+    return parts_as_bytes(travelling(r, f));
 }
 
 write_request read_write_request(bytes_view bytes) {
     write_request r;
-    std::string checked;
-    std::optional<std::int64_t> deadline_ms;
-    read_parts(bytes, travelling(r, checked, deadline_ms));
+    flat_parts f;
+    read_parts(bytes, travelling(r, f));
     if (r.action > write_action::call || r.confirm > confirmation::readable) sharding::throw_other_types();
-    r.checked = read_checked_operations(checked);
-    if (deadline_ms) r.deadline = std::chrono::milliseconds(std::clamp<std::int64_t>(*deadline_ms, 0, INT32_MAX));
+    if (r.action == write_action::call)
+        r.change = method_request{{}, std::move(f.arguments)};
+    else if (!f.operations.empty())
+        r.change = json_operations{std::move(f.operations), std::move(f.words)};
+    else
+        r.change = operation_list{read_checked_operations(f.checked)};
+    if (f.deadline_ms) r.deadline = std::chrono::milliseconds(std::clamp<std::int64_t>(*f.deadline_ms, 0, INT32_MAX));
     return r;
 }
 

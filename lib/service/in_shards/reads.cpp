@@ -97,16 +97,23 @@ awaitable<std::string> each_row_by_key(address in, import_request r) {
         throw std::runtime_error("other shards may have taken their rows, but at one: " + text_of(e));
     }
     json::object sums{{"created", 0}, {"skipped", 0}, {"empty", 0}}, first_wrong;
+    json::array names;
     for (auto const& [shard, one] : shares) {
         auto found = parse_json(answer_to_words(answers.at(shard)), no_json).as_object();
         if (!found.contains("row")) {
             for (auto& sum : sums) sum.value().as_int64() += found.at(sum.key()).to_number<std::int64_t>();
+            if (!found.contains("names")) continue;
+            for (auto& name : found["names"].as_array()) {
+                name.at(0) = one.places.at(name.at(0).to_number<std::size_t>());
+                names.push_back(std::move(name));
+            }
             continue;
         }
         auto const place = one.places.at(found["row"].to_number<std::size_t>());
         found["row"] = place;
         if (first_wrong.empty() || place < first_wrong["row"].to_number<std::size_t>()) first_wrong = std::move(found);
     }
+    if (!names.empty()) sums["names"] = std::move(names);
     co_return json_text(first_wrong.empty() ? sums : first_wrong);
 }
 
@@ -208,13 +215,8 @@ class shards_place final : public storage {
     using text = awaitable<std::string>;
 
     awaitable<pinned> find(query_scope in, struct_ops const& type, std::string key) override {
-        declare(in, type);
-        auto const answer = co_await run(in, snapshot_step, key, encoded(type.name(), key));
-        auto const [exists, bytes, now_ms] = decoded<bool, std::string, std::int64_t>(answer);
-        if (!exists) co_return pinned();
-        auto* const made = read_snapshot(type, key, bytes, now_ms);
-        if (!made) throw system_error(crdt_errc::malformed, "a snapshot from a holder");
-        co_return pinned(nullptr, made);
+        auto const found = co_await in_shards::fetch(in, type, key);
+        co_return found.exists ? found.read(type, key) : pinned();
     }
     awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, texts keys) override {
         return find_each(std::move(in), type, std::move(keys), 32);
@@ -224,6 +226,9 @@ class shards_place final : public storage {
     }
     awaitable<write_result> write(query_scope in, write_request r) override {
         return in_shards::write(std::move(in), std::move(r));
+    }
+    awaitable<write_results> write_some(query_scope in, std::span<write_request> rows) override {
+        return in_shards::write_some(std::move(in), rows);
     }
 
     std::string name(query_scope const& in) const override { return in.shards()->name; }
@@ -263,6 +268,20 @@ class shards_place final : public storage {
 } // namespace
 
 storage& in_shards::the_place() { return the_shards_place; }
+
+awaitable<in_shards::holders_snapshot> in_shards::fetch(query_scope in, struct_ops const& type, std::string key) {
+    the_place().declare(in, type);
+    auto const answer = co_await the_place().run(in, snapshot_step, key, encoded(type.name(), key));
+    holders_snapshot found;
+    std::tie(found.exists, found.bytes, found.now_ms) = decoded<bool, std::string, std::int64_t>(answer);
+    co_return found;
+}
+
+pinned in_shards::holders_snapshot::read(struct_ops const& type, std::string_view key) const {
+    auto* const made = read_snapshot(type, key, bytes, now_ms);
+    if (!made) throw system_error(crdt_errc::malformed, "a snapshot from a holder");
+    return {nullptr, made};
+}
 
 // ---- at the holder
 

@@ -169,7 +169,7 @@ std::vector<operation> rehearsal::run(write_request const& r, bytes_view snapsho
     auto const changed = copy(), repeated = copy();
     auto const* const fields = object_in(changed).value();
     auto const before = fields_as_json(object_in(changed));
-    r.function(changed);
+    std::get<rules::filler>(r.change)(changed);
     if (r.action == write_action::create) check_new_object(type, r.key, fields, nullptr);
     auto const after = fields_as_json(object_in(changed));
     require_kept_values(type, before, after);

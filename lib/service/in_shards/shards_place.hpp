@@ -10,8 +10,21 @@
 namespace dunlin::service {
 
 namespace in_shards {
-storage& the_place(); // reads.cpp
+struct holders_snapshot {
+    bool exists = false;
+    std::string bytes{};
+    std::int64_t now_ms = 0;
+
+    /// An empty object unless it exists.
+    pinned read(struct_ops const& type, std::string_view key) const;
+};
+
+// reads.cpp
+storage& the_place();
+awaitable<holders_snapshot> fetch(query_scope in, struct_ops const& type, std::string key);
+// write.cpp
 awaitable<write_result> write(query_scope in, write_request r);
+awaitable<write_results> write_some(query_scope in, std::span<write_request> rows);
 } // namespace in_shards
 
 struct method_call {
@@ -24,8 +37,8 @@ struct method_call {
 /// Its result is the value or the exception of the method, as its language encodes them.
 using method_code = std::function<awaitable<std::string>(method_call)>;
 
-/// These two let other nodes make their calls in the shards of this node. Older releases send their changes as the words
-/// of the tool, and `write` makes these.
+/// These two let other nodes make their calls in the shards of this node. Older releases send their changes as the
+/// words of the tool, and `write` makes these.
 using words_writer = awaitable<std::string> (*)(query_scope, std::vector<std::string>);
 void offer_reads(sharding::offers& to, words_writer write);
 void offer_writes(sharding::offers& to);

@@ -60,7 +60,8 @@ awaitable<std::string> answer_older_write(dynamic_type type, space here, std::st
                     how == "erase"    ? write_action::erase
                     : how == "create" ? write_action::create
                                       : write_action::update};
-    r.checked = read_older_draft(type, bytes).operations(); // the older program may write what the newer one refuses
+    // As operations, because the older program may write what the newer one refuses.
+    r.change = operation_list{read_older_draft(type, bytes).operations()};
     r.lines.emplace();
     auto const done = co_await in_space::write(here, r);
     if (r.action != write_action::erase && !done.exists) throw_not_found(r.type, r.key);
@@ -73,7 +74,7 @@ awaitable<std::string> answer_older_method(std::string type, method_code method,
     std::string const values(std::get<1>(sent).begin(), std::get<1>(sent).end());
     write_request r{type, std::get<0>(sent), write_action::call};
     r.lines.emplace();
-    r.run = [&](pinned object) { return method({here, std::move(object), values, ticket, true}); };
+    r.change = method_request{.run = [&](pinned o) { return method({here, std::move(o), values, ticket, true}); }};
     auto const done = co_await in_space::write(here, r);
     co_return sharding::encoded(octet_list(done.value.begin(), done.value.end()));
 }
@@ -101,9 +102,9 @@ awaitable<write_result> send_older_draft(sharding::address in, write_request con
     co_return done;
 }
 
-awaitable<write_result> send_older_method(sharding::address in, write_request const& r) {
-    auto const arguments = sharding::encoded(r.key, octet_list(r.arguments.begin(), r.arguments.end()));
-    auto const answer = co_await call_older(in, r, r.type + "." + r.method, arguments);
+awaitable<write_result> send_older_method(sharding::address in, write_request const& r, method_request const& m) {
+    auto const arguments = sharding::encoded(r.key, octet_list(m.arguments.begin(), m.arguments.end()));
+    auto const answer = co_await call_older(in, r, r.type + "." + m.name, arguments);
     decoder outcome(answer); // it may be larger than a value
     outcome.u8();
     co_return write_result{.value = std::string(outcome.bytes())};
@@ -119,7 +120,8 @@ awaitable<write_result> send_older_words(sharding::address in, write_request con
     }
     bool const erases = r.action == write_action::erase;
     std::vector<std::string> words{erases ? "erase" : "set", in.name, r.type, r.key};
-    if (!erases) words.insert(words.end(), {r.operations, r.words.empty() ? "[]" : r.words});
+    if (auto const* const json = r.as<json_operations>())
+        words.insert(words.end(), {json->text, json->words.empty() ? "[]" : json->words});
     auto const answer = co_await call_older(in, r, "dunlin.tool", sharding::encoded(words));
     auto const [failed, text] = sharding::decoded<bool, std::string>(answer);
     constexpr std::string_view taken = "dunlin.node.taken: ";
@@ -136,8 +138,9 @@ awaitable<write_result> write_at_older_holder(sharding::address in, write_reques
     auto const& wanted = r.condition;
     bool const needs_more = wanted.if_none_match || wanted.unwritten || r.copies ||
                             (wanted.if_match && !std::ranges::count(*wanted.if_match, "*"));
-    if (r.action == write_action::call) return send_older_method(std::move(in), r);
-    if (r.values && !needs_more) return send_older_draft(std::move(in), r, *r.values);
+    if (auto const* const method = r.as<method_request>()) return send_older_method(std::move(in), r, *method);
+    if (auto const* const values = r.as<draft>(); values && !needs_more)
+        return send_older_draft(std::move(in), r, *values);
     if (!r.declared && !needs_more) return send_older_words(std::move(in), r);
     throw boost::system::system_error(
         reworded(node_errc::older_member,

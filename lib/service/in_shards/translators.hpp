@@ -9,8 +9,6 @@
 //   content := u n, n x {u8 kind, bytes value}, u m, m x content
 //
 // The gateways of those releases send HTTP. Only a gateway can read that: see lib/gateway/forwarding.cpp.
-//
-// Folder lib/write/older/: what only a cluster with nodes of an older release needs.
 #pragma once
 #include "shards_place.hpp"
 

@@ -1,11 +1,12 @@
 #include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
+#include "../../call/awaited.hpp"
 #include "../../node/node_body.hpp"
 #include "../../shards/call_outcome.hpp"
 #include "../../space/core/object/snapshots.hpp"
 #include "../../space/core/schema/schema.hpp"
 #include "../in_space/space_place.hpp"
-#include "../rules/places.hpp"
+#include "../rules/guards.hpp"
 #include "message.hpp"
 #include "rehearsal.hpp"
 #include "shard_queries.hpp"
@@ -23,10 +24,11 @@ std::string method_function(std::string const& type, std::string const& name) { 
 awaitable<std::string> answer_write(method_code method, space here, std::string bytes,
                                     std::shared_ptr<sharding::call_ticket> ticket) {
     auto r = read_write_request(bytes);
-    if (bool(method) != (r.action == write_action::call && r.lines)) sharding::throw_other_types();
+    auto* const call = std::get_if<method_request>(&r.change);
+    if (bool(method) != bool(call) || (call && !r.lines)) sharding::throw_other_types();
     r.may_begin = [&] { return ticket->may_begin(here.body()->context().now()); };
-    auto const arguments = std::exchange(r.arguments, {});
-    if (method) r.run = [&](pinned object) { return method({here, std::move(object), arguments, ticket}); };
+    auto const arguments = call ? std::move(call->arguments) : std::string();
+    if (call) call->run = [&](pinned object) { return method({here, std::move(object), arguments, ticket}); };
     try {
         auto const done = co_await in_space::write(here, std::move(r));
         co_return outcome_bytes(done);
@@ -42,7 +44,8 @@ awaitable<std::string> answer_write(method_code method, space here, std::string 
 // ---- at the caller
 
 awaitable<write_result> send_write(sharding::address const& in, write_request const& r) {
-    auto const function = r.action == write_action::call ? method_function(r.type, r.method) : write_function;
+    auto const* const call = r.as<method_request>();
+    auto const function = call ? method_function(r.type, call->name) : write_function;
     auto calling = sharding::call(in, sharding::shard_of(in, r.key), function, request_bytes(r), r.patience);
     auto const bytes = co_await sharding::unless_older(std::move(calling));
     if (bytes) co_return read_write_outcome(*bytes);
@@ -51,24 +54,21 @@ awaitable<write_result> send_write(sharding::address const& in, write_request co
 }
 
 /// The change is made only if the object is still as the function has seen it.
-awaitable<write_result> send_function(sharding::address const& in, space const& main, write_request& r) {
+awaitable<write_result> send_function(sharding::address const& in, space const& main, write_request const& r) {
     using namespace std::chrono_literals;
     auto const& context = main.body()->context();
     rehearsal trial;
-    if (r.action == write_action::create) {
-        r.checked = trial.run(r, {}, context.now_ms());
-        co_return co_await send_write(in, r);
-    }
+    auto sent = r;
     auto const end = context.now() + r.patience;
     for (std::chrono::nanoseconds pause = 1ms; context.now() < end;
          pause = std::min<std::chrono::nanoseconds>(2 * pause, 250ms)) {
-        r.checked.clear();
-        r.condition.version = 0; // no object has it, so this only fetches the snapshot
-        auto const seen = co_await send_write(in, r);
+        sent.change = operation_list();
+        sent.condition.version = 0; // no object has it, so this only fetches the snapshot
+        auto const seen = co_await send_write(in, sent);
         if (!seen.exists) throw_not_found(r.type, r.key);
-        r.checked = trial.run(r, seen.snapshot, seen.now_ms);
-        r.condition.version = version_of(seen.snapshot);
-        auto done = co_await send_write(in, r);
+        sent.change = operation_list{trial.run(r, seen.snapshot, seen.now_ms)};
+        sent.condition.version = version_of(seen.snapshot);
+        auto done = co_await send_write(in, sent);
         if (!rare_path<"write: the object has changed since its copy">(done.is == verdict::no_match)) co_return done;
         std::chrono::nanoseconds const random(context.setup.chance->below(std::uint64_t(pause.count())));
         co_await rules::pause(main, random);
@@ -79,28 +79,98 @@ awaitable<write_result> send_function(sharding::address const& in, space const& 
                  "nothing; change such a busy object in a function of the sharded space"));
 }
 
+/// The caller checks the values, because the holder may have an older version of the program.
+void prepare(sharding::address const& in, space const& main, write_request& r) {
+    if (r.lines) return;
+    auto const& context = main.body()->context();
+    bool const creates = r.action == write_action::create, has_values = r.as<draft>() || r.as<rules::filler>();
+    sharding::declare(in, *r.declared);
+    if (creates && r.key.empty()) r.key = rules::new_key_for(*r.declared, context);
+    if (auto const* const values = r.as<draft>()) values->check(creates ? &r.key : nullptr);
+    if (creates && r.as<rules::filler>()) r.change = operation_list{rehearsal().run(r, {}, context.now_ms())};
+    r.lines = has_values ? schema_lines(*r.declared) : std::vector<std::string>();
+}
+
+/// Makes the request on a copy of its object, and returns the guarded fields that this changes. Throws if it fails.
+std::vector<rules::guard> try_on_copy(write_request& r, in_shards::holders_snapshot const& seen) {
+    constexpr std::size_t bytes_max = 512 << 10;              // well below the limit of a call
+    if (auto const* const function = r.as<rules::filler>()) { // it need not run again while the object stays as it is
+        r.change = operation_list{rehearsal().run(r, seen.bytes, seen.now_ms), {}, *function};
+        r.condition.version = version_of(seen.bytes);
+    }
+    if (!rules::can_be_key(r.key) || request_bytes(r).size() > bytes_max) throw_bad_call("it may be refused");
+    auto const copy = seen.read(*r.declared, r.key);
+    auto& o = const_cast<object&>(object_in(copy));
+    auto const before = r.creates() ? std::vector<rules::guard>() : rules::guards_of(o);
+    allow_changes(o);
+    apply_change(r, copy, [&](operation const& one) { dunlin::apply(*r.declared, o.value(), one); });
+    if (r.creates()) rules::fill_guarded_fields(o, false);
+    auto all = rules::guards_of(o);
+    std::erase_if(all, [&](auto const& one) { return std::ranges::count(before, one); });
+    return all;
+}
+
+awaitable<void> fetch_into(query_scope scope, struct_ops const& type, std::string key,
+                           std::shared_ptr<in_shards::holders_snapshot> to) {
+    *to = co_await in_shards::fetch(std::move(scope), type, std::move(key));
+}
+
+/// Returns how many of the requests come before the first that would fail.
+awaitable<std::size_t> count_possible(query_scope scope, space main, std::span<write_request> rows) {
+    auto const& type = *rows.front().declared;
+    in_shards::holders_snapshot const none{.now_ms = main.body()->now_ms()};
+    auto const seen = std::make_shared<std::vector<in_shards::holders_snapshot>>(rows.size(), none);
+    std::vector<awaitable<void>> reads;
+    for (std::size_t k = 0; k < rows.size(); ++k)
+        if (rules::can_be_key(rows[k].key)) reads.push_back(fetch_into(scope, type, rows[k].key, {seen, &(*seen)[k]}));
+    co_await run_together(scope.executor(), std::move(reads));
+    std::vector<rules::guard_of_row> wanted;
+    std::size_t count = 0;
+    try {
+        for (; count < rows.size() && !(rows[count].creates() && (*seen)[count].exists); ++count) {
+            prepare(*scope.shards(), main, rows[count]);
+            if (!rows[count].creates() && !(*seen)[count].exists) continue; // it is gone, which ends no list
+            for (auto const& one : try_on_copy(rows[count], (*seen)[count])) wanted.push_back({count, one});
+        }
+    } catch (std::exception const&) {} // the request itself reports that
+    auto const refused = co_await rules::first_refused(main, scope, type, std::move(wanted), true);
+    co_return refused ? std::min(refused->row, count) : count;
+}
+
+awaitable<void> write_into(query_scope scope, write_request r, std::shared_ptr<write_result> to) {
+    *to = co_await with_failure(in_shards::write(std::move(scope), std::move(r)));
+}
 } // namespace
 
-/// The caller checks the values, because the holder may have an older version of the program.
+/// The rows go to many holders at once. So that none overtakes one that fails, they are tried here first.
+awaitable<write_results> in_shards::write_some(query_scope scope, std::span<write_request> rows) {
+    constexpr std::size_t at_once = 128;
+    rows = rows.first(std::min(rows.size(), at_once));
+    if (rows.size() > 1 && rows.front().action != write_action::erase) {
+        auto const count = co_await count_possible(scope, the_place().beside(scope), rows);
+        rows = rows.first(std::max<std::size_t>(count, 1));
+    }
+    auto const results = std::make_shared<write_results>(rows.size());
+    std::vector<awaitable<void>> writes;
+    for (auto const& r : rows) writes.push_back(write_into(scope, r, {results, &(*results)[writes.size()]}));
+    co_await run_together(scope.executor(), std::move(writes));
+    co_return std::move(*results);
+}
+
 awaitable<write_result> in_shards::write(query_scope scope, write_request r) {
     auto const& in = *scope.shards();
     if (!r.declared) co_return co_await send_write(in, r);
     auto const main = the_place().beside(scope);
-    bool const creates = r.action == write_action::create;
-    sharding::declare(in, *r.declared);
-    if (creates && r.key.empty()) r.key = rules::new_key_for(*r.declared, main.body()->context());
-    r.lines = r.values || r.function ? schema_lines(*r.declared) : std::vector<std::string>();
-    if (r.values) {
-        r.values->check(creates ? &r.key : nullptr);
-        r.checked = r.values->operations();
-    }
-    auto sending = r.function ? send_function(in, main, r) : send_write(in, r);
+    prepare(in, main, r);
+    auto sending = r.as<rules::filler>() ? send_function(in, main, r) : send_write(in, r);
     auto done = co_await std::move(sending);
-    if (!done.exists && (creates || r.action == write_action::update)) throw_not_found(r.type, r.key);
-    if (!done.exists) co_return done;
-    auto* const copy = read_snapshot(*r.declared, r.key, done.snapshot, done.now_ms);
-    if (!copy) sharding::throw_other_types();
-    done.object = pinned(nullptr, copy);
+    if (auto const* const list = r.as<operation_list>(); list && list->source && done.is == verdict::no_match) {
+        r.change = rules::filler(list->source);
+        done = co_await send_function(in, main, r);
+    }
+    // A change may have let its object expire.
+    if (done.exists || r.creates() || r.action == write_action::update)
+        done.object = holders_snapshot{done.exists, std::move(done.snapshot), done.now_ms}.read(*r.declared, r.key);
     co_return done;
 }
 

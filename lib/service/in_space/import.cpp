@@ -15,17 +15,21 @@
 //   {"created":8,"skipped":1,"empty":1}                `empty`: the row has expired, so it makes no object
 //   {"row":3,"field":"score","problem":"..."}          the first row that is wrong, counted from 0
 //
+// The answer to a check also has "names": [row, field, hash, text] for each unique value. So the tool finds duplicates
+// in all its rows, by the rules of the node.
+//
 // An object that is too large for an atomic is written in one turn. If its JSON is too large for a message, it comes as
 // rows [key, {"":[id, at, base64]}] (row_pieces.hpp), and then [key, {"":[id, size]}] stands for the whole row.
 #include "../../../crdt/bytes/digits.hpp"
 #include "../../../crdt/json/json_text.hpp"
 #include "../../../crdt/json/parse_json.hpp"
 #include "../../../crdt/type/description.hpp"
+#include "../../../net/system/crypto.hpp"
 #include "../../call/awaited.hpp"
-#include "../../rules.hpp"
 #include "../../space/core/schema/filling.hpp"
 #include "../../space/features/space_waits.hpp"
 #include "../../space/space_body.hpp"
+#include "../rules/write.hpp"
 #include "row_pieces.hpp"
 #include "space_place.hpp"
 #include <boost/json/array.hpp>
@@ -86,7 +90,9 @@ struct importer {
     std::size_t created = 0, skipped = 0, empty = 0;
     std::string field{}; // that is being filled
 
-    std::vector<rules::wanted_name> names{}; // of the rows that were checked, and make an object
+    std::vector<rules::guard_of_row> wanted{}; // by the rows that were checked, and make an object
+    std::set<std::pair<void const*, std::string>> seen{};
+    boost::json::array names{};
 
     /// The schema of a new cluster lacks the earlier fields that an export may have.
     void add_earlier_field() {
@@ -175,7 +181,14 @@ struct importer {
                                      "' exists, but has less than this row. If its node crashed during an import, "
                                      "erase it; otherwise delete the row");
         if (!is_verbatim && !o.exists()) check_new(*trial);
-        if (how != "try" && !o.exists()) rules::add_names(k, *type.ops, trial->value(), names);
+        for (auto const& one : rules::guards_of(*trial)) {
+            if (!one.takes_name()) continue;
+            auto const text = rules::name_text(*type.ops, *one.member, one.name).substr(0, 100);
+            names.push_back({k, one.member->name, to_hex(view_of(hash128(one.name))), printable(text)});
+            // The tool reports a repeated value with the line of the first.
+            bool const is_first = seen.emplace(one.member, one.name).second;
+            if (how != "try" && !o.exists() && is_first) wanted.push_back({k, one});
+        }
         ++(o.exists() ? skipped : trial->is_over() ? empty : created);
     }
 
@@ -193,8 +206,9 @@ struct importer {
     }
 };
 
-/// Writes the rows of a type with lives, several at a time, because each name waits for a decision and for the disk.
+/// Writes the rows of a type with lives.
 struct ruled_import {
+    static constexpr std::size_t at_once = 256;
     importer to;
     boost::json::array rows;
     std::vector<any_ref> opened;
@@ -234,27 +248,48 @@ struct ruled_import {
         co_return is_taken;
     }
 
-    static awaitable<void> write_some(std::shared_ptr<ruled_import> all) {
-        auto& to = all->to;
-        co_await boost::asio::post(to.in.executor(), boost::asio::use_awaitable); // or all would begin in one handler
+    awaitable<void> wait_for_room() {
+        auto const wait = [&](auto done) { to.body.waits().for_room(done); };
+        co_await boost::asio::post(to.in.executor(), boost::asio::use_awaitable);
+        if (to.body.overloaded()) co_await awaited(wait);
+    }
+
+    /// Many of these run at a time, so that their commits share decisions.
+    static awaitable<void> transact_in_turn(std::shared_ptr<ruled_import> all) {
         while (all->next < all->rows.size() && all->problems.empty()) {
             auto const k = all->next++;
-            auto const& o = all->opened[k];
-            auto const wait_for_room = [&](auto done) { to.body.waits().for_room(done); };
             try {
-                if (to.body.overloaded()) co_await awaited(wait_for_room);
-                if (to.type.is_transactional) {
-                    bool const is_written = co_await all->transact(all->rows[k]);
-                    ++(is_written ? to.created : to.skipped);
-                    continue;
-                }
-                bool const is_new = !o.exists(), is_taken = to.takes(!is_new);
-                auto const fill = [&] { to.change(all->rows[k], o, is_new); };
-                rules::change const what{to.type.name, o.key(), fill, is_new, true};
-                if (is_taken) co_await rules::write(to.in, what);
-                ++(is_taken ? to.created : to.skipped);
+                co_await all->wait_for_room();
+                bool const is_written = co_await all->transact(all->rows[k]);
+                ++(is_written ? all->to.created : all->to.skipped);
             } catch (std::runtime_error const& e) { all->problems[k] = text_of(e); }
         }
+    }
+
+    static awaitable<void> write_in_batches(std::shared_ptr<ruled_import> all) {
+        auto& to = all->to;
+        std::vector<rules::change> changes;
+        std::vector<std::size_t> places;
+        for (std::size_t k = 0; k < all->rows.size(); ++k) {
+            bool const is_new = !all->opened[k].exists();
+            if (!to.takes(!is_new)) continue;
+            auto const fill = [&, k, is_new] { to.change(all->rows[k], all->opened[k], is_new); };
+            changes.push_back({to.type.name, all->opened[k].key(), fill, is_new, true});
+            places.push_back(k);
+        }
+        to.skipped = all->rows.size() - changes.size();
+        try {
+            for (auto size = at_once; to.created < changes.size();) {
+                co_await all->wait_for_room();
+                auto const some = std::span(changes).subspan(to.created, std::min(size, changes.size() - to.created));
+                auto const results = co_await rules::write_together(to.in, some);
+                size = std::min(at_once, 2 * results.size());
+                for (auto const& done : results) {
+                    if (done.failure) std::rethrow_exception(done.failure);
+                    ++to.created;
+                }
+            }
+        } catch (std::runtime_error const& e) { all->problems[places[to.created]] = text_of(e); }
     }
 };
 
@@ -313,11 +348,12 @@ awaitable<std::string> import_rows(space in, import_request r) {
     auto opened = co_await open_rows(in, to.type, rows, writes);
     bool const has_rules = writes && (to.type.has_lives || to.type.is_transactional);
     if (has_rules) {
-        constexpr std::size_t at_once = 256;
         auto const all =
             std::make_shared<ruled_import>(ruled_import{to, std::exchange(rows, {}), std::exchange(opened, {})});
         std::vector<awaitable<void>> writers;
-        while (writers.size() < std::min(at_once, all->rows.size())) writers.push_back(ruled_import::write_some(all));
+        if (!to.type.is_transactional) writers.push_back(ruled_import::write_in_batches(all));
+        while (to.type.is_transactional && writers.size() < std::min(ruled_import::at_once, all->rows.size()))
+            writers.push_back(ruled_import::transact_in_turn(all));
         co_await run_together(in.executor(), std::move(writers));
         if (!all->problems.empty())
             co_return wrong_row(all->problems.begin()->first, "", all->problems.begin()->second);
@@ -339,11 +375,15 @@ awaitable<std::string> import_rows(space in, import_request r) {
         if (writes && to.body.overloaded()) co_await awaited([&](auto done) { to.body.waits().for_room(done); });
     }
     opened.clear();
-    auto const taken = co_await rules::first_taken(in, *to.type.ops, to.names);
-    if (taken) co_return wrong_row(taken->row, taken->field, "another object has this value of a unique field");
+    auto const scope = co_await rules::scope_of(in);
+    auto const taken = co_await rules::first_refused(in, scope, *to.type.ops, to.wanted, false);
+    if (taken)
+        co_return wrong_row(taken->row, taken->wanted.member->name, "another object has this value of a unique field");
     auto const save = [&body = to.body](auto done) { body.waits().for_saving(body.last_own_entry(), done); };
     if (writes && to.created) co_await awaited(save);
-    co_return json_text(boost::json::object{{"created", to.created}, {"skipped", to.skipped}, {"empty", to.empty}});
+    boost::json::object answer{{"created", to.created}, {"skipped", to.skipped}, {"empty", to.empty}};
+    if (!to.names.empty()) answer["names"] = std::move(to.names);
+    co_return json_text(answer);
 }
 
 } // namespace dunlin::service::in_space

@@ -61,6 +61,9 @@ class space_place final : public storage {
     awaitable<write_result> write(query_scope in, write_request r) override {
         return in_space::write(in.in(), std::move(r));
     }
+    awaitable<write_results> write_some(query_scope in, std::span<write_request> rows) override {
+        return in_space::write_some(in.in(), rows);
+    }
 
     std::string name(query_scope const& in) const override { return in.in().name(); }
     std::string space_of(query_scope const& in, std::string_view) const override { return name(in); }

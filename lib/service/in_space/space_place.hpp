@@ -22,6 +22,12 @@ awaitable<std::string> get_reached(space in, reached_request r);
 awaitable<std::string> import_rows(space in, import_request r);
 awaitable<std::string> watch(space in, watch_request r);
 awaitable<write_result> write(space in, write_request r);
+awaitable<write_results> write_some(space in, std::span<write_request> rows);
+/// For a binding: makes a request with a draft if it has nothing to wait for. Inside an atomic nothing can wait, so
+/// there it is made, or throws.
+std::optional<write_result> write_at_once(space const& in, write_request const& r);
+/// write_many() for the inside of an atomic.
+write_results write_in_atomic(space const& in, std::span<write_request const> rows);
 
 /// A page of keys ends when its objects have more bytes.
 constexpr std::size_t page_bytes_max = 4 << 20;

@@ -1,44 +1,27 @@
 // In space: makes a write request in one space or shard.
-#include "../../../crdt/json/parse_json.hpp"
+#include "../rules/write.hpp"
 #include "../../../crdt/type/description.hpp"
 #include "../../../net/explain.hpp"
-#include "../../../net/system/crypto.hpp"
+#include "../../call/awaited.hpp"
 #include "../../space/core/object/snapshots.hpp"
 #include "../../space/core/schema/schema.hpp"
 #include "../../space/features/space_waits.hpp"
-#include "../rules/places.hpp"
+#include "../../space/turns/atomic_now.hpp"
 #include "kept_reply.hpp"
 #include "space_place.hpp"
-#include <charconv>
+#include <deque>
 
 namespace dunlin::service {
 
 namespace {
-/// If the operation does not take its value, tries `word` as a string. The first error is the more useful one.
-void change_or_take_word(std::function<void(operation const&)> const& change, operation const& one,
-                         boost::json::value const* word) {
-    try {
-        change(one);
-    } catch (boost::system::system_error const& first) {
-        if (first.code() != crdt_errc::bad_operation || !word || !word->is_string()) throw;
-        try {
-            change({one.path, one.name, *word});
-        } catch (boost::system::system_error const& second) {
-            throw second.code() == crdt_errc::invalid_value ? second : first;
-        }
-    }
-}
-
 class space_writer {
 public:
-    space_writer(space in, write_request r)
-        : in_(std::move(in)), body_(*in_.body()), r_(std::move(r)), operations_(std::move(r_.checked)) {
-        boost::system::error_code no_json;
-        if (!r_.operations.empty()) operations_ = read_operations(r_.operations);
-        if (!r_.words.empty()) words_ = parse_json(r_.words, no_json);
+    space_writer(space in, write_request r) : in_(std::move(in)), body_(*in_.body()), r_(std::move(r)) {
+        parse_change(r_);
     }
 
     awaitable<write_result> write();
+    static awaitable<write_results> write_together(space in, std::span<write_request> rows);
 
 private:
     /// Undoes the atomic, because the request is answered without a change.
@@ -47,8 +30,6 @@ private:
     space const in_;
     space_body& body_;
     write_request r_;
-    std::vector<operation> operations_;
-    boost::json::value words_;
     any_ref object_;
     std::optional<reply_keeper> kept_;
     write_result result_;
@@ -69,6 +50,8 @@ private:
     verdict check_condition() const;
     bool may_change();
     void change();
+    rules::change for_rules();
+    void take(rules::written const& done);
     awaitable<void> change_by_rules();
     bool attempt(rights_wait const* waiting);
     awaitable<void> change_with_rights();
@@ -112,12 +95,14 @@ awaitable<void> space_writer::open_declared() {
 bool space_writer::needs_rules() const {
     if (r_.action != write_action::change) return r_.action != write_action::erase;
     auto const& type = *found().type;
-    return type.has_lives && !r_.edit && (r_.creates() || sets_guarded_field(type, operations_));
+    auto const* const list = r_.as<operation_list>();
+    return type.has_lives && list && (r_.creates() || sets_guarded_field(type, list->all));
 }
 
 bool space_writer::needs_atomic() const {
     auto const& type = *found().type;
-    return r_.edit || kept_ || operations_.size() > 1 ||
+    auto const* const list = r_.as<operation_list>();
+    return r_.as<own_edit>() || kept_ || (list && list->all.size() > 1) ||
            (!result_.existed && checks_new_objects(*type.ops, type.schema));
 }
 
@@ -141,10 +126,8 @@ bool space_writer::may_change() {
 }
 
 void space_writer::change() {
-    apply_all(operations_, words_, [this](operation const& one) { object_.change(one); });
-    if (r_.values) r_.values->write_to(result_.object);
-    if (r_.function) r_.function(result_.object);
-    if (r_.edit) result_.json = r_.edit(object_);
+    apply_change(r_, result_.object, [this](operation const& one) { object_.change(one); });
+    if (auto const* const edit = r_.as<own_edit>()) result_.json = edit->make(object_);
     if (r_.action == write_action::erase && !is_other_life()) object_.erase();
 
     auto const& o = found();
@@ -155,19 +138,58 @@ void space_writer::change() {
 }
 
 /// The rules wait for unique values and for parents, and then make the change again.
-awaitable<void> space_writer::change_by_rules() {
-    auto const make = [&] {
+rules::change space_writer::for_rules() {
+    auto const make = [this] {
         if (is_repeat() || (!r_.creates() && check_condition() != verdict::made)) throw overtaken();
         change();
     };
-    rules::change const what{r_.type, r_.key, make, r_.creates(), false, {r_.is_of_program, r_.condition.life}};
+    return {r_.type, r_.key, make, r_.creates(), false, r_.condition.life, r_.is_of_program ? &r_.first_run : nullptr};
+}
+
+void space_writer::take(rules::written const& done) {
+    result_.made = done.made;
+    result_.failure = done.failure;
+    if (r_.declared) result_.object = std::move(result_.object).tied(done.life);
+}
+
+awaitable<void> space_writer::change_by_rules() {
+    std::vector const what(1, for_rules());
     while (may_change()) try {
-            auto const done = co_await rules::write_life(in_, what);
-            result_.made = done.first;
-            if (r_.declared) result_.object = std::move(result_.object).tied(done.second);
+            auto const done = co_await rules::write_together(in_, what);
+            take(done.front());
+            if (result_.failure) std::rethrow_exception(result_.failure);
             if (kept_) kept_->count(result_);
             co_return;
         } catch (overtaken const&) { result_.json.reset(); }
+}
+
+awaitable<write_results> space_writer::write_together(space in, std::span<write_request> rows) {
+    std::deque<space_writer> writers;
+    std::vector<rules::change> changes;
+    try {
+        for (auto const& r : rows) {
+            auto& one = writers.emplace_back(in, r);
+            co_await one.open_declared();
+            one.result_.existed = !r.creates();
+            changes.push_back(one.for_rules());
+        }
+    } catch (...) {
+        if (failure_unless_cancelled(); changes.empty()) throw;
+    }
+    write_results results;
+    try {
+        auto const done = co_await rules::write_together(in, changes);
+        for (auto one = writers.begin(); auto const& made : done) {
+            one->take(made);
+            results.push_back(std::move(one++->result_));
+        }
+    } catch (overtaken const&) { results.push_back({verdict::has_match}); }
+    for (auto k = results.size(); k < changes.size(); ++k) {
+        if (!writers[k].r_.first_run) continue;
+        rows[k].first_run = writers[k].r_.first_run;
+        rows[k].key = writers[k].r_.key;
+    }
+    co_return results;
 }
 
 /// Returns false if the request should wait for rights.
@@ -175,7 +197,10 @@ bool space_writer::attempt(rights_wait const* waiting) {
     if (!may_change()) return true;
     if ((r_.may_share_entry || r_.declared) && !needs_atomic()) { // a program may erase more than an atomic can
         change();
-        r_.may_share_entry ? void(result_.is = verdict::in_turn) : void(result_.made = in_.seal());
+        if (r_.may_share_entry)
+            result_.is = verdict::in_turn;
+        else
+            result_.made = in_.seal();
         return true;
     }
     try {
@@ -218,12 +243,12 @@ awaitable<void> space_writer::confirm() {
     result_.is_spread = co_await rules::spread(in_);
 }
 
-/// The commit is on the disks of most voters, so only `copies` needs a further wait.
+/// The commit is on the disks of a majority of the voters, so only `copies` needs a further wait.
 awaitable<write_result> space_writer::transact() {
     auto& context = body_.context();
     if (r_.declared)
         throw_bad_call("the type '" + printable(r_.type) + "' has become transactional; declare it so in this program");
-    if (r_.edit)
+    if (r_.as<own_edit>())
         throw_bad_call(
             "a text of a transactional type cannot be edited by its version; send operations, with If-Match");
     if (r_.type.starts_with("dunlin")) throw boost::system::system_error(node_errc::read_only);
@@ -232,7 +257,6 @@ awaitable<write_result> space_writer::transact() {
     if (is_kept && context.kept_replies.sum(context.setup.clock->wall_now()) > r_.repeat.kept_max)
         co_return write_result{verdict::too_many_kept};
     if (found().made_by->is_transactional()) r_.declared = found().made_by;
-    r_.checked = operations_;
     r_.confirm = confirmation::saved;
     query_scope const scope(in_);
     result_ = co_await write_by_transaction(scope, r_);
@@ -255,12 +279,13 @@ awaitable<write_result> space_writer::write() {
         object_ = co_await any_objects(in_).open(r_.type, r_.key, boost::asio::use_awaitable);
     if (body_.types().registry.is_transactional(r_.type)) co_return co_await transact();
     if (!r_.repeat.key.empty()) kept_ = co_await reply_keeper::open(in_, r_.repeat);
-    if (r_.prepare && !is_repeat()) co_await r_.prepare(object_);
+    if (auto const* const edit = r_.as<own_edit>(); edit && !is_repeat()) co_await edit->prepare(object_);
     if (r_.may_begin && !r_.may_begin()) co_return write_result{verdict::too_late};
     if (r_.action != write_action::erase && is_other_life()) throw_not_found(r_.type, r_.key);
 
-    if (r_.run) {
-        result_.value = co_await r_.run(result_.object);
+    auto const* const method = r_.as<method_request>();
+    if (method) {
+        result_.value = co_await method->run(result_.object);
         result_.made = in_.seal(); // a method that has failed may have made changes too
     } else if (needs_rules()) {
         co_await change_by_rules();
@@ -273,12 +298,12 @@ awaitable<write_result> space_writer::write() {
 
     result_.exists = object_.exists();
     if (kept_ && r_.repeat.shows_current) result_.json = r_.shows_json ? std::optional(object_.json()) : std::nullopt;
-    if (r_.lines && !r_.run) take_snapshot();
+    if (r_.lines && !method) take_snapshot();
     if (result_.is != verdict::made) co_return std::move(result_);
     result_.token = result_.made.token();
     result_.has_entry = last_entry() > before_;
     if (r_.confirm != confirmation::none) co_await confirm();
-    if (r_.run) take_snapshot(); // only now, so that the last answer to concurrent calls shows all their changes
+    if (method) take_snapshot(); // only now, so that the last answer to concurrent calls shows all their changes
     co_return std::move(result_);
 }
 } // namespace
@@ -288,30 +313,52 @@ awaitable<write_result> in_space::write(space in, write_request r) {
     co_return co_await one.write();
 }
 
-verdict check_condition(write_condition const& wanted, object const& o) {
-    auto const matches = [&](std::vector<std::string> const& tags) {
-        return o.shows() && (std::ranges::count(tags, "*") || std::ranges::count(tags, entity_tag(object_json(o))));
-    };
-    if (wanted.if_match && !matches(*wanted.if_match)) return verdict::no_match;
-    if (wanted.version && *wanted.version != version_of(snapshot_bytes(o))) return verdict::no_match;
-    if (wanted.if_none_match && matches(*wanted.if_none_match)) return verdict::has_match;
-    return wanted.unwritten && o.made_by->has_value(o.value(), *wanted.unwritten) ? verdict::has_match : verdict::made;
+/// Erases wait for nothing, so they simply share the running turn.
+awaitable<write_results> in_space::write_some(space in, std::span<write_request> rows) {
+    std::vector<std::string> keys;
+    for (auto const& r : rows)
+        if (rules::can_be_key(r.key)) keys.push_back(r.key);
+    auto const in_memory = co_await rules::insider::open_all(in, *rows.front().declared, std::move(keys));
+    if (rows.front().action != write_action::erase) co_return co_await space_writer::write_together(in, rows);
+    for (auto& r : rows) r.may_share_entry = true;
+    co_return co_await write_in_turn(in, rows);
 }
 
-void apply_all(std::vector<operation> const& all, boost::json::value const& words,
-               std::function<void(operation const&)> const& change) {
-    for (std::size_t k = 0; k < all.size(); ++k)
-        change_or_take_word(change, all[k], words.is_array() ? words.get_array().if_contains(k) : nullptr);
+std::optional<write_result> in_space::write_at_once(space const& in, write_request const& r) {
+    auto const& type = *r.declared;
+    bool const creates = r.action == write_action::create;
+    auto object =
+        r.action == write_action::erase && !type.is_transactional() ? rules::get_at_once(in, type, r.key) : pinned();
+    bool const is_unheard_of = creates && r.key.empty() && !type.has_lives() && rules::makes_uuids(type) &&
+                               rules::serves_at_once(in) && !in.body()->overloaded();
+    if (!atomic_now && !is_unheard_of && object.is_empty()) return std::nullopt;
+
+    // The program may catch an error, and go on with its atomic. Any valid key stands for a random one.
+    std::string const key = !r.key.empty()             ? r.key
+                            : rules::makes_uuids(type) ? "00000000-0000-0000-0000-000000000000"
+                                                       : "0";
+    if (auto const* const values = r.as<draft>()) values->check(creates ? &key : nullptr);
+    auto const fill = [&](pinned const& to) { apply_change(r, to, nullptr); };
+    if (creates) return write_result{.object = rules::create_now(in, type, r.key, fill, {r.is_of_program})};
+    if (object.is_empty()) object = rules::insider::open_now(in, type, r.key);
+    write_result done{.object = std::move(object).tied(r.condition.life)};
+    done.existed = done.object.exists();
+    if (!done.existed && r.action != write_action::erase) throw_not_found(r.type, r.key);
+    r.action == write_action::erase ? done.object.erase() : fill(done.object);
+    return done;
 }
 
-std::string entity_tag(std::string_view json) {
-    std::array<char, 15> text{'"'};
-    auto* end = std::to_chars(text.data() + 1, text.data() + text.size() - 1, hash_bytes(json), 36).ptr;
-    *end++ = '"';
-    return {text.data(), end};
+write_results in_space::write_in_atomic(space const& in, std::span<write_request const> rows) {
+    write_results all;
+    try {
+        for (auto const& r : rows) {
+            bool const is_gone = r.action == write_action::update &&
+                                 !rules::insider::open_now(in, *r.declared, r.key).tied(r.condition.life).exists();
+            all.push_back(is_gone ? write_result{verdict::no_match} : write_at_once(in, r).value());
+        }
+    } catch (...) { all.push_back({.failure = std::current_exception()}); }
+    return all;
 }
-
-std::uint64_t version_of(bytes_view snapshot) { return hash64(snapshot) | 1; }
 
 bool sets_guarded_field(object_type const& type, std::vector<operation> const& all) {
     return type.has_lives && std::ranges::any_of(all, [&](operation const& one) {

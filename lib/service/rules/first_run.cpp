@@ -68,8 +68,9 @@ void first_run::undone() {
 }
 
 bool first_run::can_repeat() const {
-    return std::ranges::all_of(all_,
-                               [&](auto const& one) { return one.redo && state_of(*one.at) == one.state_before; });
+    return std::ranges::all_of(all_, [&](auto const& one) {
+        return one.redo && !one.at->head().dirty && state_of(*one.at) == one.state_before;
+    });
 }
 
 void first_run::repeat() const {

@@ -285,8 +285,15 @@ awaitable<void> name_claim::take_free(group all, deciding::timing when) {
         return what;
     };
     co_await ask(all, taking);
-    for (auto it = std::ranges::find_if_not(all, &name_claim::has_own_holding); it != all.end(); ++it)
-        co_await (*it)->step_back();
+    all.erase(all.begin(), std::ranges::find_if_not(all, &name_claim::has_own_holding));
+    co_await try_to_withdraw(all);
+    for (auto* const one : all) co_await one->step_back();
+}
+
+awaitable<void> name_claim::try_to_withdraw(group all) {
+    std::erase_if(all, [](name_claim const* one) { return !one->without_own(); });
+    auto const removing = [](name_claim const& one) { return one.replacing(*one.without_own()); };
+    co_await ask(std::move(all), removing);
 }
 
 awaitable<bool> name_claim::take(std::uint64_t least_version, bool only_renews) {
@@ -365,12 +372,14 @@ awaitable<void> name_claim::withdraw() {
 }
 
 /// A revoked holding stays, and lets the confirmation fail. Its write is being voided, so a new holding would not help.
+std::optional<std::vector<holding>> name_claim::without_own() const {
+    auto all = read_holdings(record_);
+    auto const is_pending = [&](auto& one) { return one.nonce == mine_.nonce && one.at == holding::stage::pending; };
+    return std::erase_if(all, is_pending) ? std::optional(all) : std::nullopt;
+}
+
 awaitable<void> name_claim::step_back() {
-    auto const is_pending = [&](holding const& one) {
-        return one.nonce == mine_.nonce && one.at == holding::stage::pending;
-    };
-    for (auto all = read_holdings(record_); std::erase_if(all, is_pending); all = read_holdings(record_))
-        co_await replace(all);
+    while (auto const others = without_own()) co_await replace(*others);
 }
 
 awaitable<bool> name_claim::is_left_by(std::string key, std::vector<std::uint64_t> ended_lives) {

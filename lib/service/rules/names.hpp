@@ -68,6 +68,7 @@ public:
     awaitable<void> withdraw();
     /// True if the holding counts only once the next entry is on disk (deciding::timing::early).
     bool is_early() const { return is_early_; }
+    bool has_own_holding() const;
     /// For a node without peers.
     void confirm_later(std::string const& token) const;
 
@@ -76,6 +77,8 @@ public:
     using group = std::vector<name_claim*>;
     /// Takes the names up to the first that has a record. So nobody waits for a name while it holds a later one.
     static awaitable<void> take_free(group all, deciding::timing when);
+    /// Leaves to withdraw() what has not worked at once.
+    static awaitable<void> try_to_withdraw(group all);
     /// Leaves to confirm() what has not worked at once.
     static awaitable<void> try_to_confirm(group all, std::string token);
     static awaitable<void> read(group all);
@@ -99,7 +102,8 @@ private:
     static awaitable<bool> ask(group all, std::function<deciding::request(name_claim const&)> make);
     deciding::request replacing(std::vector<holding> const& all) const;
     std::vector<holding> confirmed(std::string const& token) const;
-    bool has_own_holding() const;
+    /// Nothing unless the record has our holding as pending.
+    std::optional<std::vector<holding>> without_own() const;
     awaitable<void> step_back();
     awaitable<void> read() { return read({this}); }
     awaitable<bool> replace(std::vector<holding> const& all);

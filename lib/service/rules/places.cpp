@@ -119,6 +119,11 @@ awaitable<held_object> held_object::open(space in, std::string type, std::string
 
 bool can_be_key(std::string const& key) { return !key.empty() && key.size() <= 512 && is_utf8(key); }
 
+std::string given_key(std::string key) {
+    if (key.empty()) throw boost::system::system_error(node_errc::bad_name, "an empty key");
+    return key;
+}
+
 bool serves_at_once(space const& in) {
     auto const& context = in.body()->context();
     return in.synced() && !context.ended() && context.state.is(start_stage::done) && !context.state.is_rebuilding();

@@ -5,7 +5,7 @@
 // in two places, and the target may be in either.
 // Threads  Await these on the executor of the space `in`.
 //
-// Folder lib/service/rules/: lives, unique names and cascades. Read next: write.cpp (the order of the steps),
+// Folder lib/service/rules/: lives, unique names and cascades. Read next: write.hpp (the order of the steps),
 // names.hpp (why a name has one object) and cleanup.cpp (what follows an erase).
 #pragma once
 #include "../../call/run_on.hpp"
@@ -46,8 +46,6 @@ private:
 /// Throws `stopped` if it has ended.
 std::shared_ptr<node_body> living_node(space const& in);
 
-/// Like write(), but it also returns the life that it has written.
-awaitable<std::pair<receipt, std::uint64_t>> write_life(space in, change what);
 void warn_of_first_counts(space_body& in, object const& o);
 /// A key for create(): a UUID, or a whole number if the type has such keys.
 std::string new_key_for(struct_ops const& type, space_context const& in);

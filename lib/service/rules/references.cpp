@@ -237,33 +237,8 @@ bool outlives_target(object const& o, std::string const& field) {
     return m.rules->with_target != on_erase::cascade;
 }
 
-void bind_in_space(space const& in, object& o) {
-    auto& body = *in.body();
-    auto& registry = body.types().registry;
-    auto const place = body.context().setup.is_shard ? in.name().substr(0, in.name().rfind('#')) : in.name();
-    for (auto const& m : o.made_by->members()) {
-        if (!m.is_guarded() || m.rules->cascade_from.empty()) continue;
-        auto const& type = m.rules->cascade_from;
-        auto const value = value_in(o.value(), m), key = target_key(m, value);
-        if (auto* const field = field_in(o.value(), m); !m.type->live(field) && m.type->has_default())
-            static_cast<register_ops const*>(m.type)->offer(field, value);
-        else if (!m.type->live(field) && m.type->kind() != "Ra")
-            throw_bad_call(printable(o.type->name + "." + m.name) +
-                           " needs a value; set it, or make the field optional");
-        if (key.empty()) continue;
-        auto const parent =
-            can_be_key(key) ? pinned(in.body(), &body.objects().open_now(registry.named(type), key)) : pinned();
-        if (parent.is_empty() || !parent.exists())
-            throw boost::system::system_error(
-                reworded(node_errc::not_found, "there is no such object in the space or shard of this atomic; if it is "
-                                               "in another one, create its child outside"),
-                printable(type) + " '" + printable(key) + "'");
-        bind_to_life(registry.kinds(), o, m, place, holding{.key = key, .life = object_in(parent).life()});
-    }
-}
-
 awaitable<remaining_children> erase_children(space in, scoped_field children, ended_target target) {
-    std::size_t const at_once = children.in.shards() ? 64 : 128;
+    constexpr std::size_t at_once = 128;
     auto const value = reference_to(*children.member, target.key);
     auto const left = std::make_shared<remaining_children>();
     for (std::string after;;) {

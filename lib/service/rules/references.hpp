@@ -32,11 +32,8 @@ void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m,
                   std::optional<holding> const& target);
 
 /// For an object whose target is gone. Returns false if the caller must erase it. With set_none, this empties the
-/// field.
-/// That removes only the writes that this node has seen, so a concurrent assignment stays.
+/// field. That removes only the writes that this node has seen, so a concurrent assignment stays.
 bool outlives_target(object const& o, std::string const& field);
-/// For a new object in an atomic. Throws not_found unless its targets are in the same space.
-void bind_in_space(space const& in, object& o);
 
 /// What has happened to a target.
 struct ended_target {

@@ -1,19 +1,14 @@
-// Write: the steps of create() and update().
-//
-//   1. Make the change in an atomic. If it sets no guarded field, that is all. Otherwise undo it.
-//   2. Find the targets of its references, and take its names. It waits for them in the order of the fields.
-//   3. Make the change again (first_run.hpp). If it needs other names now, withdraw these and begin anew.
-//   4. Save it, and confirm the names. If a target has ended meanwhile, erase the object.
+#include "write.hpp"
 #include "../../../crdt/erase_wins.hpp"
 #include "../../../crdt/flag.hpp"
 #include "../../../crdt/type/description.hpp"
-#include "../../../crdt/type/index_values.hpp"
 #include "../../../crdt/type/register_ops.hpp"
 #include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
+#include "../../call/awaited.hpp"
 #include "../../space/features/cleanups.hpp"
 #include "first_run.hpp"
-#include "references.hpp"
+#include <deque>
 
 namespace dunlin::rules {
 
@@ -37,7 +32,7 @@ void mark_as_created(space_body& in, object& o) {
     if (!o.has_lives() && std::ranges::none_of(o.made_by->members(), has_value)) set_created(in, o);
 }
 
-/// A life needs a blank struct, so what has expired is erased in an entry of its own.
+/// Throws `taken` if the key exists. Erases an expired object first, because a life needs a blank struct.
 void make_room_for_life(space_body& in, object& o) {
     if (o.shows()) throw_key_taken(o);
     if (!o.has_lives() || o.made_by->is_blank(o.value())) return;
@@ -53,31 +48,29 @@ void begin(space_body& in, object& o, std::uint64_t life) {
     o.has_lives() ? in.turns().begin_life(o, life) : o.begin_anew();
 }
 
-awaitable<bool> has_any(scoped_field where, std::vector<std::string> sortable) {
-    conditions among;
-    among.add_one_of(where.indexed(), std::move(sortable));
-    query_body asked(where.in, *where.type, among.plan());
-    asked.range().limit = 1;
-    asked.range().wants_total = false;
-    auto const page = co_await read_exactly(std::move(asked));
-    co_return !page.rows.empty();
-}
-
-struct guarded_value {
-    struct_ops::member const* member;
-    std::string value, name{}; // see unique_name_in()
-    bool operator==(guarded_value const&) const = default;
-};
-using guarded_values = std::vector<guarded_value>;
-
-class writing : public std::enable_shared_from_this<writing> {
+/// One change on its way through the steps.
+class writing {
 public:
-    writing(space in, held_object o, change what)
-        : in_(std::move(in)), body_(*in_.body()), o_(std::move(o)), what_(std::move(what)),
+    std::exception_ptr failure;
+
+    writing(space const& in, held_object o, change what)
+        : in_(in), body_(*in.body()), o_(std::move(o)), what_(std::move(what)),
           deadline_(body_.context().now() + usual_decision_deadline) {}
 
-    /// Returns a receipt that is false if the object has changed meanwhile.
-    awaitable<receipt> attempt();
+    /// Step 1. The receipt is true if the change stays.
+    awaitable<receipt> try_change(bool may_stay);
+    /// These three are step 2.
+    awaitable<void> prepare();
+    name_claim::group claims();
+    awaitable<void> await_names();
+    /// Step 3, inside the atomic. Returns false if the object has changed meanwhile, or needs other names now.
+    bool make(bool is_first);
+    /// Step 4.
+    awaitable<void> finish(std::string token, bool is_confirmed);
+
+    bool creates() const { return what_.creates; }
+    bool is_of_program() const { return what_.first; }
+    bool needs_nothing() const { return wanted_.empty(); }
     std::uint64_t life() const { return o_->has_lives() ? life_ : 0; }
 
 private:
@@ -87,7 +80,7 @@ private:
         std::optional<holding> life;
     };
     struct name {
-        guarded_value of;
+        guard of;
         std::uint64_t version;
         std::vector<name_claim> claims{}; // one for each of hashes_of_name()
     };
@@ -97,81 +90,64 @@ private:
     change const what_;
     instant const deadline_;
     std::uint64_t life_ = 0, paired_version_ = 0;
+    std::vector<guard> wanted_;
     std::vector<target> targets_;
     std::vector<name> names_;
-    std::optional<first_run> first_;
 
-    guarded_values make_change();
-    awaitable<void> find_target(guarded_value wanted);
+    first_run const* first() const { return what_.first ? what_.first->get() : nullptr; }
+    std::vector<guard> make_change();
+    awaitable<void> find_target(guard wanted);
     awaitable<void> catch_up_on(query_scope scope, std::string key);
-    awaitable<void> prepare_name(guarded_value wanted);
-    awaitable<void> take_names();
-    name_claim::group claims();
+    awaitable<void> prepare_name(guard wanted);
     void choose_paired_version();
     bool is_as_before() const;
-    receipt commit(guarded_values const& wanted);
-    awaitable<void> withdraw_names();
-    awaitable<void> confirm_names(receipt made);
-    awaitable<void> check_targets();
-    awaitable<void> finish(receipt made);
-    void finish_without_caller(receipt made);
     void erase_own_life();
-    [[noreturn]] void throw_taken(guarded_value const& wanted) const;
 };
 
-void writing::throw_taken(guarded_value const& wanted) const {
-    throw boost::system::system_error(node_errc::taken, printable(what_.type + "." + wanted.member->name) + " " +
-                                                            name_text(*o_->made_by, *wanted.member, wanted.name));
-}
-
 /// Returns the guarded fields that get another value. The others are not written, because that could outrank a rename.
-guarded_values writing::make_change() {
+std::vector<guard> writing::make_change() {
     auto& o = *o_;
-    guarded_values all;
+    std::vector<guard> all;
     for (auto const& m : o.made_by->members())
-        if (m.is_guarded()) all.push_back({&m, value_in(o.value(), m)});
-    bool const repeats = first_ && first_->can_repeat();
+        if (m.is_guarded()) all.emplace_back(o, m);
+    bool const repeats = first() && first()->can_repeat();
     if (what_.creates) begin(body_, o, life_);
     body_.turns().may_change_guarded = true;
     auto const end = [](bool* may) { *may = false; };
     std::unique_ptr<bool, decltype(end)> const permit(&body_.turns().may_change_guarded, end);
-    repeats ? first_->repeat() : what_.make();
-    if (first_ && !repeats) first_->require_kept_values();
+    repeats ? first()->repeat() : what_.make();
+    if (first() && !repeats) first()->require_kept_values();
     if (what_.creates) mark_as_created(body_, o);
     if (!o.live()) return {};
-    bool const writes_pairs = std::ranges::any_of(all, [&](guarded_value const& one) {
+    if (what_.creates) fill_guarded_fields(o, what_.is_import);
+    bool const writes_pairs = std::ranges::any_of(all, [&](guard const& one) {
         auto const* const field = field_in(o.value(), *one.member);
         bool const is_first = register_ops::is_written(field) && !register_ops::has_write(field);
         return one.member->rules->is_paired && (is_first || (one.value != value_in(o.value(), *one.member) &&
                                                              (register_ops::is_written(field) || !what_.is_import)));
     });
-    std::erase_if(all, [&](guarded_value& one) {
+    std::erase_if(all, [&](guard& one) {
         auto* const field = field_in(o.value(), *one.member);
         auto const& ops = *static_cast<register_ops const*>(one.member->type);
         auto const before = std::exchange(one.value, ops.shown(field));
         bool const is_reset = static_cast<register_body*>(field)->is_dirty() && !register_ops::is_written(field);
-        bool const is_missing = what_.creates && !ops.live(field) && ops.kind() != "Ra";
-        if (is_missing && !ops.default_value() && !what_.is_import)
-            throw_bad_call(printable(what_.type + "." + one.member->name) +
-                           " needs a value; set it, or make the field optional");
-        if ((is_reset && !what_.is_import) || (is_missing && ops.default_value())) ops.offer(field, one.value);
+        if (is_reset && !what_.is_import) ops.offer(field, one.value);
         if (writes_pairs && one.member->rules->is_paired) return !ops.offer(field, one.value);
         if (!register_ops::is_written(field)) return true;
         if (before != one.value || !register_ops::has_write(field)) return false;
         ops.rollback(field);
         return true;
     });
-    for (auto& one : all)
-        if (one.member->rules->is_unique) one.name = unique_name_in(*o.made_by, o.value(), *one.member);
+    for (auto& one : all) one = guard(o, *one.member);
     return all;
 }
 
-awaitable<void> writing::find_target(guarded_value wanted) {
+awaitable<void> writing::find_target(guard wanted) {
     auto const& type = wanted.member->rules->cascade_from;
-    auto const key = target_key(*wanted.member, wanted.value);
+    auto const key = wanted.parent_key();
     auto found = co_await find_parent(in_, type, key);
-    if (!key.empty() && !found.life && !what_.is_import) throw_not_found(type, key);
-    if (found.life && found.in.shards() && is_named(in_)) warn_of_missing_cascade(in_, *wanted.member);
+    if (wanted.needs_parent(*o_->made_by) && !found.life && !what_.is_import) throw_not_found(type, key);
+    if (found.life && is_named(in_) && name_of(found.in) != in_.name()) warn_of_missing_cascade(in_, *wanted.member);
     targets_.push_back({wanted.member, std::move(found.in), std::move(found.life)});
 }
 
@@ -186,16 +162,14 @@ awaitable<void> writing::catch_up_on(query_scope scope, std::string key) {
 }
 
 /// The index knows the objects from before the rule, which have no holdings.
-awaitable<void> writing::prepare_name(guarded_value wanted) {
+awaitable<void> writing::prepare_name(guard wanted) {
     auto const& m = *wanted.member;
     auto const version = what_.creates ? 0
                          : m.rules->is_paired
                              ? paired_version_
                              : next_version(body_.context(), register_ops::stamp(field_in(o_->value(), m)));
     auto& own = names_.emplace_back(name{wanted, version});
-    if (!m.rules->is_unique) co_return;
-    auto const hashes = hashes_of_name(m, wanted.name);
-    if (hashes.empty()) co_return;
+    if (!wanted.takes_name()) co_return;
     auto const* const life = o_->made_by->life_in(o_->value());
     holding const mine{.key = what_.key,
                        .life = life_,
@@ -207,10 +181,11 @@ awaitable<void> writing::prepare_name(guarded_value wanted) {
         auto keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.name, 2));
         std::erase(keys, what_.key);
         if (keys.empty()) break;
-        if (is_sure) throw_taken(wanted);
+        if (is_sure) wanted.throw_taken(*o_->made_by);
         co_await catch_up_on(scope, keys.front());
     }
-    for (auto const& hash : hashes) own.claims.emplace_back(in_, scope, what_.type, m.name, hash, deadline_).want(mine);
+    for (auto const& hash : hashes_of_name(m, wanted.name))
+        own.claims.emplace_back(in_, scope, what_.type, m.name, hash, deadline_).want(mine);
 }
 
 name_claim::group writing::claims() {
@@ -220,14 +195,11 @@ name_claim::group writing::claims() {
     return all;
 }
 
-awaitable<void> writing::take_names() {
-    auto const when =
-        what_.creates && body_.features().cleanups.is_alone() ? deciding::timing::early : deciding::timing::usual;
-    co_await name_claim::take_free(claims(), when);
+awaitable<void> writing::await_names() {
     for (auto& one : names_)
         for (auto& claim : one.claims) {
             bool const is_ours = co_await claim.take(one.version);
-            if (!is_ours) throw_taken(one.of);
+            if (!is_ours) one.of.throw_taken(*o_->made_by);
             if (!what_.creates) one.version = std::max(one.version, claim.version());
         }
 }
@@ -245,6 +217,7 @@ void writing::choose_paired_version() {
 
 bool writing::is_as_before() const {
     auto const& o = *o_;
+    if (what_.creates && !o.has_lives()) return !o.shows();
     if (what_.creates) return o.made_by->is_blank(o.value()) && !o.made_by->life_in(o.value())->is_barred(life_);
     return o.shows() && o.life() == life_ && std::ranges::all_of(names_, [&](name const& one) {
                return register_ops::stamp(field_in(o.value(), *one.of.member)) < one.version &&
@@ -252,63 +225,74 @@ bool writing::is_as_before() const {
            });
 }
 
-receipt writing::commit(guarded_values const& wanted) {
-    // A node that joins now must not get an object whose holding a crash can still undo.
-    body_.turns().hold_entries(std::ranges::any_of(claims(), &name_claim::is_early));
-    auto const end = [](space_turns* turns) { turns->hold_entries(false); };
-    std::unique_ptr<space_turns, decltype(end)> const held_back(&body_.turns(), end);
-    return in_.atomic([&] {
-        if (!is_as_before()) return false;
-        auto& o = *o_;
-        cleanups::names freed;
-        for (auto const& one : names_)
-            if (auto const& m = *one.of.member; !what_.creates && m.rules->is_unique)
-                freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by, o.value(), m));
-        if (make_change() != wanted) return false;
-        for (auto const& one : names_) register_ops::raise_stamp(field_in(o.value(), *one.of.member), one.version);
-        for (auto const& one : targets_)
-            bind_to_life(body_.types().registry.kinds(), o, *one.member, name_of(one.in), one.life);
-        if (!freed.empty()) body_.features().cleanups.note(o, {}, freed);
-        return true;
+awaitable<receipt> writing::try_change(bool may_stay) {
+    // Otherwise the new object would have the children of the old one for a moment, and keep those without a binding.
+    for (auto time = std::chrono::microseconds(200); what_.creates; time *= 2) {
+        body_.turns().try_seal();
+        make_room_for_life(body_, *o_);
+        if (time > std::chrono::seconds(1) || !body_.features().cleanups.awaits_cascade(*o_)) break;
+        co_await pause(in_, time);
+    }
+    bool const is_replaced = what_.life && !o_->made_by->find_life(o_->value(), *what_.life);
+    if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
+    life_ = what_.creates ? new_life(body_) : o_->life();
+    choose_paired_version();
+    targets_.clear();
+    names_.clear();
+    auto made = in_.atomic([&] {
+        wanted_ = make_change();
+        bool const stays = may_stay && wanted_.empty();
+        if (!stays && what_.first) *what_.first = std::make_shared<first_run>(in_, *o_);
+        return stays;
     });
+    if (!made && what_.first) (*what_.first)->undone();
+    if (!wanted_.empty()) body_.turns().require_lives_known();
+    co_return made;
 }
 
-awaitable<void> writing::withdraw_names() {
-    for (auto& one : names_) try {
-            for (auto& claim : one.claims) co_await claim.withdraw();
-        } catch (boost::system::system_error const& e) {
-            if (e.code() == boost::asio::error::operation_aborted) throw;
-            co_return; // the next caller that wants a name voids it
-        }
+awaitable<void> writing::prepare() {
+    names_.reserve(wanted_.size());
+    for (auto const& one : wanted_)
+        if (one.is_reference()) co_await find_target(one);
+    for (auto const& one : wanted_)
+        if (one.member->rules->is_unique || one.member->rules->is_paired) co_await prepare_name(one);
+}
+
+/// A function that must run again does that at the beginning of an atomic, because first_run looks at the whole turn.
+bool writing::make(bool is_first) {
+    if (!is_as_before() || (!is_first && first() && !first()->can_repeat())) return false;
+    auto& o = *o_;
+    cleanups::names freed;
+    for (auto const& one : names_)
+        if (auto const& m = *one.of.member; !what_.creates && m.rules->is_unique)
+            freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by, o.value(), m));
+    if (make_change() != wanted_) return false;
+    for (auto const& one : names_) register_ops::raise_stamp(field_in(o.value(), *one.of.member), one.version);
+    for (auto const& one : targets_)
+        bind_to_life(body_.types().registry.kinds(), o, *one.member, name_of(one.in), one.life);
+    if (!freed.empty()) body_.features().cleanups.note(o, {}, freed);
+    return true;
 }
 
 void writing::erase_own_life() {
     if (o_->shows() && o_->life() == life_) body_.turns().erase(*o_);
 }
 
-awaitable<void> writing::confirm_names(receipt made) {
-    auto const all = claims();
-    if (all.empty()) co_return;
-    auto const token = made.token();
-    unsigned const copies = !made.durable() && body_.gossip().contact().has_members() ? 1 : 0;
-    co_await made.copies(copies, usual_decision_deadline, boost::asio::use_awaitable);
-    bool const is_sure = body_.features().cleanups.is_alone() && std::ranges::all_of(all, &name_claim::is_early);
-    if (rare_path<"alone: a name is confirmed later">(is_sure)) {
-        for (auto const* const claim : all) claim->confirm_later(token);
-        co_return;
-    }
-    co_await name_claim::try_to_confirm(all, token);
-    for (auto& one : names_)
+awaitable<void> writing::finish(std::string token, bool is_confirmed) {
+    for (auto& one : is_confirmed ? std::span<name>() : names_)
         for (auto& claim : one.claims) {
             bool const is_ours = co_await claim.confirm(token);
             if (!rare_path<"names: a holding was revoked">(!is_ours)) continue;
             if (what_.creates) erase_own_life();
-            throw_taken(one.of);
+            one.of.throw_taken(*o_->made_by);
         }
-}
-
-/// The cleanup of a target in another space may have ended before it could see this object.
-awaitable<void> writing::check_targets() {
+    // The caller may erase the old target next. No order of entries ties that erase to this move.
+    auto const is_elsewhere = [&](target const& one) { return name_of(one.in) != in_.name(); };
+    if (!what_.creates && std::ranges::any_of(targets_, is_elsewhere)) {
+        co_await save_all(in_);
+        if (body_.context().setup.is_shard) co_await spread_to_half(in_);
+    }
+    // The cleanup of a target in another space may have ended before it could see this object.
     for (auto const& one : targets_) {
         if (!one.life) continue;
         auto const& type = one.member->rules->cascade_from;
@@ -319,83 +303,186 @@ awaitable<void> writing::check_targets() {
     }
 }
 
-/// It may run twice.
-awaitable<void> writing::finish(receipt made) {
-    if (!made) co_return co_await withdraw_names();
-    co_await confirm_names(made);
-    // The caller may erase the old target next. No order of entries ties that erase to this move.
-    auto const is_elsewhere = [&](target const& one) { return name_of(one.in) != in_.name(); };
-    if (!what_.creates && std::ranges::any_of(targets_, is_elsewhere)) {
-        co_await save_all(in_);
-        if (body_.context().setup.is_shard) co_await spread_to_half(in_);
+/// Takes its changes through the steps together.
+class write_batch : public std::enable_shared_from_this<write_batch> {
+public:
+    std::deque<writing> rows;
+
+    explicit write_batch(space in) : in_(std::move(in)), body_(*in_.body()) {}
+    /// Returns nothing if the first object has changed meanwhile.
+    awaitable<std::vector<written>> attempt();
+
+private:
+    space const in_;
+    space_body& body_;
+    std::size_t count_ = 0; // so many rows are still part of it
+
+    name_claim::group claims(std::size_t from, std::size_t end);
+    template <class Step> awaitable<void> for_each_row(Step step);
+    void end_at_failure();
+    awaitable<void> take_names();
+    receipt commit();
+    awaitable<void> withdraw(name_claim::group all);
+    awaitable<void> finish(receipt made);
+};
+
+name_claim::group write_batch::claims(std::size_t from, std::size_t end) {
+    name_claim::group all;
+    for (; from < end; ++from) std::ranges::copy(rows[from].claims(), std::back_inserter(all));
+    return all;
+}
+
+/// The step may outlive a cancelled caller, so it keeps the batch.
+awaitable<void> keep_failure(std::shared_ptr<writing> row, awaitable<void> step) {
+    try {
+        co_await std::move(step);
+    } catch (...) { row->failure = failure_unless_cancelled(); }
+}
+
+template <class Step> awaitable<void> write_batch::for_each_row(Step step) {
+    std::vector<awaitable<void>> all;
+    for (std::size_t k = 0; k < count_; ++k)
+        if (!rows[k].needs_nothing()) all.push_back(keep_failure({shared_from_this(), &rows[k]}, step(rows[k])));
+    return run_together(in_.executor(), std::move(all));
+}
+
+void write_batch::end_at_failure() {
+    if (rows.front().failure) std::rethrow_exception(rows.front().failure);
+    for (std::size_t k = 1; k < count_; ++k)
+        if (rows[k].failure) count_ = k;
+}
+
+awaitable<void> write_batch::take_names() {
+    bool const is_early = rows.front().creates() && body_.features().cleanups.is_alone();
+    auto const when = is_early ? deciding::timing::early : deciding::timing::usual;
+    co_await name_claim::take_free(claims(0, count_), when);
+    co_await rows.front().await_names();
+    for (std::size_t k = 1; k < count_; ++k)
+        if (!std::ranges::all_of(rows[k].claims(), &name_claim::has_own_holding)) count_ = k;
+}
+
+receipt write_batch::commit() {
+    // A node that joins now must not get an object whose holding a crash can still undo.
+    body_.turns().hold_entries(std::ranges::any_of(claims(0, count_), &name_claim::is_early));
+    auto const end = [](space_turns* turns) { turns->hold_entries(false); };
+    std::unique_ptr<space_turns, decltype(end)> const held_back(&body_.turns(), end);
+    for (;;) {
+        std::size_t k = 0;
+        try {
+            auto made = in_.atomic([&] {
+                while (k < count_ && rows[k].make(k == 0)) ++k;
+                return k == count_;
+            });
+            if (made || !k) return made;
+        } catch (...) {
+            if (k == count_) k /= 2; // the atomic is too large
+            if (!k) throw;
+        }
+        count_ = k;
     }
-    co_await check_targets();
 }
 
-/// A cancelled coroutine cannot wait any more. This one ends at its deadline, or with the space.
-void writing::finish_without_caller(receipt made) {
-    boost::asio::co_spawn(in_.executor(), finish(std::move(made)),
-                          [kept = shared_from_this()](std::exception_ptr const&) {});
+awaitable<void> write_batch::withdraw(name_claim::group all) {
+    try {
+        if (all.size() > 1) co_await name_claim::try_to_withdraw(all);
+        for (auto* const claim : all) co_await claim->withdraw();
+    } catch (boost::system::system_error const&) { failure_unless_cancelled(); } // the next caller of a name voids it
 }
 
-awaitable<receipt> writing::attempt() {
+/// It may run twice.
+awaitable<void> write_batch::finish(receipt made) {
+    auto const unused = claims(made ? count_ : 0, rows.size());
+    co_await withdraw(unused);
+    if (!made) co_return;
+    auto const all = claims(0, count_);
+    auto const token = made.token();
+    unsigned const copies = !made.durable() && body_.gossip().contact().has_members() ? 1 : 0;
+    if (!all.empty()) co_await made.copies(copies, usual_decision_deadline, boost::asio::use_awaitable);
+    bool const is_sure = body_.features().cleanups.is_alone() && std::ranges::all_of(all, &name_claim::is_early);
+    if (rare_path<"alone: a name is confirmed later">(is_sure && !all.empty()))
+        for (auto const* const claim : all) claim->confirm_later(token);
+    else
+        co_await name_claim::try_to_confirm(all, token);
+    auto const step = [&](writing& row) { return row.finish(token, is_sure); };
+    co_await for_each_row(step);
+}
+
+awaitable<std::vector<written>> write_batch::attempt() {
     body_.turns().require_no_atomic();
     body_.turns().try_seal();
-    // Otherwise the new object would have the children of the old one for a moment, and keep those without a binding.
-    for (auto time = std::chrono::microseconds(200); what_.creates; time *= 2) {
-        make_room_for_life(body_, *o_);
-        if (time > std::chrono::seconds(1) || !body_.features().cleanups.awaits_cascade(*o_)) break;
-        co_await pause(in_, time);
-        body_.turns().try_seal();
-    }
-    bool const is_replaced = what_.how.life && !o_->made_by->find_life(o_->value(), *what_.how.life);
-    if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
-    life_ = what_.creates ? new_life(body_) : o_->life();
-    choose_paired_version();
-    targets_.clear();
-    names_.clear();
-    guarded_values wanted;
-    auto made = in_.atomic([&] {
-        wanted = make_change();
-        if (!wanted.empty() && what_.how.is_of_program) first_.emplace(in_, *o_);
-        return wanted.empty();
-    });
-    if (made) co_return made;
-    if (first_) first_->undone();
-    body_.turns().require_lives_known();
-    names_.reserve(wanted.size());
+    std::vector<written> results;
+    receipt made;
+    for (count_ = 0; count_ < rows.size() && !made; ++count_) try {
+            // Recording the run of a function costs more than an entry of its own.
+            made = co_await rows[count_].try_change(!count_ && (rows.size() == 1 || rows.front().is_of_program()));
+        } catch (...) {
+            if (failure_unless_cancelled(); !count_) throw;
+            break;
+        }
+    if (made) co_return std::vector(1, written{made, rows.front().life(), nullptr});
+    co_await for_each_row(std::mem_fn(&writing::prepare));
+    end_at_failure();
     std::exception_ptr failure;
     try {
-        for (auto const& one : wanted)
-            if (!one.member->rules->cascade_from.empty()) co_await find_target(one);
-        for (auto const& one : wanted)
-            if (one.member->rules->is_unique || one.member->rules->is_paired) co_await prepare_name(one);
-        if (!names_.empty()) co_await take_names();
-        made = commit(wanted);
+        co_await take_names();
+        made = commit();
     } catch (std::exception const&) { failure = std::current_exception(); }
     try {
         co_await finish(made);
     } catch (boost::system::system_error const& e) {
-        if (e.code() == boost::asio::error::operation_aborted) finish_without_caller(made);
-        throw;
+        // A cancelled coroutine cannot wait any more. This one ends at its deadline, or with the space.
+        if (e.code() == boost::asio::error::operation_aborted)
+            boost::asio::co_spawn(in_.executor(), finish(made),
+                                  [kept = shared_from_this()](std::exception_ptr const&) {});
+        if (!made || e.code() != node_errc::stopped) throw;
+        throw boost::system::system_error(reworded(
+            node_errc::stopped, "the node was stopped while it saved this change, which may have taken effect"));
     }
     if (failure) std::rethrow_exception(failure);
-    co_return made;
+    for (std::size_t k = 0; made && k < count_; ++k) results.push_back({made, rows[k].life(), rows[k].failure});
+    co_return results;
 }
 
+/// For a new object in an atomic. Throws not_found unless its targets are in the same space.
+void bind_in_space(space const& in, object& o) {
+    auto& body = *in.body();
+    auto& registry = body.types().registry;
+    auto const place = body.context().setup.is_shard ? in.name().substr(0, in.name().rfind('#')) : in.name();
+    fill_guarded_fields(o, false);
+    for (auto const& one : guards_of(o)) {
+        if (!one.needs_parent(*o.made_by)) continue;
+        auto const &type = one.member->rules->cascade_from, key = one.parent_key();
+        auto const parent =
+            can_be_key(key) ? pinned(in.body(), &body.objects().open_now(registry.named(type), key)) : pinned();
+        if (parent.is_empty() || !parent.exists())
+            throw boost::system::system_error(
+                reworded(node_errc::not_found, "there is no such object in the space or shard of this atomic; if it is "
+                                               "in another one, create its child outside"),
+                printable(type) + " '" + printable(key) + "'");
+        bind_to_life(registry.kinds(), o, *one.member, place, holding{.key = key, .life = object_in(parent).life()});
+    }
+}
 } // namespace
 
-awaitable<std::pair<receipt, std::uint64_t>> write_life(space in, change what) {
+awaitable<std::vector<written>> write_together(space in, std::span<change const> all) {
     constexpr int attempts = 8;
-    auto const o = co_await held_object::open(in, what.type, what.key);
-    if (what.creates && !what.is_import && o->has_lives() && !o->shows())
-        co_await require_no_heritage(in, what.type, what.key);
-    auto const one = std::make_shared<writing>(in, o, what);
-    for (int k = 0; k < attempts; ++k) {
-        auto made = co_await one->attempt();
-        if (made) co_return std::pair(std::move(made), one->life());
+    auto const batch = std::make_shared<write_batch>(in);
+    try {
+        for (auto const& what : all) {
+            auto const o = co_await held_object::open(in, what.type, what.key);
+            if (what.creates && !what.is_import && o->has_lives() && !o->shows())
+                co_await require_no_heritage(in, what.type, what.key);
+            batch->rows.emplace_back(in, o, what);
+        }
+    } catch (...) {
+        if (failure_unless_cancelled(); batch->rows.empty()) throw;
     }
-    throw_bad_call("the unique fields and references of " + printable(what.type) +
+    for (int k = 0; k < attempts; ++k) {
+        auto results = co_await batch->attempt();
+        if (!results.empty()) co_return results;
+        while (batch->rows.size() > 1) batch->rows.pop_back();
+    }
+    throw_bad_call("the unique fields and references of " + printable(all.front().type) +
                    " got other values each time; compute them before the call, and not in its function");
 }
 
@@ -425,40 +512,6 @@ std::string new_key_for(struct_ops const& type, space_context const& in) {
 bool is_guarded(struct_ops const& type, std::string_view field) {
     return std::ranges::any_of(type.members(),
                                [&](auto const& m) { return m.is_guarded() && m.name.starts_with(field); });
-}
-
-void add_names(std::size_t row, struct_ops const& type, void const* fields, std::vector<wanted_name>& to) {
-    for (auto const& m : type.members())
-        if (m.rules && m.rules->is_unique && (m.type->live(field_in(fields, m)) || m.type->has_default()))
-            if (auto value = unique_name_in(type, fields, m); !hash_of_name(m, value).empty())
-                to.push_back({row, m.name, std::move(value)});
-}
-
-awaitable<std::optional<wanted_name>> first_taken(space in, struct_ops const& type, std::vector<wanted_name> all) {
-    if (all.empty()) co_return std::nullopt;
-    auto const scope = co_await scope_of(in);
-    for (auto const& m : type.members()) { // usually none is taken, and one query for each field shows that
-        auto const is_of_field = [&](wanted_name const& one) { return one.field == m.name; };
-        std::vector<std::string> values;
-        for (auto const& one : all)
-            if (is_of_field(one)) values.push_back(sortable_value(kind_of_unique_name(m), one.value));
-        if (values.empty()) continue;
-        scoped_field const where{scope, &type, &m, true};
-        bool const is_any_taken = co_await run_at(in, scope.executor(), has_any(where, std::move(values)));
-        if (!is_any_taken) std::erase_if(all, is_of_field);
-    }
-    for (auto const& one : all) {
-        scoped_field const where{scope, &type,
-                                 &*std::ranges::find(type.members(), one.field, &struct_ops::member::name), true};
-        auto const keys = co_await run_at(in, scope.executor(), keys_with(where, one.value, 1));
-        if (!keys.empty()) co_return one;
-    }
-    co_return std::nullopt;
-}
-
-awaitable<receipt> write(space in, change what) {
-    auto const done = co_await write_life(std::move(in), std::move(what));
-    co_return done.first;
 }
 
 void keep_if_empty(space_body& in, object& o) {

@@ -94,7 +94,7 @@ struct harbour : cluster {
 
 void set_by_name(cluster& c, std::size_t i, text const& type, text const& field, text const& json) {
     dunlin::service::write_request r{type, "b"};
-    r.operations = R"({"op":"set","path":")" + field + R"(","value":)" + json + "}";
+    r.change = dunlin::service::json_operations{R"({"op":"set","path":")" + field + R"(","value":)" + json + "}"};
     c.run(i, [&](dunlin::node& n) { return dunlin::service::write(n.space("main"), r); });
     c.advance(1s);
 }

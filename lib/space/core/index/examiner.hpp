@@ -1,4 +1,5 @@
-// Examiner: tests objects against an expression. A join that was not resolved (lib/service/calls/joins.hpp) excludes no object.
+// Examiner: tests objects against an expression. A join that was not resolved (lib/service/calls/joins.hpp) excludes no
+// object.
 #pragma once
 #include "../object/object.hpp"
 #include "expression.hpp"

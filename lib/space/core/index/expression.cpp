@@ -1,9 +1,12 @@
 #include "expression.hpp"
+#include "../../../../crdt/decimal.hpp"
 #include "../../../../crdt/type/index_values.hpp"
 #include "../../../../net/explain.hpp"
 #include "../../../error.hpp"
 #include "../../../index/unicode.hpp"
 #include <algorithm>
+#include <charconv>
+#include <cmath>
 
 namespace dunlin {
 
@@ -60,6 +63,42 @@ query_expression test_of_words(expression_form is, indexed_field const& field, s
     parts.reserve(words.size());
     for (auto const& word : words) parts.push_back({is, field, {word}});
     return query_expression::combined(words.empty() ? expression_form::any : expression_form::all, std::move(parts));
+}
+
+/// A value of a field that is next to a number, with no other between them.
+struct nearest_value {
+    std::string bytes;
+    std::partial_ordering number_is;
+};
+
+template <class V> nearest_value nearest(V const& value, std::partial_ordering number_is) {
+    encoder out;
+    value_codec<V>::put(out, value);
+    return {out.take(), number_is};
+}
+
+template <class Whole> nearest_value nearest_whole(decimal const& number) {
+    auto const text = number.text();
+    Whole value = text[0] == '-' ? std::numeric_limits<Whole>::min() : std::numeric_limits<Whole>::max();
+    std::from_chars(text.data(), text.data() + text.size(), value); // it stops at the point, and may leave the value
+    return nearest(value, number <=> decimal(std::to_string(value)));
+}
+
+/// A fraction stands for the double that is nearest to it, as in SQL.
+nearest_value nearest_to(std::string_view text, char kind) {
+    auto const real = std::strtod(std::string(text).c_str(), nullptr);
+    auto const sign = std::string(real < 0 ? "-" : "");
+    auto const exact = decimal::from_text(text);
+    auto const number =
+        exact.value_or(decimal(sign + (std::abs(real) > 1 ? std::string(decimal::digits_max, '9') : "1e-255")));
+    auto found = kind == 'i' ? nearest_whole<std::int64_t>(number) : nearest_whole<std::uint64_t>(number);
+    if (kind == 'n') found = nearest(number, std::partial_ordering::equivalent);
+    if (kind == 'd') {
+        bool const is_whole = exact && exact->text().find('.') == std::string::npos;
+        found = nearest(real, is_whole ? number <=> decimal(std::to_string(real)) : std::strong_ordering::equal);
+    }
+    if (std::isnan(real)) found.number_is = std::partial_ordering::unordered;
+    return found;
 }
 
 // ---- bytes
@@ -145,6 +184,16 @@ query_expression query_expression::test(indexed_field field, std::string_view lo
     if (rule.term == term_kind::words) return test_of_words(rule.is, field, values[0]);
     auto const text = rule.term == term_kind::folded ? folded_case(values[0]) : values[0];
     return {rule.is, field, {rule.is > form::prefix ? text : term_of_text(field, text)}};
+}
+
+query_expression query_expression::number_test(indexed_field const& field, std::string_view lookup, char kind,
+                                               std::string_view number) {
+    auto const [bytes, number_is] = nearest_to(number, kind);
+    auto const value = (kind_of_terms(field) == 'a' ? std::string{'\x01', kind} : "") + sortable_value(kind, bytes);
+    if (std::is_eq(number_is)) return test(field, lookup, {value});
+    if (lookup == "exact" || number_is == std::partial_ordering::unordered) return test(field, "in", {});
+    if (std::is_gt(number_is)) return test(field, lookup.starts_with('g') ? "gt" : "lte", {value});
+    return test(field, lookup.starts_with('g') ? "gte" : "lt", {value});
 }
 
 query_expression query_expression::null_test(indexed_field const& field, bool is_null, bool is_reference) {

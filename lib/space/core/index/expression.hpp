@@ -45,6 +45,9 @@ struct query_expression {
     /// A test by its name in Django, such as "gte", "in" or "icontains". "words" and "search" find whole words, and
     /// their beginnings. The values are sortable, or plain text if takes_text().
     static query_expression test(indexed_field field, std::string_view lookup, std::vector<std::string> values);
+    /// A bound or "exact", with any number as text. `kind` is that of the field, inside of its optional: i, u, d or n.
+    static query_expression number_test(indexed_field const& field, std::string_view lookup, char kind,
+                                        std::string_view number);
     static bool is_lookup(std::string_view name);
     static bool takes_text(std::string_view lookup);
     /// An optional has no value, a set no element, or a reference no key.

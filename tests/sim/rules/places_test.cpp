@@ -1,0 +1,293 @@
+// A call means the same for every kind of type (docs/reference/places.md), for a program in C++.
+// tests/python/test_places.py has the table for Python, the gateway and the tool.
+#include "../decision_fixture.hpp"
+#include <boost/asio/co_spawn.hpp>
+#include <dunlin/lib/space/space_body.hpp>
+#include <random>
+
+namespace placed {
+
+using namespace decided;
+using dunlin::latest, dunlin::the, dunlin::with_rules;
+using text = std::string;
+
+// NOLINTBEGIN(bugprone-macro-parentheses): the arguments are declarations
+#define PLACED_MEMBER(name, lives, where)                                                                              \
+    struct name {                                                                                                      \
+        where;                                                                                                         \
+        dunlin::unique<text> email;                                                                                    \
+        dunlin::indexed<with_rules<latest<int>, "min 0">> age;                                                         \
+        dunlin::optional_reference<name, dunlin::cascade> sponsor;                                                     \
+        latest<text> note;                                                                                             \
+        lives life;                                                                                                    \
+    };                                                                                                                 \
+    DUNLIN_OBJECT(name, email, age, sponsor, note, life)
+// NOLINTEND(bugprone-macro-parentheses)
+
+PLACED_MEMBER(ordinary, dunlin::erase_wins, static constexpr int unused = 0)
+PLACED_MEMBER(transacted, dunlin::transactional, static constexpr int unused = 0)
+PLACED_MEMBER(spread, dunlin::erase_wins, static constexpr dunlin::sharded_in home{"club"})
+PLACED_MEMBER(spread_transacted, dunlin::transactional, static constexpr dunlin::sharded_in home{"club"})
+
+struct stray {
+    latest<int> size;
+    dunlin::map<int, with_rules<latest<text>, "choices(red, blue)">> colours;
+};
+DUNLIN_OBJECT(stray, size, colours)
+
+namespace {
+
+struct club : cluster {
+    explicit club(std::size_t nodes = 3, std::uint64_t of_seed = 1) : cluster(nodes, of_seed, {}, false) {
+        before_start([](std::size_t, dunlin::node& n) {
+            n.sharded("club", dunlin::shard_options().shards(4).copies(2));
+            n.declare<ordinary, transacted, spread, spread_transacted>();
+        });
+        for (std::size_t i = 0; i < size(); ++i) restart(i);
+        advance(30s);
+    }
+    template <class T> T result(awaitable<T> work, std::size_t i = 0) {
+        return run(i, [&](dunlin::node&) { return std::move(work); });
+    }
+    template <class T> text failure(awaitable<T> work) {
+        try {
+            result(std::move(work));
+        } catch (boost::system::system_error const& e) { return e.what(); }
+        return "";
+    }
+    template <class T> std::vector<dunlin::ref<T>> everybody(std::size_t i = 0) {
+        std::vector<dunlin::ref<T>> all;
+        for (auto cursor = node(i).all<T>().objects();;) {
+            auto const some = result(cursor.next(boost::asio::use_awaitable), i);
+            if (some.empty()) return all;
+            all.insert(all.end(), some.begin(), some.end());
+        }
+    }
+    template <class T> std::map<text, text> stored() {
+        std::map<text, text> all;
+        for (auto const& one : everybody<T>()) all[one.key()] = one.json();
+        return all;
+    }
+};
+
+struct row {
+    text key, email;
+    int age = 0;
+    std::optional<text> sponsor{};
+    text note{};
+};
+
+/// It moves its arguments, so a second run would store an empty note.
+auto const fill = [](auto& member, row& from) {
+    if (from.age == 99) return false;
+    member.age = from.age;
+    member.email = from.email;
+    member.sponsor = from.sponsor;
+    member.note = std::move(from.note);
+    return true;
+};
+
+template <class T> awaitable<std::size_t> create_all(dunlin::node& n, std::vector<row> rows) {
+    return n.all<T>().create_many(std::move(rows), fill, [](row const& r) { return r.key; });
+}
+
+std::vector<row> numbered(int count, text const& prefix = "") {
+    std::vector<row> rows;
+    for (int k = 0; k < count; ++k) rows.push_back({prefix + std::to_string(k), "e" + std::to_string(k), k % 50});
+    return rows;
+}
+
+std::vector<row> random_rows(std::mt19937_64& dice, int first) {
+    auto const seldom = [&] { return dice() % 25 == 0; };
+    auto const earlier = [&](int k) { return std::to_string(dice() % std::uint64_t(k + 2)); };
+    std::vector<row> rows;
+    for (int k = first; k < first + 12; ++k) {
+        auto& r = rows.emplace_back(row{std::to_string(k), "e" + std::to_string(k), k % 50, {}, text(40, 'n')});
+        if (seldom()) r.key = earlier(k);
+        if (seldom()) r.email = "e" + earlier(k);
+        if (seldom()) r.age = -1;
+        if (dice() % 8 == 0) r.age = 99;
+        if (dice() % 8 == 0) r.sponsor = earlier(k);
+    }
+    return rows;
+}
+
+template <class T> class places : public testing::Test {};
+using kinds = testing::Types<ordinary, transacted, spread, spread_transacted>;
+TYPED_TEST_SUITE(places, kinds);
+
+TYPED_TEST(places, create_many_has_the_result_of_a_loop) {
+    using T = TypeParam;
+    for (std::size_t const nodes : {1U, 3U}) {
+        club together(nodes), in_a_loop(nodes);
+        std::mt19937_64 dice(nodes);
+        for (int first = 0; first < 240; first += 12) {
+            auto rows = random_rows(dice, first);
+            auto const said = together.failure(create_all<T>(together.node(0), rows));
+            text wanted;
+            for (std::size_t k = 0; k < rows.size() && wanted.empty(); ++k) {
+                auto const one = [&](T& member) { return fill(member, rows[k]); };
+                wanted = in_a_loop.failure(in_a_loop.node(0).create<T>(rows[k].key, one));
+                if (!wanted.empty()) wanted.insert(0, "row " + std::to_string(k) + ", ");
+            }
+            ASSERT_EQ(said.substr(0, said.find(" [")), wanted.substr(0, wanted.find(" ["))) << first;
+            ASSERT_EQ(together.stored<T>(), in_a_loop.stored<T>()) << first;
+        }
+    }
+}
+
+TYPED_TEST(places, an_update_of_many_sees_the_earlier_rows) {
+    using T = TypeParam;
+    club c;
+    c.result(create_all<T>(c.node(0), numbered(9)));
+    auto const all = c.node(0).all<T>().where_at_least(&T::age, 0);
+    auto const move_by = [](int step) {
+        return [step](T& member) { member.email = "e" + std::to_string(member.age + step); };
+    };
+    EXPECT_EQ(c.result(all.update(move_by(-1))), 9U);
+    EXPECT_EQ(c.result(c.node(0).get(&T::email, "e7")).key(), "8");
+    EXPECT_TRUE(c.failure(all.update(move_by(0))).starts_with("key '0', "));
+    EXPECT_EQ(c.result(all.update([](T& member) { return member.age > 6; })), 2U);
+    int runs = 0;
+    EXPECT_EQ(c.result(all.update([&](T& member) { member.age = ++runs; })), 9U);
+    EXPECT_EQ(runs, 9);
+    EXPECT_EQ(c.result(all.erase()), 9U);
+    EXPECT_TRUE(c.stored<T>().empty());
+}
+
+TYPED_TEST(places, racing_batches_never_share_a_value) {
+    using T = TypeParam;
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+        club c(3, seed);
+        std::mt19937_64 dice(seed);
+        for (std::size_t i = 0; i < 3; ++i) {
+            auto rows = numbered(30, std::to_string(i) + "/");
+            std::ranges::shuffle(rows, dice);
+            boost::asio::co_spawn(c.node(i).executor(), create_all<T>(c.node(i), rows), [](auto const&, auto) {});
+            c.advance(std::chrono::milliseconds(dice() % 10));
+        }
+        if (seed % 2) c.crash(1), c.restart(1);
+        c.advance(40s);
+        for (auto const& r : numbered(30, "late/")) { // no value stays blocked
+            auto const said = c.failure(create_all<T>(c.node(0), {r}));
+            EXPECT_TRUE(said.empty() || said.find("taken") != text::npos) << said;
+        }
+        c.advance(5s);
+        std::multiset<text> emails;
+        for (auto const& one : c.everybody<T>(2)) emails.insert(one->email.value());
+        EXPECT_EQ(emails.size(), 30U) << seed;
+        EXPECT_EQ(std::set(emails.begin(), emails.end()).size(), 30U) << seed;
+    }
+}
+
+TYPED_TEST(places, a_bound_is_not_cut_to_the_type_of_its_field) {
+    using T = TypeParam;
+    club c(1);
+    c.result(create_all<T>(c.node(0), numbered(6)));
+    auto const all = c.node(0).all<T>();
+    auto const count = [&](auto const& query) { return c.result(query.count(boost::asio::use_awaitable)); };
+    auto const check = [&](auto bound) {
+        auto const right = [&](auto compare) {
+            return std::size_t(std::ranges::count_if(numbered(6), [&](row const& r) { return compare(r.age, bound); }));
+        };
+        auto const age = the(&T::age);
+        EXPECT_EQ(count(all.where(age >= bound)), right(std::greater_equal<long double>())) << bound;
+        EXPECT_EQ(count(all.where(age > bound)), right(std::greater<long double>())) << bound;
+        EXPECT_EQ(count(all.where_at_most(&T::age, bound)), right(std::less_equal<long double>())) << bound;
+        EXPECT_EQ(count(all.where_below(&T::age, bound)), right(std::less<long double>())) << bound;
+        EXPECT_EQ(count(all.where(&T::age, bound)), right(std::equal_to<long double>())) << bound;
+        EXPECT_EQ(count(all.where_any(&T::age, std::vector{bound})), right(std::equal_to<long double>())) << bound;
+        EXPECT_EQ(count(all.order_by(&T::age).at_least(bound)), right(std::greater_equal<long double>())) << bound;
+    };
+    for (double const bound : {3.5, 3.0, -0.5, 1e-300, 1e300, -HUGE_VAL, std::nan("")}) check(bound);
+    for (std::uint64_t const bound : {UINT64_MAX, (std::uint64_t(1) << 32) + 2}) check(bound);
+    check(INT64_MIN);
+}
+
+TYPED_TEST(places, a_transaction_finds_and_loops_over_the_objects) {
+    using T = TypeParam;
+    club c(1);
+    c.result(create_all<T>(c.node(0), numbered(3)));
+    auto const look = [](dunlin::transaction t) -> awaitable<std::size_t> {
+        auto const one = co_await t.get(&T::email, "e2");
+        auto cursor = t.all<T>().objects();
+        auto const some = co_await cursor.next();
+        co_return some.size() * 10 + std::size_t(one->age.value());
+    };
+    EXPECT_EQ(c.result(c.node(0).transact(look)), 32U);
+}
+
+TEST(batches, share_one_entry) {
+    club c;
+    auto const entries = [&] {
+        auto const& body = *c.node(0).space("main").body();
+        return body.known()[body.self()].number;
+    };
+    c.result(create_all<ordinary>(c.node(0), {{"first", "first"}}));
+    auto const before = entries();
+    EXPECT_EQ(c.result(create_all<ordinary>(c.node(0), numbered(600))), 600U);
+    EXPECT_EQ(entries() - before, 3U);
+}
+
+TEST(batches, are_divided_if_they_do_not_fit) {
+    club c(1);
+    auto rows = numbered(40);
+    for (auto& r : rows) r.note.assign(150'000, 'n');
+    EXPECT_EQ(c.result(create_all<ordinary>(c.node(0), rows)), 40U);
+    EXPECT_EQ(c.result(create_all<transacted>(c.node(0), rows)), 40U);
+    for (auto const& one : c.everybody<ordinary>()) EXPECT_EQ(one->note->size(), 150'000U);
+    for (auto const& one : c.everybody<transacted>()) EXPECT_EQ(one->note->size(), 150'000U);
+}
+
+TEST(rules_of_a_field, hold_through_a_reference_to_its_base) {
+    club c(1);
+    c.result(create_all<ordinary>(c.node(0), numbered(1)));
+    auto const member = c.result(c.node(0).get<ordinary>("0"));
+    auto const before = member.json();
+    EXPECT_THROW(static_cast<latest<int>&>(member->age) = -1, boost::system::system_error);
+    EXPECT_THROW(static_cast<latest<text>&>(member->email) = "other", boost::system::system_error);
+    EXPECT_THROW(static_cast<latest<text>&>(member->email).reset(), boost::system::system_error);
+    EXPECT_EQ(member.json(), before);
+    auto const other = c.node(0).open_now<stray>("s");
+    other->colours[1] = "red";
+    EXPECT_THROW(other->colours[1] = "green", boost::system::system_error);
+}
+
+static_assert(std::is_assignable_v<dunlin::ignoring_case<dunlin::unique<text>>&, dunlin::unique<text> const&>);
+static_assert(std::is_assignable_v<with_rules<dunlin::unique<text>, "required">&, dunlin::unique<text> const&>);
+
+TEST(a_type_with_a_home, is_not_in_main) {
+    club c(1);
+    c.result(create_all<spread>(c.node(0), numbered(2)));
+    EXPECT_EQ(c.result(c.node(0).sharded("club", dunlin::shard_options().shards(4).copies(2)).get<spread>("1"))->age,
+              1);
+    EXPECT_THROW(c.node(0).local<spread>("1"), boost::system::system_error);
+    auto const old = c.result(c.node(0).get<spread>("1"));
+    EXPECT_EQ(c.result(c.node(0).update(old, [](spread& member) { member.age = 7; }))->age, 7);
+    EXPECT_TRUE(c.result(c.node(0).erase(old)));
+    EXPECT_FALSE(has_alarm(c, 0, "spread"));
+}
+
+TEST(a_type_without_a_home, stays_in_main_with_an_alarm) {
+    for (bool const main_is_first : {false, true}) {
+        club c(1);
+        if (main_is_first) c.node(0).declare<stray>();
+        c.node(0).sharded("club", dunlin::shard_options().shards(4).copies(2)).declare<stray>();
+        c.result(c.node(0).create<stray>("s", [](stray&) {}));
+        EXPECT_TRUE(c.node(0).open_now<stray>("s").exists());
+        EXPECT_TRUE(has_alarm(c, 0, "'stray' in `main` and in the sharded space 'club'"));
+    }
+}
+
+TEST(a_page, that_is_cut_raises_an_alarm) {
+    club c(1);
+    c.result(create_all<ordinary>(c.node(0), numbered(101)));
+    auto const by_age = c.node(0).all<ordinary>().order_by(&ordinary::age);
+    c.result(by_age.limit(100).page());
+    EXPECT_FALSE(has_alarm(c, 0, "page()"));
+    EXPECT_EQ(c.result(by_age.page()).size(), 100U);
+    EXPECT_TRUE(has_alarm(c, 0, "page()"));
+}
+
+} // namespace
+} // namespace placed
