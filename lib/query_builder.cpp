@@ -105,7 +105,11 @@ bool query_builder::has_all() const {
 }
 
 query_body query_builder::body_for_loop() const {
-    return has_all() ? query_body(scope_, *type_, query_plan()) : body();
+    if (!has_all()) return body();
+    if (query_body by_hash(scope_, *type_, query_plan()); by_hash.has_index()) return by_hash;
+    auto by_key = *this; // only the file of this node can be read in the order of its rows
+    by_key.where({});
+    return by_key.body();
 }
 
 std::vector<std::string> values_in_row(std::string const& kinds, std::string const& value) {

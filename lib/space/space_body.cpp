@@ -73,7 +73,7 @@ void space_body::note_sharded(std::string const& type, std::string const& sharde
     node_alarm warning("the program uses the type '" + printable(type) + "' in `main` and in the sharded space '" +
                            printable(sharded_space) +
                            "', and each has its own objects. If that is not intended, let the type name its sharded "
-                           "space: with dunlin::sharded_in, or in Python with sharded=",
+                           "space with dunlin::sharded_in",
                        severity::warning, "two places of " + type);
     warning.kind = alarm_kind::setting;
     context_.setup.alarm(warning);

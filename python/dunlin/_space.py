@@ -39,6 +39,7 @@ _RowAt: TypeAlias = tuple[type[Object], Scope, _rules.Row]
 _NO_KEYS = (str, type(Object))  # slips in place of the keys of open_many
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
 _ROWS_MAX = 256  # at a time
+_FILLS_MAX = 128  # between two saves
 _SHARD_TOKENS_MAX = 32
 
 
@@ -290,11 +291,14 @@ class Space:
         is_flag = declared and cls._forms[field].name in ("flag", "indexed<flag>")  # it cannot tell False from no value
         if not (declared and declared.default_factory and cls._forms[field].is_value and not is_flag):
             raise error("bad_call", f"'{cls.__name__}' has no field {shown(field)} with a single value and a default_factory")
-        scope, count, last = (yield from self._scope(cls)), 0, ""
-        while keys := (yield from objects._keys(after=last, limit=_ROWS_MAX)):
+        scope, factory, count, last = (yield from self._scope(cls)), declared.default_factory, 0, ""
+
+        def row_of(one: Object) -> Steps[_RowAt]:
+            return cls, (yield from self._scope(cls)), _rules.row_of(one, {field: factory()})
+
+        while keys := (yield from objects._keys(after=last, limit=_FILLS_MAX)):
             found = (yield from _rules.load(cls, scope, keys)).values()
-            rows = [_rules.row_of(one, {field: declared.default_factory()}) for one in found if not one._field.member(field).exists()]
-            count += yield from _rules.write_rows(cls, scope, "fill", rows)
+            count += yield from _write_each("fill", [one for one in found if not one._field.member(field).exists()], row_of)
             yield (yield from self._get()).seal().saved()
             last = keys[-1]
         return count

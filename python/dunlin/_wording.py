@@ -19,6 +19,7 @@ PHRASES = {
     "call own() without a deadline": "call own() without a timeout",
     "two structs of this program": "two classes of this program",
     "or use DUNLIN_OBJECT_AS": "or give it another name, as in class Page(dunlin.Object, name=...)",
+    "with dunlin::sharded_in": "with sharded=",
     "this struct cannot be used": "this class cannot be used",
     "name FILE by options.key_file or": "pass it as key_file, or set",
     # Advice that Python cannot follow.

@@ -204,6 +204,16 @@ TYPED_TEST(places, a_bound_is_not_cut_to_the_type_of_its_field) {
     check(INT64_MIN);
 }
 
+TYPED_TEST(places, a_loop_finds_the_objects_that_are_only_in_the_file) {
+    club c(1);
+    c.result(create_all<TypeParam>(c.node(0), numbered(300)));
+    c.advance(2min);
+    c.stop(0);
+    c.restart(0);
+    c.advance(30s);
+    EXPECT_EQ(c.stored<TypeParam>().size(), 300U);
+}
+
 TYPED_TEST(places, a_transaction_finds_and_loops_over_the_objects) {
     using T = TypeParam;
     club c(1);
