@@ -77,7 +77,7 @@ def _write_each(how: str, elements: Iterable[Any], row_of: Callable[[Any], Steps
         some, refusal = [], None
         try:
             for element in itertools.islice(rest, size):
-                some.append((yield from row_of(element)))  # noqa: PERF401
+                some.append((yield from row_of(element)))
         except Exception as problem:  # noqa: BLE001
             refusal = problem
         for (cls, scope), group in itertools.groupby(some, lambda one: one[:2]):
