@@ -65,8 +65,8 @@ class Written(NamedTuple):
     outcome: bytes  # of a method
 
 
-def written(scope: Scope, name: str, request: _native.Operation | tuple[Any, ...]) -> Steps[Written]:
-    done = Written(*((yield request) if isinstance(request, _native.Operation) else request))
+def written(scope: Scope, name: str, request: _native.Operation) -> Steps[Written]:
+    done = Written(*(yield request))
     if done.token:
         _note_changes(scope, [(done.field.key() if done.field else name, done.token, done.is_spread)])
     return done
@@ -78,11 +78,11 @@ def _note_changes(scope: Scope, of_holders: list[tuple[str, str, bool]]) -> None
         cast(_native.Sharded, scope).note_change(*change)
 
 
-def write(cls: type[T], scope: Scope, how: str, row: Row, sought: object = None) -> Steps[tuple[T, bool]]:
-    """Returns the object, and False if `sought` has found it."""
-    done = yield from written(scope, row[0], _native.write(scope, type_of(cls), how, *row, sought))
-    assert done.field
-    return object_of(cls, scope, done.field), done.is_made
+def write(cls: type[T], scope: Scope, how: str, row: Row, sought: object = None) -> Steps[tuple[Any, bool]]:
+    """Returns the object, if it has one, and False if `sought` has found it."""
+    request = _native.write(scope, type_of(cls), how, *row, sought)
+    field, _, _, is_made, _ = request if isinstance(request, tuple) else (yield from written(scope, row[0], request))
+    return field and object_of(cls, scope, field), is_made
 
 
 def write_rows(cls: type[Object], scope: Scope, how: str, rows: list[Row], first: int | None = None) -> Steps[int]:
@@ -151,9 +151,9 @@ def row_of(of: Object, values: dict[str, object]) -> Row:
 def erase(of: Object, scope: Scope) -> Steps[None]:
     if space := origin_in(scope):
         declare_followers(type(of), space)
-    done = yield from written(scope, key(of), _native.write(scope, type_of(type(of)), "erase", *row_of(of, {}), None))
-    if done.field:
-        note_removal(done.field, only_parts=True)
+    erased, _ = yield from write(type(of), scope, "erase", row_of(of, {}))
+    if erased is not None:
+        note_removal(erased._dunlin_own_field, only_parts=True)
 
 
 def is_unique_alone(cls: type[Object], field: str) -> bool:

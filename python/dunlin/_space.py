@@ -376,7 +376,8 @@ class Space:
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
         name = _given_key(cls, key, fields)
         scope = yield from self._scope(cls, name)
-        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, name, fields)))[0]
+        made: T = (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, name, fields)))[0]
+        return made
 
     def _find(self, what: type[T] | Ref[T], key: AnyKey | None, unique: dict[str, object]) -> Steps[T]:
         if what is None:
@@ -412,7 +413,8 @@ class Space:
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         scope = yield from self._scope_of(of, "update")
-        return (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, fields)))[0]
+        changed: T = (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, fields)))[0]
+        return changed
 
     def _erase(self, of: Object) -> Steps[None]:
         yield from _rules.erase(of, (yield from self._scope_of(of, "erase")))

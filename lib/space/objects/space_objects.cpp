@@ -121,10 +121,11 @@ void space_objects::open(object_type& type, std::string key, open_handler handle
 
 object* space_objects::open_at_once(object_type& type, std::string const& key, bool is_on_executor) {
     thread_check::scope const inside(context_.threads());
-    if (why_not_to_open(type, key) || context_.state.is_rebuilding() || is_join_stuck(context_.state, file_))
-        return nullptr;
+    if (context_.ended() || context_.state.is_rebuilding() || is_join_stuck(context_.state, file_)) return nullptr;
     auto* o = find(type, key);
-    if ((!o && file_.exists()) || (is_on_executor && !slice_.may_go_on())) return nullptr;
+    // With a file, only a valid key gets into the memory.
+    if (file_.exists() ? !o : bool(why_not_to_open(type, key))) return nullptr;
+    if (is_on_executor && !slice_.may_go_on()) return nullptr;
     if (!o) o = &cache_.make(type, key);
     cache_.pin(*o);
     ++context_.counts.opens;
