@@ -99,7 +99,7 @@ std::vector<row> numbered(int count, text const& prefix = "") {
 
 std::vector<row> random_rows(std::mt19937_64& dice, int first) {
     auto const seldom = [&] { return dice() % 25 == 0; };
-    auto const earlier = [&](int k) { return std::to_string(dice() % std::uint64_t(k + 2)); };
+    auto const earlier = [&](int k) { return std::to_string(k + 1 - int(dice() % 8)); };
     std::vector<row> rows;
     for (int k = first; k < first + 12; ++k) {
         auto& r = rows.emplace_back(row{std::to_string(k), "e" + std::to_string(k), k % 50, {}, text(40, 'n')});
@@ -147,6 +147,8 @@ TYPED_TEST(places, an_update_of_many_sees_the_earlier_rows) {
     EXPECT_EQ(c.result(all.update(move_by(-1))), 9U);
     EXPECT_EQ(c.result(c.node(0).get(&T::email, "e7")).key(), "8");
     EXPECT_TRUE(c.failure(all.update(move_by(0))).starts_with("key '0', "));
+    EXPECT_TRUE(c.failure(all.update([](T& member) { member.email = "same"; })).starts_with("key '1', "));
+    EXPECT_EQ(c.result(c.node(0).get<T>("1"))->email, "e0");
     EXPECT_EQ(c.result(all.update([](T& member) { return member.age > 6; })), 2U);
     int runs = 0;
     EXPECT_EQ(c.result(all.update([&](T& member) { member.age = ++runs; })), 9U);
