@@ -78,6 +78,28 @@ TEST(rights, an_orderly_stop_leaves_nothing_in_a_pocket) {
     EXPECT_EQ(spend(c, 0, 1000), answer::spent);
 }
 
+// The gift empties its pocket, which must not make it ask for the same rights again.
+TEST(rights, of_a_node_without_a_file_stay_with_its_heir) {
+    for (std::uint64_t n = 0; n < 20; ++n) {
+        cluster c(1, seed(4060 + n));
+        deposit(c, 0, 1, "other");
+        auto const guest = c.add([](std::size_t, dunlin::options& o) { o.data("").save_at_members(true); });
+        c.restart(guest);
+        c.advance(2s);
+        dunlin::sim::faults slow; // the stop must last until the node looks at its idle counters
+        slow.delay_min = 30ms;
+        c.wire().set_faults(slow);
+        deposit(c, guest, 10);
+        c.advance(n * 20ms);
+        c.stop(guest);
+        auto const has_wish = [](auto& p) {
+            return std::ranges::any_of(p->balance.shares(), [](auto const& s) { return s.wanted > 0; });
+        };
+        EXPECT_FALSE(asked(c, 0, has_wish)) << n;
+        EXPECT_EQ(spend(c, 0, 10), answer::spent) << n;
+    }
+}
+
 TEST(rights, alone_on_one_file_come_back_after_a_restart) {
     cluster c(1, seed(407));
     deposit(c, 0, 1000);

@@ -182,6 +182,10 @@ std::optional<std::uint32_t> rights::heir() const {
 }
 
 std::optional<dot> rights::bequeath() {
+    // An account would find its pocket empty, and ask the heir for the same rights again.
+    for (auto& [name, a] : accounts_)
+        if (a.has_wished && turns_.may_housekeep()) a.counter->want_no_more();
+    stop();
     auto const kept_in = [this](bounded_counter const& c) {
         return saturated(c.reserve([this](std::uint32_t slot) { return is_ours(slot); }));
     };
