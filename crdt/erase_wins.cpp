@@ -33,7 +33,18 @@ std::vector<std::uint64_t> erase_wins::all() const {
     return ids;
 }
 
-bool erase_wins::is_barred(std::uint64_t life) const { return std::ranges::binary_search(rare().barred, life); }
+bool erase_wins::is_barred(std::uint64_t life) const {
+    auto const& barred = rare().barred;
+    auto const from = std::ranges::lower_bound(barred, life);
+    return is_numbered(life) ? std::any_of(from, barred.end(), is_numbered) : from != barred.end() && *from == life;
+}
+
+std::uint64_t erase_wins::next_shared() const {
+    std::uint64_t next = 0;
+    for (auto const life : rare().barred)
+        if (!life || is_numbered(life)) next = std::max(first_numbered, life + 2);
+    return next;
+}
 
 bool erase_wins::is_ending() const { return rare_ && std::ranges::count(rare_->endings, id_, &ending::life) > 0; }
 
@@ -107,7 +118,7 @@ public:
         auto& x = at(v);
         x.report();
         if (x.is_ending()) return;
-        for (auto const life : x.all()) x.rare().endings.push_back({life, life == 0});
+        for (auto const life : x.all()) x.rare().endings.push_back({life, life == 0 || erase_wins::is_numbered(life)});
     }
     void check(delta_validator& c) const override { erase_wins::delta::read(c.in); }
 

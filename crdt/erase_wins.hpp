@@ -15,6 +15,10 @@
 // Life 0 has the changes that name no life: those from before the struct had this member. It has no beginning, so it
 // ends by being *barred*, and that stays for ever. A creation that must not take effect any more is barred too.
 //
+// A *shared* life is one that several nodes may begin, so that their changes merge. They compute its id from the lives
+// that are barred: life 0 comes first, and then ids that no random life has. Each ends by being barred, because another
+// beginning may still arrive. That also bars the earlier ones, so the record does not grow.
+//
 // The member has the id 0 and the kind I. So it comes first (notation: bytes/codec.hpp):
 //   delta := u 2 * n + begins | 8 life | n x {8 life, u8 barred}
 //   state := 8 life | [life > 0: u writer, u number] | u n, n x 8 barred life | u m, m x bytes state of a hidden struct
@@ -47,6 +51,10 @@ public:
     /// The shown life and the hidden ones, the greatest first.
     std::vector<std::uint64_t> all() const;
     bool is_barred(std::uint64_t life) const;
+    /// The first shared life that is not barred.
+    std::uint64_t next_shared() const;
+    /// False for life 0, which has no beginning. The ids of random lives are odd.
+    static bool is_numbered(std::uint64_t life) { return life % 2 == 0 && life >= first_numbered; }
     /// True if the running turn ends the shown life.
     bool is_ending() const;
 
@@ -55,6 +63,8 @@ public:
 private:
     friend class erase_wins_ops;
     friend class struct_ops;
+    friend class origins;
+    static constexpr std::uint64_t first_numbered = std::uint64_t(1) << 32;
     struct ending {
         std::uint64_t life;
         bool bars;

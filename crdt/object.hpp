@@ -44,14 +44,15 @@ template <class... P> constexpr field_list<P...> fields(char const* public_name,
 /// Specialise this variable to list a struct's fields without a macro.
 template <class T> inline constexpr auto fields_of = nullptr;
 
-/// What the keys of a type are. Calls take their text: "42", or a UUID in lower case and with hyphens.
-enum class key_form : std::uint8_t { string, integer, uuid };
+/// What the keys of a type are. Calls take their text: "42", or a UUID in lower case and with hyphens. New
+/// `integer` keys are random. A `sequence` gives 1, 2, 3 and so on, and needs a majority of the voters.
+enum class key_form : std::uint8_t { string, integer, uuid, sequence };
 /// Specialise this variable to let create() make such keys, and refuse others.
 template <class T> inline constexpr key_form keys_of_type = key_form::string;
 
 /// The logical type of the keys; empty for any string.
 template <class T> constexpr char const* key_words() {
-    return keys_of_type<T> == key_form::integer ? "digits" : keys_of_type<T> == key_form::uuid ? "uuid" : "";
+    return keys_of_type<T> == key_form::string ? "" : keys_of_type<T> == key_form::uuid ? "uuid" : "digits";
 }
 
 template <class T> constexpr bool is_listed = !std::is_same_v<std::remove_cv_t<decltype(fields_of<T>)>, std::nullptr_t>;
@@ -144,7 +145,10 @@ template <class T> struct_ops const& struct_of() {
         add_members<T>(members, "", 0);
         return struct_ops(
             public_name<T>(), sizeof(T), [](void* at) { new (at) T; }, [](void* v) { static_cast<T*>(v)->~T(); },
-            std::move(members), *key_words<T>() ? read_description(key_words<T>()) : nullptr);
+            std::move(members),
+            *key_words<T>()
+                ? read_description(keys_of_type<T> == key_form::sequence ? "digits sequence" : key_words<T>())
+                : nullptr);
     }());
     return one;
 }

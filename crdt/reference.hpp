@@ -4,13 +4,15 @@
 //       dunlin::reference<user> author;
 //       dunlin::reference<article, dunlin::cascade> on;      the comment is erased with its article
 //       dunlin::optional_reference<user, dunlin::on_erase::set_none> editor;
+//       dunlin::reference_set<tag, dunlin::on_erase::set_none> tags;       an erased tag leaves the set
 //       dunlin::erase_wins life;
 //   };
 //
 // It has the bytes and the kind of latest<std::string>. An empty key names no object. An optional_reference has
 // those of latest<std::optional<std::string>>, like `Ref[T] | None` in Python.
-// Errors  Setting one with a rule for erases outside of create() and update() throws bad_call.
+// Errors  Setting a single one with a rule for erases outside of create() and update() throws bad_call.
 #pragma once
+#include "set.hpp"
 #include "transactional.hpp"
 #include "unique.hpp"
 
@@ -50,5 +52,20 @@ template <class T, on_erase Then, class Key> constexpr bool has_own_value<key_of
 template <class T, on_erase Then = on_erase::nothing> using reference = indexed<key_of<T, Then>>;
 template <class T, on_erase Then = on_erase::nothing> using optional_reference =
     indexed<key_of<T, Then, std::optional<std::string>>>;
+
+template <class T, on_erase Then> class keys_of : public set<std::string> {
+public:
+    static std::string rule_words() { return key_of<T, Then>::rule_words(); }
+    static field_rules const& rules() requires(Then != on_erase::nothing) {
+        static_assert(Then == on_erase::set_none, "the only rule of a set of references is set_none");
+        static auto const& one = *new field_rules{
+            .cascade_from = key_of<T, Then>::rules().cascade_from, .with_target = Then, .is_set = true};
+        return one;
+    }
+};
+template <class T, on_erase Then> constexpr bool is_set_field<keys_of<T, Then>> = true;
+template <class T, on_erase Then> struct field_value<keys_of<T, Then>> { using type = std::string; };
+
+template <class T, on_erase Then = on_erase::nothing> using reference_set = indexed<keys_of<T, Then>>;
 
 } // namespace dunlin

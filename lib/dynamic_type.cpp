@@ -144,6 +144,8 @@ private:
         if (!has_rules) return;
         if (!rules.cascade_from.empty() && said_.value.without_optional().kind != 's')
             fail("a reference is a string, or an optional one");
+        rules.is_set = !rules.cascade_from.empty() && form.ops->kind() == "Ss";
+        of.is_indexed = of.is_indexed || rules.is_set;
         if (rules.is_guarded()) {
             of.is_indexed = true;
             of.form = &store_.find("guarded " + identity_of(form), [&] {
@@ -153,7 +155,8 @@ private:
             });
         }
         identity.bytes((rules.is_unique ? "+" : "-") + rules.cascade_from + rules.name_words());
-        identity.raw(std::string{char(rules.with_target), char(rules.is_paired), char(rules.is_searchable)});
+        identity.raw(
+            std::string{char(rules.with_target), char(rules.is_paired), char(rules.is_searchable), char(rules.is_set)});
         of.rules = store_.keep(identity.take(), std::move(rules));
     }
     earlier_type earlier(field_form const& now, bool converts, encoder& identity) {
@@ -281,7 +284,14 @@ unsigned depth_of(field_form const& form) {
     return below + 1;
 }
 
-bool is_key(field_declaration const& f) { return f.type == "key<int>" || f.type == "key<uuid>"; }
+/// The description of the keys. Empty if it declares a field.
+std::string key_words_in(field_declaration const& f) {
+    return f.type == "key<int>"        ? "digits"
+           : f.type == "key<sequence>" ? "digits sequence"
+           : f.type == "key<uuid>"     ? "uuid"
+                                       : "";
+}
+bool is_key(field_declaration const& f) { return !key_words_in(f).empty(); }
 
 /// As in a C++ struct, the members of a nested struct become members of the outer one.
 std::vector<field_form::member> read_members(std::string const& type, std::vector<field_declaration> const& fields,
@@ -352,7 +362,7 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
     bool const has_lives = is_transactional || std::ranges::count(fields, "erase_wins", &field_declaration::type) > 0 ||
                            std::ranges::any_of(members, [](auto const& m) { return m.form->is_guarded; });
     auto const key = std::ranges::find_if(fields, is_key);
-    std::string const keys = key == fields.end() ? "" : key->type == "key<int>" ? "digits" : "uuid";
+    std::string const keys = key == fields.end() ? "" : key_words_in(*key);
     encoder identity;
     identity.raw("{" + name + "}" + keys + (is_transactional ? "!" : has_lives ? "+" : "-"));
     for (auto const& m : members) {

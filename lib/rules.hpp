@@ -39,6 +39,7 @@ struct write_options {
     bool is_of_program = true;
     /// For an update: it fails with not_found if this life has ended, see pinned::life().
     std::optional<std::uint64_t> life{};
+    bool shares_life = false; // for create_now(); see write_request
 };
 
 awaitable<pinned> create(query_scope in, struct_ops const& type, std::string key, filler fill, write_options how = {});

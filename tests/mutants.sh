@@ -134,6 +134,15 @@ rules     void_leaves_the_rename                 sim_tests   rules.*
 rules     write_ignores_its_revocation           sim_tests   rules.*
 rules     cascade_ignores_lives                  sim_tests   rules.*
 rules     cleanup_waits_for_nobody               sim_tests   rules.*
+rules     only_the_first_life_is_shared          sim_tests   get_or_create_at_once/1.*
+rules     get_or_create_takes_no_key             sim_tests   get_or_create_at_once/2.*
+rules     latest_origin_stays                    sim_tests   get_or_create_offline/*
+rules     retraction_leaves_the_sums             sim_tests   get_or_create_offline/*
+rules     shared_life_keeps_its_first_beginning  sim_tests   get_or_create_at_once/1.*
+rules     bars_of_shared_lives_pile_up           sim_tests   get_or_create.leaves*
+rules     set_none_erases_its_object             sim_tests   set_none.*
+rules     sequence_ignores_stored_keys           sim_tests   key_sequence/*
+rights    bequeather_wishes_for_its_gift         sim_tests   rights.of_a_node_without*
 rules     batch_writes_without_its_name          sim_tests   places/*
 rules     batch_passes_a_failed_row              sim_tests   places/*
 rules     batch_forgets_a_first_run              sim_tests   places/*

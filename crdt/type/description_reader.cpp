@@ -143,6 +143,8 @@ field_description description_reader::description() {
             made.is_unique = true;
         else if (take_word("cascade"))
             made.has_cascade = true;
+        else if (made.value.name == "digits" && take_word("sequence"))
+            made.has_sequence = true;
         else if (!take_rule(made))
             fail(word_for_message(std::string(rest_)) + " is not a known rule; docs/guides/schema.md lists them");
     }

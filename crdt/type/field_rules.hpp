@@ -5,8 +5,11 @@
 //
 //   dunlin.life               I    the lives of the object (erase_wins.hpp)
 //   dunlin.created            F    lets a created object exist that has no single value
+//   dunlin.origin             Rs   one write for each get_or_create() that has made the object (origins.hpp)
+//   dunlin.sequence           F    is never written. Its line tells an import that the keys come from a sequence
 //   dunlin.unique FIELD       F    is never written. Its line in the schema tells other programs of the rule
 //   dunlin.cascade TYPE FIELD Rs   the life of the target (8 bytes), and a hash of its space and key (8 bytes)
+//   dunlin.cascade TYPE SET[] F    is never written. Its line keeps the notes of erases until the set has lost them
 //   dunlin.protect TYPE       F    is never written. With its line, a node that lacks this type erases no TYPE
 //   dunlin.transactional      F    is never written. With its line in the schema, nodes refuse direct changes
 //   dunlin.ordered            F    the same. Whoever has its line has all direct changes, so transactions can begin
@@ -47,9 +50,10 @@ struct field_rules {
     std::vector<std::string> partners{}; // it is unique together with these fields; sorted
     bool is_paired = false;              // it has partners, or is one
     bool is_searchable = false;
+    bool is_set = false; // of references, which loses an erased target
 
     /// Only create() and update() may set such a field.
-    bool is_guarded() const { return is_unique || is_paired || !cascade_from.empty(); }
+    bool is_guarded() const { return is_unique || is_paired || (!cascade_from.empty() && !is_set); }
     bool has_computed_name() const { return ignores_case || !partners.empty(); }
     /// Such as " ignore_case unique_with blog". Empty unless has_computed_name().
     std::string name_words() const;
@@ -66,6 +70,7 @@ inline std::string cascade_lines(std::string const& target) { return "dunlin.cas
 inline std::string protect_line(std::string const& target) { return "dunlin.protect " + target; }
 inline std::string seeds_line(std::string const& field) { return "dunlin.seeds " + field; }
 inline constexpr char const *transactional_line = "dunlin.transactional", *ordered_line = "dunlin.ordered";
+inline constexpr char const *origin_line = "dunlin.origin", *sequence_line = "dunlin.sequence";
 inline constexpr std::string_view cascade_targets = "dunlin.cascades";
 /// True if some program of the cluster erases objects with those of this type.
 bool has_cascade_in(kind_registry const& schema, std::string const& type);

@@ -162,6 +162,8 @@ public:
     /// Shows this value, or else the default, in place of its own. That is no change, and no state has it.
     void borrow(void* v, std::optional<std::string> const& value) const;
     void give_back(void* v) const;
+    std::vector<body::write> writes(void const* v) const;
+    static bool has_concurrent_writes(void const* v) { return at(v).beside() && !at(v).beside()->losers.empty(); }
 
 private:
     class old_value;
@@ -199,7 +201,6 @@ private:
     }
     void add(void* v, dot d, std::uint64_t stamp, bytes_view value) const;
     template <class Keep> void keep(void* v, Keep kept) const;
-    std::vector<body::write> writes(void const* v) const;
     void take(void* v, std::vector<body::write>&& more) const;
 };
 

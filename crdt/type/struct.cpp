@@ -107,7 +107,9 @@ static std::string problem_with_rules(struct_ops const& type, struct_ops::member
     }
     if (rules.with_target == on_erase::protect && !type.is_transactional())
         return " protects its target. That needs coordination, so both types must be transactional";
-    if (rules.with_target != on_erase::set_none) return {};
+    if (rules.is_set && (rules.with_target != on_erase::set_none || rules.is_unique))
+        return " is a set, so its only rule can be set_none, which takes an erased target out of it";
+    if (rules.with_target != on_erase::set_none || rules.is_set) return {};
     if (kind != "Ra" || m.type->has_default()) return " has set_none, so it must be optional, without another default";
     if ((rules.is_unique || rules.is_paired) && !type.is_transactional())
         return " is unique and has set_none, so its type must be transactional";
@@ -143,12 +145,16 @@ void struct_ops::check_rules() const {
 
 std::vector<std::pair<std::string, std::string>> struct_ops::own_fields() const {
     std::vector<std::pair<std::string, std::string>> all;
+    if (keys_ && keys_->has_sequence) all.emplace_back(sequence_line, "F");
     for (auto const& m : members_) {
         if (!m.rules) continue;
         if (m.rules->is_unique || m.rules->is_paired) all.emplace_back(unique_line(m.name), "F");
         if (m.rules->has_computed_name()) all.emplace_back(unique_line(m.name + m.rules->name_words()), "F");
         if (m.rules->with_target == on_erase::protect) all.emplace_back(protect_line(m.rules->cascade_from), "F");
-        if (!m.rules->cascade_from.empty()) all.emplace_back(cascade_lines(m.rules->cascade_from) + m.name, "Rs");
+        if (m.rules->is_set)
+            all.emplace_back(cascade_lines(m.rules->cascade_from) + m.name + "[]", "F");
+        else if (!m.rules->cascade_from.empty())
+            all.emplace_back(cascade_lines(m.rules->cascade_from) + m.name, "Rs");
         if (!m.rules->earlier.empty() && m.type->kind() == "A") all.emplace_back(seeds_line(m.name), "Ss");
     }
     return all;

@@ -12,6 +12,13 @@ version_vector const& nothing_seen() {
     return none;
 }
 
+/// Of several beginnings of a shared life, all nodes keep the same one.
+void keep_least(dot& kept, dot other, header& of) {
+    auto const* const table = of.up->writer_ids(of);
+    auto const rank = [&](dot d) { return std::pair(table->id(d.slot()), d.number()); };
+    if (table && rank(other) < rank(kept)) kept = other;
+}
+
 void skip_members(delta_reader& a) {
     auto const first = a.in.u();
     if (first & 1) a.pairs(a.in.u());
@@ -144,7 +151,11 @@ void* struct_ops::add_hidden(void* v, std::uint64_t id, dot beginning) const {
 
 /// Makes an empty life, unless it is there or barred.
 void struct_ops::add_life(void* v, std::uint64_t id, dot beginning) const {
-    if (find_life(v, id) || make_life(v).is_barred(id)) return;
+    if (auto* const known = find_life(v, id)) {
+        if (erase_wins::is_numbered(id)) keep_least(life_in(known)->beginning_, beginning, head(v));
+        return;
+    }
+    if (make_life(v).is_barred(id)) return;
     auto const shown = make_life(v).id_;
     if (id < shown) return void(add_hidden(v, id, beginning));
     if (!is_blank(v)) {
@@ -159,10 +170,15 @@ void struct_ops::add_life(void* v, std::uint64_t id, dot beginning) const {
 /// Call show_greatest() afterwards.
 void struct_ops::end_life(void* v, std::uint64_t id, bool bars) const {
     auto& life = make_life(v);
-    if (life.id_ == id) wipe(v);
-    if (life.rare_) std::erase_if(life.rare_->hidden, [&](auto const& one) { return one->id() == id; });
-    if (!bars || life.is_barred(id)) return;
+    bool const is_numbered = erase_wins::is_numbered(id);
+    auto const ends = [&](auto other) {
+        return other == id || (is_numbered && erase_wins::is_numbered(other) && other < id);
+    };
+    if (ends(life.id_)) wipe(v);
+    if (life.rare_) std::erase_if(life.rare_->hidden, [&](auto const& one) { return ends(one->id()); });
+    if (!(bars || is_numbered) || life.is_barred(id)) return;
     auto& barred = life.rare().barred;
+    std::erase_if(barred, ends);
     barred.insert(std::ranges::upper_bound(barred, id), id);
 }
 
@@ -187,7 +203,8 @@ void struct_ops::join_delta_of_life(void* v, delta_reader& a) const {
     decoder look(a.in);
     auto const first = look.u();
     erase_wins::delta said;
-    if (first >= 2 && !(first & 1) && look.u32() == 0) {
+    for (auto n = first & 1 ? 2 * look.u() : 0; n; --n) look.u(); // a removal (origins.hpp)
+    if (first >= 2 && look.u32() == 0) {
         decoder part(look.bytes());
         said = erase_wins::delta::read(part);
     }
@@ -211,7 +228,8 @@ void struct_ops::join_lives(void* v, void const* other, join_context const& j) c
         if (id && !theirs_of(id) && j.theirs.covers(beginning_of(find_life(v, id)))) end_life(v, id, false);
     show_greatest(v);
     for (auto const id : lives_in(other)) // the greatest first: a greater life would replace a life 0 that is empty
-        if (auto const* const one = theirs_of(id); one && (!id || !j.mine.covers(beginning_of(one))))
+        if (auto const* const one = theirs_of(id);
+            one && (!id || find_life(v, id) || !j.mine.covers(beginning_of(one))))
             add_life(v, id, beginning_of(one));
     for (auto const id : lives_in(v))
         if (auto* const mine = find_life(v, id)) join_members(mine, theirs_of(id), j);

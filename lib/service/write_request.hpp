@@ -99,6 +99,8 @@ struct write_request {
     std::shared_ptr<rules::first_run> first_run{}; // of its function, if a batch has tried it and left it out
 
     template <class Form> Form const* as() const { return std::get_if<Form>(&change); }
+    /// For get_or_create() with a key: concurrent creations merge (crdt/erase_wins.hpp).
+    bool shares_life() const { return action == write_action::create && condition.if_none_match; }
     /// By name, only a request that expects no object creates one whose erase wins.
     bool creates() const {
         auto const& unless = condition.if_none_match;
@@ -148,6 +150,8 @@ awaitable<write_result> write(query_scope const& in, write_request r);
 /// Has the result of a loop of write() over requests with one declared type and one action, but works in batches. An
 /// update of an object that is gone, and a function that declines, give no_match. The last result may be a failure.
 awaitable<write_results> write_many(query_scope in, std::vector<write_request> rows);
+/// Marks the `create` of a get_or_create(), if it has a key.
+void share_life(write_request& r);
 /// Makes the `create` unless `getting` finds an object. That gives has_match.
 awaitable<write_result> write_unless_found(query_scope in, write_request r, rules::getter getting);
 

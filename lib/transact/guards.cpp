@@ -30,8 +30,8 @@ awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t>
                        printable(type) + "; erase it at a node that has declared both types");
     for (auto const& of : children.known) {
         bool const protects = of.member->rules->with_target == on_erase::protect;
-        // While a type moves, this may be only a copy.
-        if (!of.type->is_transactional() || (places.size() > 1 && !protects)) continue;
+        // While a type moves, this may be only a copy. A commit does not check the elements of a set.
+        if (!of.type->is_transactional() || of.member->rules->is_set || (places.size() > 1 && !protects)) continue;
         auto const value = rules::reference_to(*of.member, key);
         auto const limit = protects ? 1 : children_max - erased_children_;
         auto const found = co_await keys_with(of, value, limit);
@@ -46,7 +46,7 @@ awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t>
                 erased_children_ + 1 + (one.size() + of.type->name().size()) / 64); // long keys fill the commit sooner
             auto* const child = co_await copy_of(of.in, of.type->name(), of.type, one);
             child->is_child = true;
-            if (!rules::outlives_target(object_in(child->object), of.member->name)) child->object.erase();
+            if (!rules::outlives_target(object_in(child->object), of.member->name, key)) child->object.erase();
         }
     }
     advance();

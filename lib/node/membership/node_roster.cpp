@@ -496,6 +496,7 @@ void node_roster::name_older_nodes(cluster_view& view) const {
         auto linked = linked_.find(p.node);
         auto kinds = linked == linked_.end() ? p.kinds : linked->second.kinds;
         if (p.node != file_.id() && kinds < kinds_with_keepers) view.keeps_nothing.insert(p.node);
+        view.shares_no_lives = !view.keeps_nothing.empty();
         if (p.node == file_.id() || kinds >= kinds_with_commits) continue;
         auto const where = p.addresses.empty() ? hex_of(p.node) : "at " + p.addresses.front();
         auto const name = p.name.empty() ? where : p.name + " " + where;

@@ -258,6 +258,7 @@ void space_lines::tell_holders(std::string const& name) {
     view.is_founded = all.is_founded;
     view.older = all.older;
     view.older_nodes = all.older_nodes;
+    view.shares_no_lives = all.shares_no_lives;
     view.disks = all.disks;
     view.absent_anywhere = all.absent;
     std::set<node_id> members, awaited;

@@ -2,7 +2,7 @@
 // of its scope.
 #include "../../../net/explain.hpp"
 #include "../../call/awaited.hpp"
-#include "../rules/places.hpp"
+#include "../rules/key_sequence.hpp"
 #include "joins.hpp"
 
 namespace dunlin::service {
@@ -27,12 +27,30 @@ bool is_declined(std::exception_ptr const& failure) {
     return false;
 }
 
+bool needs_number(write_request const& r) {
+    return r.action == write_action::create && r.key.empty() && r.declared && rules::has_key_sequence(*r.declared);
+}
+
+awaitable<void> give_numbers(query_scope in, std::span<write_request> rows) {
+    auto const count = std::size_t(std::ranges::count_if(rows, needs_number));
+    if (!count) co_return;
+    auto number = co_await rules::take_keys(in, *rows.front().declared, count);
+    for (auto& r : rows)
+        if (needs_number(r)) r.key = std::to_string(number++);
+}
+
+awaitable<write_result> write_with_number(query_scope in, write_request r) {
+    co_await give_numbers(in, std::span(&r, 1));
+    co_return co_await write(in, std::move(r));
+}
+
 /// A batch ends before the second request for an object.
 awaitable<write_results> write_batch(query_scope in, std::span<write_request> rows) {
     std::set<std::string_view> keys;
     auto const repeats = [&](write_request const& r) { return !r.key.empty() && !keys.insert(r.key).second; };
-    rows = {rows.begin(), std::ranges::find_if(rows, repeats)};
     try {
+        co_await give_numbers(in, rows);
+        rows = {rows.begin(), std::ranges::find_if(rows, repeats)};
         auto writing = in.needs_transaction(*rows.front().declared) ? write_by_transaction(in, rows)
                                                                     : in.place().write_some(in, rows);
         co_return co_await std::move(writing);
@@ -56,6 +74,7 @@ awaitable<void> settle_failure(query_scope in, write_request const& r, write_res
 } // namespace
 
 awaitable<write_result> write(query_scope const& in, write_request r) {
+    if (needs_number(r)) return write_with_number(in, std::move(r));
     if (r.declared && in.needs_transaction(*r.declared)) return write_by_transaction(in, std::move(r));
     return in.place().write(in, std::move(r));
 }
@@ -76,13 +95,20 @@ awaitable<write_results> write_many(query_scope in, std::vector<write_request> r
     co_return all;
 }
 
+void share_life(write_request& r) {
+    if (!r.key.empty()) r.condition.if_none_match.emplace(1, "*");
+}
+
 /// The object of a rival may take a moment to arrive. If none does, another of the unique values was taken.
 awaitable<write_result> write_unless_found(query_scope in, write_request r, rules::getter getting) {
+    share_life(r);
     for (auto time = 1ms;; time *= 4) {
         auto found = co_await rules::unless_missing(getting());
         if (!found.is_empty()) co_return write_result{.is = verdict::has_match, .object = std::move(found)};
         try {
-            co_return co_await write(in, r);
+            auto done = co_await write(in, r);
+            if (done.is != verdict::has_match) co_return done;
+            throw boost::system::system_error(node_errc::taken, printable(r.type) + " '" + printable(r.key) + "'");
         } catch (boost::system::system_error const& e) {
             if (e.code() != node_errc::taken || in.transaction() || time > 100ms) throw;
         }

@@ -136,7 +136,7 @@ awaitable<write_result> send_older_words(sharding::address in, write_request con
 
 awaitable<write_result> write_at_older_holder(sharding::address in, write_request const& r) {
     auto const& wanted = r.condition;
-    bool const needs_more = wanted.if_none_match || wanted.unwritten || r.copies ||
+    bool const needs_more = (wanted.if_none_match && !r.shares_life()) || wanted.unwritten || r.copies ||
                             (wanted.if_match && !std::ranges::count(*wanted.if_match, "*"));
     if (auto const* const method = r.as<method_request>()) return send_older_method(std::move(in), r, *method);
     if (auto const* const values = r.as<draft>(); values && !needs_more)

@@ -29,6 +29,7 @@
 #include "../../space/core/schema/filling.hpp"
 #include "../../space/features/space_waits.hpp"
 #include "../../space/space_body.hpp"
+#include "../rules/key_sequence.hpp"
 #include "../rules/write.hpp"
 #include "row_pieces.hpp"
 #include "space_place.hpp"
@@ -345,6 +346,11 @@ awaitable<std::string> import_rows(space in, import_request r) {
             "this node has not caught up with the cluster, so it does not know which objects exist");
     bool const writes = r.writes();
     auto rows = read_rows(r.rows);
+    if (writes && (rules::has_key_sequence(*to.type.ops) || to.type.schema->names(r.type, sequence_line))) {
+        std::uint64_t greatest = 0;
+        for (auto const& row : rows) greatest = std::max(greatest, rules::number_in_key(row.at(0).get_string()));
+        co_await rules::raise_key_sequence(in, r.type, greatest);
+    }
     auto opened = co_await open_rows(in, to.type, rows, writes);
     bool const has_rules = writes && (to.type.has_lives || to.type.is_transactional);
     if (has_rules) {

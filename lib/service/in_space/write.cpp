@@ -143,7 +143,14 @@ rules::change space_writer::for_rules() {
         if (is_repeat() || (!r_.creates() && check_condition() != verdict::made)) throw overtaken();
         change();
     };
-    return {r_.type, r_.key, make, r_.creates(), false, r_.condition.life, r_.is_of_program ? &r_.first_run : nullptr};
+    return {r_.type,
+            r_.key,
+            make,
+            r_.creates(),
+            false,
+            r_.condition.life,
+            r_.is_of_program ? &r_.first_run : nullptr,
+            r_.shares_life()};
 }
 
 void space_writer::take(rules::written const& done) {
@@ -339,7 +346,8 @@ std::optional<write_result> in_space::write_at_once(space const& in, write_reque
                                                        : "0";
     if (auto const* const values = r.as<draft>()) values->check(creates ? &key : nullptr);
     auto const fill = [&](pinned const& to) { apply_change(r, to, nullptr); };
-    if (creates) return write_result{.object = rules::create_now(in, type, r.key, fill, {r.is_of_program})};
+    if (creates)
+        return write_result{.object = rules::create_now(in, type, r.key, fill, {r.is_of_program, {}, r.shares_life()})};
     if (object.is_empty()) object = rules::insider::open_now(in, type, r.key);
     write_result done{.object = std::move(object).tied(r.condition.life)};
     done.existed = done.object.exists();

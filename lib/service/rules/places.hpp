@@ -47,6 +47,7 @@ private:
 std::shared_ptr<node_body> living_node(space const& in);
 
 void warn_of_first_counts(space_body& in, object const& o);
+inline constexpr std::uint64_t least_random_key = 1'000'000'000'000'000;
 /// A key for create(): a UUID, or a whole number if the type has such keys.
 std::string new_key_for(struct_ops const& type, space_context const& in);
 bool makes_uuids(struct_ops const& type);

@@ -42,7 +42,7 @@ struct child_name {
 /// Adds the life to `left` if the child belongs to another one.
 bool is_orphan_of(ended_target const& target, object const& o, std::string const& field, remaining_children& left) {
     auto const& m = member_of(o, field);
-    if (!o.live() || target_key(m, value_in(o.value(), m)) != target.key) return false;
+    if (!o.live() || !refers_to(o, m, target.key)) return false;
     auto const life = bound_life(o, m, hash_of_target(target.space, target.key));
     if (!life) return !target.exists;
     if (std::ranges::count(target.lives, *life)) return true;
@@ -56,7 +56,7 @@ awaitable<remaining_children> erase_by_transaction(space here, child_name child,
     remaining_children left;
     auto const erase = [&](transacted::target const& one) {
         auto const& o = object_in(one.object);
-        if (is_orphan_of(of, o, child.field, left) && !outlives_target(o, child.field)) one.object.erase();
+        if (is_orphan_of(of, o, child.field, left) && !outlives_target(o, child.field, of.key)) one.object.erase();
     };
     transacted const all{child.type, std::move(keys), erase, true};
     co_await save_all(here); // the erase of the parent must outlast its effects
@@ -79,7 +79,8 @@ awaitable<remaining_children> erase_if_orphan(space here, child_name child, ende
     auto const wait_for_room = [&](auto done) { here.body()->waits().for_room(done); };
     if (here.body()->overloaded()) co_await awaited(wait_for_room);
     if (!is_level || !is_orphan()) co_return left;
-    if (!outlives_target(*o, child.field)) here.body()->features().cleanups.erase_child(*o, target.away, child.is_leaf);
+    if (!outlives_target(*o, child.field, target.key))
+        here.body()->features().cleanups.erase_child(*o, target.away, child.is_leaf);
     if (here.body()->context().setup.is_shard) co_await save_all(here);
     co_return left;
 }
@@ -156,7 +157,7 @@ std::string target_key(struct_ops::member const& m, bytes_view value) {
 }
 
 std::string reference_to(struct_ops::member const& m, std::string const& key) {
-    if (m.type->kind() == "Rs") return key;
+    if (m.type->kind() != "Ra") return key;
     encoder out;
     value_codec<std::optional<std::string>>::put(out, key);
     return out.take();
@@ -231,9 +232,17 @@ void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m,
     raw_register('s').offer(field, bytes.view());
 }
 
-bool outlives_target(object const& o, std::string const& field) {
+bool refers_to(object const& o, struct_ops::member const& m, std::string const& key) {
+    if (m.rules->is_set) return static_cast<set<std::string>*>(field_in(o.value(), m))->contains(key);
+    return target_key(m, value_in(o.value(), m)) == key;
+}
+
+bool outlives_target(object const& o, std::string const& field, std::string const& key) {
     auto const& m = member_of(o, field);
-    if (m.rules->with_target == on_erase::set_none) m.type->erase(field_in(o.value(), m));
+    if (m.rules->is_set)
+        static_cast<set<std::string>*>(field_in(o.value(), m))->erase(key);
+    else if (m.rules->with_target == on_erase::set_none)
+        m.type->erase(field_in(o.value(), m));
     return m.rules->with_target != on_erase::cascade;
 }
 

@@ -31,9 +31,10 @@ void warn_of_missing_cascade(space const& here, struct_ops::member const& refere
 void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target);
 
-/// For an object whose target is gone. Returns false if the caller must erase it. With set_none, this empties the
-/// field. That removes only the writes that this node has seen, so a concurrent assignment stays.
-bool outlives_target(object const& o, std::string const& field);
+bool refers_to(object const& o, struct_ops::member const& m, std::string const& key);
+/// For an object whose target is gone. Returns false if the caller must erase it. With set_none, this takes the key out
+/// of the field. That removes only the writes that this node has seen, so a concurrent assignment stays.
+bool outlives_target(object const& o, std::string const& field, std::string const& key);
 
 /// What has happened to a target.
 struct ended_target {

@@ -20,7 +20,7 @@ void offer_steps(sharding::offers& to) {
 
 struct_ops::member const& member_of(object const& o, std::string const& field) {
     for (auto const& m : o.made_by->members())
-        if (m.name == field && m.is_guarded()) return m;
+        if (m.name == field && m.rules && (m.is_guarded() || m.rules->is_set)) return m;
     throw boost::system::system_error(node_errc::unknown_type, "the rule of " + printable(o.type->name + "." + field) +
                                                                    " at a holder; declare it on every node");
 }

@@ -2,12 +2,14 @@
 #include "../../../crdt/erase_wins.hpp"
 #include "../../../crdt/flag.hpp"
 #include "../../../crdt/type/description.hpp"
+#include "../../../crdt/type/origins.hpp"
 #include "../../../crdt/type/register_ops.hpp"
 #include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../../call/awaited.hpp"
 #include "../../space/features/cleanups.hpp"
 #include "first_run.hpp"
+#include "key_sequence.hpp"
 #include <deque>
 
 namespace dunlin::rules {
@@ -18,6 +20,19 @@ namespace {
 }
 
 std::uint64_t new_life(space_body& in) { return in.context().setup.chance->next() | 1; }
+
+/// A node of an older release would not converge in a numbered life.
+std::uint64_t shared_life(space_body& in, object const& o) {
+    auto const* const lives = o.made_by->life_in(o.value());
+    auto const next = lives ? lives->next_shared() : 0;
+    return next && in.context().cluster.shares_no_lives ? new_life(in) : next;
+}
+
+void record_origin(space_body& in, object& o, bool is_whole_entry) {
+    if (!o.has_lives() && !o.live()) return; // it has no initial values
+    in.types().schema.add_own_field(*o.type, origin_line, "Rs");
+    origins(*o.made_by, o.value()).record(in.types().registry.kinds(), is_whole_entry);
+}
 
 void set_created(space_body& in, object& o) {
     in.types().schema.add_own_field(*o.type, "dunlin.created", "F");
@@ -45,6 +60,7 @@ void make_room_for_life(space_body& in, object& o) {
 }
 
 void begin(space_body& in, object& o, std::uint64_t life) {
+    if (o.has_lives() && !life) in.types().schema.add_own_field(*o.type, origin_line, "Rs");
     o.has_lives() ? in.turns().begin_life(o, life) : o.begin_anew();
 }
 
@@ -93,6 +109,7 @@ private:
     std::vector<guard> wanted_;
     std::vector<target> targets_;
     std::vector<name> names_;
+    std::optional<name_claim> key_; // see prepare()
 
     first_run const* first() const { return what_.first ? what_.first->get() : nullptr; }
     std::vector<guard> make_change();
@@ -117,6 +134,7 @@ std::vector<guard> writing::make_change() {
     std::unique_ptr<bool, decltype(end)> const permit(&body_.turns().may_change_guarded, end);
     repeats ? first()->repeat() : what_.make();
     if (first() && !repeats) first()->require_kept_values();
+    if (what_.shares_life) record_origin(body_, o, true);
     if (what_.creates) mark_as_created(body_, o);
     if (!o.live()) return {};
     if (what_.creates) fill_guarded_fields(o, what_.is_import);
@@ -170,11 +188,12 @@ awaitable<void> writing::prepare_name(guard wanted) {
                              : next_version(body_.context(), register_ops::stamp(field_in(o_->value(), m)));
     auto& own = names_.emplace_back(name{wanted, version});
     if (!wanted.takes_name()) co_return;
-    auto const* const life = o_->made_by->life_in(o_->value());
+    auto const beginning =
+        life_ ? o_->made_by->life_in(o_->value())->beginning() : origins(*o_->made_by, o_->value()).any();
     holding const mine{.key = what_.key,
                        .life = life_,
                        .version = version,
-                       .token = token_of(body_, what_.creates ? dot() : life->beginning())};
+                       .token = token_of(body_, what_.creates ? dot() : beginning)};
     auto const scope = co_await scope_of(in_);
     scoped_field const where{scope, o_->made_by, &m, true};
     for (bool is_sure = !scope.shards() || what_.is_import;; is_sure = true) {
@@ -190,12 +209,16 @@ awaitable<void> writing::prepare_name(guard wanted) {
 
 name_claim::group writing::claims() {
     name_claim::group all;
+    if (key_) all.push_back(&*key_);
     for (auto& one : names_)
         for (auto& claim : one.claims) all.push_back(&claim);
     return all;
 }
 
 awaitable<void> writing::await_names() {
+    bool has_key = true;
+    if (key_) has_key = co_await key_->take(0);
+    if (!has_key) throw_key_taken(*o_);
     for (auto& one : names_)
         for (auto& claim : one.claims) {
             bool const is_ours = co_await claim.take(one.version);
@@ -235,7 +258,8 @@ awaitable<receipt> writing::try_change(bool may_stay) {
     }
     bool const is_replaced = what_.life && !o_->made_by->find_life(o_->value(), *what_.life);
     if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
-    life_ = what_.creates ? new_life(body_) : o_->life();
+    life_ = !what_.creates ? o_->life() : what_.shares_life ? shared_life(body_, *o_) : new_life(body_);
+    key_.reset();
     choose_paired_version();
     targets_.clear();
     names_.clear();
@@ -250,7 +274,15 @@ awaitable<receipt> writing::try_change(bool may_stay) {
     co_return made;
 }
 
+/// A holding stands for the writes of one caller, so a creation that takes a name cannot share its life. But it has
+/// the voters anyway, and takes its key like a name.
 awaitable<void> writing::prepare() {
+    if (what_.shares_life && std::ranges::any_of(wanted_, &guard::takes_name)) {
+        life_ = new_life(body_);
+        auto const scope = co_await scope_of(in_);
+        key_.emplace(in_, scope, what_.type, "", hash_of_key(what_.key), deadline_)
+            .want({.key = what_.key, .life = life_});
+    }
     names_.reserve(wanted_.size());
     for (auto const& one : wanted_)
         if (one.is_reference()) co_await find_target(one);
@@ -279,6 +311,12 @@ void writing::erase_own_life() {
 }
 
 awaitable<void> writing::finish(std::string token, bool is_confirmed) {
+    bool has_key = true;
+    if (key_ && !is_confirmed) has_key = co_await key_->confirm(token);
+    if (!has_key) {
+        erase_own_life();
+        throw_key_taken(*o_);
+    }
     for (auto& one : is_confirmed ? std::span<name>() : names_)
         for (auto& claim : one.claims) {
             bool const is_ours = co_await claim.confirm(token);
@@ -298,6 +336,12 @@ awaitable<void> writing::finish(std::string token, bool is_confirmed) {
         auto const& type = one.member->rules->cascade_from;
         auto const found = co_await standing_of(in_, one.in, type, *one.life, std::string(), std::string());
         if (found != standing::over) continue;
+        if (rare_path<"references: set_none has raced with an erase">(one.member->rules->with_target ==
+                                                                      on_erase::set_none)) {
+            if (o_->shows() && o_->life() == life_ && refers_to(*o_, *one.member, one.life->key))
+                outlives_target(*o_, one.member->name, one.life->key);
+            continue;
+        }
         erase_own_life();
         throw_not_found(type, one.life->key);
     }
@@ -489,8 +533,10 @@ awaitable<std::vector<written>> write_together(space in, std::span<change const>
 /// Without lives, two nodes that create the same key both keep their additions.
 void warn_of_first_counts(space_body& in, object const& o) {
     if (o.has_lives() || o.type->has_warned_of_counts) return;
+    bool const counts_once = struct_ops::find_own_field(o.value(), origin_line, "Rs");
     for (auto const& m : o.made_by->members()) {
-        if ((m.type->kind() != "C" && m.type->kind() != "B") || !m.type->live(field_in(o.value(), m))) continue;
+        bool const adds_up = m.type->kind() == "B" || (m.type->kind() == "C" && !counts_once);
+        if (!adds_up || !m.type->live(field_in(o.value(), m))) continue;
         o.type->has_warned_of_counts = true;
         node_alarm warning("create() gives the counter " + printable(o.type->name + "." + m.name) +
                                " a first value. If two nodes create the same key at once, their values add up; give "
@@ -505,7 +551,7 @@ bool makes_uuids(struct_ops const& type) { return !type.keys() || type.keys()->v
 
 /// A random number needs no coordination. With 53 bits, JavaScript reads it exactly.
 std::string new_key_for(struct_ops const& type, space_context const& in) {
-    constexpr std::uint64_t least = 1'000'000'000'000'000, end = std::uint64_t(1) << 53;
+    constexpr std::uint64_t least = least_random_key, end = std::uint64_t(1) << 53;
     return makes_uuids(type) ? new_key(in) : std::to_string(least + in.setup.chance->below(end - least));
 }
 
@@ -524,6 +570,9 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
     if (std::ranges::any_of(type.members(), [](auto const& m) { return m.rules && m.rules->is_unique; }))
         throw_bad_call(printable(type.name()) + " has a unique field, so creating it must wait for other nodes; do "
                                                 "that outside of an atomic, or in a transaction");
+    if (key.empty() && has_key_sequence(type))
+        throw_bad_call(printable(type.name()) + " takes its keys from a sequence, so creating it must wait for other "
+                                                "nodes; do that outside of an atomic, or in a transaction");
     bool const has_targets = std::ranges::any_of(type.members(), &struct_ops::member::is_guarded);
     auto& known = body.type_of(type);
     auto object = key.empty() && makes_uuids(type)
@@ -533,7 +582,7 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
     if (!body.turns().in_atomic()) body.seal();
     make_room_for_life(body, o);
     auto const make = [&] {
-        begin(body, o, new_life(body));
+        begin(body, o, how.shares_life ? shared_life(body, o) : new_life(body));
         auto const end = [before = std::exchange(body.turns().new_with_targets, &o)](space_turns* turns) {
             turns->new_with_targets = before;
         };
@@ -541,6 +590,7 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
         fill(object);
         if (has_targets) bind_in_space(in, o);
         check_new_object(type, o.key, o.value(), known.schema);
+        if (how.shares_life) record_origin(body, o, false);
         mark_as_created(body, o);
     };
     body.turns().in_atomic() && !has_targets ? make() : void(in.atomic(make));

@@ -3,7 +3,7 @@
 //   1. Try each change in an atomic, and undo it. A single one that sets no guarded field stays, and that is all.
 //   2. Find the targets of the references, and take all names in one decision. Only the first change waits for a name.
 //   3. Make the changes again (first_run.hpp), in one atomic. If the first needs other names now, begin anew.
-//   4. Save them, and confirm the names in one decision. If a target has ended meanwhile, erase its object.
+//   4. Save them, and confirm the names in one decision. If a target has ended meanwhile, follow its rule.
 //
 // Any other change that cannot go on ends the batch before itself. It is the first of the next one, and then sees all
 // that a loop would have done before it.
@@ -21,6 +21,7 @@ struct change {
     std::optional<std::uint64_t> life{}; // see write_options
     /// For a function of the program: keeps its first run. Null if `make` can simply run again.
     std::shared_ptr<first_run>* first = nullptr;
+    bool shares_life = false; // see write_request
 };
 
 struct written {

@@ -1,7 +1,9 @@
 #include "cleanups.hpp"
 #include "../../../crdt/bytes/digits.hpp"
+#include "../../../crdt/type/description.hpp"
 #include "../../../crdt/type/index_values.hpp"
 #include "../../../crdt/type/register_ops.hpp"
+#include "../../../net/explain.hpp"
 #include "../../../net/system/crypto.hpp"
 
 namespace dunlin {
@@ -18,6 +20,21 @@ std::string new_key(space_context const& in) {
 
 namespace {
 std::string hash_of_sortable(bytes_view sortable) { return to_hex(view_of(hash128(sortable))); }
+/// A binding warns in its own way. A type with a bounded counter cannot have erase_wins.
+void warn_of_fragments(struct_ops const& type, space_context const& in) {
+    auto const required = std::ranges::find_if(type.members(), [](auto const& m) {
+        return m.description && m.description->is_required && !m.description->is_typed;
+    });
+    auto const is_bounded = [](auto const& m) { return m.type->kind() == "B"; };
+    if (required == type.members().end() || std::ranges::any_of(type.members(), is_bounded)) return;
+    node_alarm warning(printable(type.name() + "." + required->name) +
+                           " is required, but a write that races with an erase brings the object back without it; give "
+                           "the type erase_wins",
+                       severity::warning, "fragments of " + type.name());
+    warning.kind = alarm_kind::setting;
+    in.setup.alarm(warning);
+}
+
 /// The sortable value of an optional is this, and then that of its content.
 std::string head_of_optional(char kind) { return {'\1', kind}; }
 } // namespace
@@ -38,6 +55,8 @@ std::vector<std::string> hashes_of_name(struct_ops::member const& field, bytes_v
     return all;
 }
 
+std::string hash_of_key(bytes_view key) { return hash_of_sortable(key); }
+
 bool is_hash_of(std::string const& hash, char kind, bytes_view value) {
     auto const sortable = sortable_value(kind, std::string(value));
     if (hash == hash_of_sortable(sortable)) return kind != 'a' || sortable.size() > 1;
@@ -57,6 +76,8 @@ cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_
         for (auto const& m : o.made_by->members())
             if (m.rules && m.rules->is_unique)
                 freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by, o.value(), m));
+        if (!freed.empty() && struct_ops::find_own_field(o.value(), origin_line, "Rs"))
+            freed[""] = {hash_of_key(o.key)};
         if (away_of_parent_ && is_childless_ && freed.empty()) return;
         note(o, life ? life->all() : std::vector<std::uint64_t>{0}, freed);
     };
@@ -136,7 +157,10 @@ void cleanups::hurry() {
 }
 
 void cleanups::type_declared(object_type& type) {
-    if (!type.has_lives) return;
+    if (auto const& tell = space_.context.setup.needs_decisions;
+        tell && type.ops->keys() && type.ops->keys()->has_sequence)
+        tell();
+    if (!type.has_lives) return warn_of_fragments(*type.ops, space_.context);
     unchecked_.push_back(type.ops);
     auto const is_unique = [](struct_ops::member const& m) { return m.rules && m.rules->is_unique; };
     if (auto const& tell = space_.context.setup.needs_decisions;

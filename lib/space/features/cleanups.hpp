@@ -35,6 +35,8 @@ std::string hash_of_name(struct_ops::member const& field, bytes_view value);
 /// All that a write must take. An optional field also takes the hash of its content, because other nodes may still
 /// declare the field as a plain one.
 std::vector<std::string> hashes_of_name(struct_ops::member const& field, bytes_view value);
+/// The name by which get_or_create() takes a key. Its field is "".
+std::string hash_of_key(bytes_view key);
 /// True if the value has this hash, as a plain value or as an optional one.
 bool is_hash_of(std::string const& hash, char kind, bytes_view value);
 

@@ -7,6 +7,7 @@
 #include "expiry_sweeper.hpp"
 #include "folder_indexes.hpp"
 #include "indexes.hpp"
+#include "origin_mender.hpp"
 #include "row_cleaner.hpp"
 #include "run_closer.hpp"
 #include "seed_mender.hpp"
@@ -34,6 +35,7 @@ struct space_features::all_features {
     dunlin::cleanups cleanups;      // notes what must follow an erase or a rename
     folder_indexes ahead;           // builds indexes before a query needs them
     seed_mender seeds;              // keeps one copy of a string that became a text
+    origin_mender origins;          // keeps the initial values of one creation
     watch_notifier watches;         // tells the program of changes
 
     all_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
@@ -42,7 +44,7 @@ struct space_features::all_features {
           pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts),
           cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }),
           ahead(parts, indexes, [declare]() -> object_type& { return declare(struct_of<index_list>()); }), seeds(parts),
-          watches(parts, sweeper) {}
+          origins(parts), watches(parts, sweeper) {}
 };
 
 space_features::space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
@@ -76,6 +78,7 @@ template <class F> void space_features::each(F f) {
     f(all.cleanups);
     f(all.ahead);
     f(all.seeds);
+    f(all.origins);
     f(all.watches);
     for (auto& weak : attached_)
         if (auto observer = weak.lock()) f(*observer);

@@ -50,7 +50,9 @@ inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t byt
     auto members = struct_ops::touched_in(o.head().dirty);
     f.is_sweep = o.is_swept;
     f.full_at_bytes = std::max(bytes_wanted, delta + 4096);
-    if (!o.fields().flush(o.value(), f)) {
+    if (whole_delta && !o.type->name.starts_with("dunlin")) {
+        (*whole_delta)(f);
+    } else if (!o.fields().flush(o.value(), f)) {
         out.resize(size_before);
         return false;
     }

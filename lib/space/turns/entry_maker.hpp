@@ -29,6 +29,8 @@ public:
     void own(std::uint32_t self) { self_ = self; }
     /// The previous run of this node. The first entry of this run names it.
     std::optional<predecessor> before;
+    /// While this is set, it writes the delta of the one object of the program in the turn.
+    std::function<void(delta_writer&)> const* whole_delta = nullptr;
 
     /// Writes the changes of the objects, starting at index `from`, until the delta reaches `bytes`. Advances `from`.
     /// Returns the objects that are in the entry; if there are none, no entry is made. Adds their ephemeral values to

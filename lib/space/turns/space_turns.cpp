@@ -1,6 +1,7 @@
 #include "space_turns.hpp"
 #include "../../../crdt/erase_wins.hpp"
 #include "../../../crdt/set.hpp"
+#include "../../../crdt/type/origins.hpp"
 #include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "../context/space_texts.hpp"
@@ -137,7 +138,9 @@ void space_turns::require_lives_known() const {
 }
 
 void space_turns::begin_life(object& o, std::uint64_t id) {
-    change_lives(o, [&] { o.made_by->begin_life(o.value(), id); });
+    auto& kinds = types_.registry.kinds();
+    change_lives(
+        o, [&] { id ? o.made_by->begin_life(o.value(), id) : origins(*o.made_by, o.value()).record(kinds, false); });
 }
 
 void space_turns::bar_life(object& o, std::uint64_t id) {
@@ -150,6 +153,24 @@ void space_turns::seed_texts(object& o) {
     if ((atomic_now && atomic_now != &context_) || !context_.cluster.older.empty() || context_.is_forked()) return;
     if (o.shows() && !o.type->is_transactional)
         o.made_by->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
+}
+
+void space_turns::retract_origins(object& o) {
+    origins const all(*o.made_by, o.value());
+    for (seal(); auto const late = all.late(context_.table);) {
+        all.erase_units(*late);
+        seal();
+        bool const is_closed = log_.known().closed().contains(context_.table.id(late->at.slot()));
+        std::function const write = [&](delta_writer& f) {
+            o.head().dirty = 0;
+            all.retract(*late, !is_closed, f, types_.registry.kinds(), context_.table);
+        };
+        touched(o);
+        o.head().dirty = header::undeclared_left;
+        maker_.whole_delta = &write;
+        seal();
+        maker_.whole_delta = nullptr;
+    }
 }
 
 void space_turns::erase_fields(object& o) {

@@ -50,10 +50,12 @@ public:
     /// Throws rights_elsewhere if a bounded counter in the object has rights that are not in this run's pocket.
     void erase(object& o);
     void seed_texts(object& o);
+    /// Seals, and makes entries that retract the later creations (crdt/type/origins.hpp). Needs may_housekeep().
+    void retract_origins(object& o);
 
     // ---- lives (crdt/erase_wins.hpp). These throw older_member while a node of release 0.3 is in the cluster
     void require_lives_known() const;
-    /// The object must be blank.
+    /// The object must be blank. Life 0 has no beginning, so it begins with its origin.
     void begin_life(object& o, std::uint64_t id);
     void bar_life(object& o, std::uint64_t id);
     /// Called before an erase ends lives. It may change other objects, and may throw.

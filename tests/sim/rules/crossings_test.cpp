@@ -6,7 +6,7 @@
 #include "../decision_fixture.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
-#include <dunlin/lib/space/space_body.hpp>
+#include <dunlin/lib/service/rules/places.hpp>
 #include <iostream>
 #include <random>
 
@@ -35,13 +35,29 @@ struct letter {
 };
 DUNLIN_OBJECT(letter, to, life)
 
+struct circle {
+    dunlin::reference_set<fellow, dunlin::on_erase::set_none> fellows;
+    dunlin::optional_reference<fellow, dunlin::on_erase::set_none> head;
+    dunlin::counter fees;
+    dunlin::erase_wins life;
+};
+
+} // namespace
+} // namespace crossings
+template <> inline constexpr auto dunlin::keys_of_type<crossings::circle> = dunlin::key_form::sequence;
+namespace crossings {
+namespace {
+
+DUNLIN_OBJECT(circle, fellows, head, fees, life)
+
 struct ballast {
     dunlin::latest<text> bytes;
 };
 DUNLIN_OBJECT(ballast, bytes)
 
-std::array const features{"create",       "rename",     "edit",           "erase",     "expire_and_take",
-                          "create_child", "move_child", "move_and_erase", "break_rule"};
+std::array const features{"create",          "rename",       "edit",        "erase",
+                          "expire_and_take", "create_child", "move_child",  "move_and_erase",
+                          "break_rule",      "found_circle", "share_circle"};
 std::array const events{"none",   "power_cut", "restart", "away",      "pause",   "lag_in_main",
                         "cancel", "clock",     "cut",     "full_disk", "replace", "join"};
 
@@ -86,7 +102,32 @@ template <class Place> awaitable<void> act(Place in, text key, text what, text v
     if constexpr (std::same_as<Place, dunlin::space>) co_await in.seal().saved();
 }
 
+/// With a key, other nodes do the same at once.
+awaitable<void> enter_circle(dunlin::node& n, text key, text member, std::shared_ptr<text> made) {
+    auto const fill = [&](circle& c) {
+        c.fees += 10;
+        if (key.empty()) c.head = member;
+    };
+    dunlin::ref<circle> found;
+    if (key.empty()) {
+        found = co_await n.create<circle>(fill);
+    } else {
+        auto const got = co_await n.all<circle>().get_or_create(key, fill);
+        found = got.first;
+    }
+    found->fellows.insert(member);
+    found->fees += 1;
+    co_await n.seal().saved();
+    *made = found.key();
+}
+
 struct model {
+    struct group {
+        std::set<text> fellows;
+        std::optional<text> head;
+        std::int64_t fees = 10;
+    };
+    std::map<text, group> circles;
     struct person {
         text email;
         std::vector<text> words;
@@ -106,6 +147,10 @@ struct model {
             return what == "create" ? node_errc::taken : node_errc::not_found;
         if (what == "erase" || what == "expire") {
             members.erase(key);
+            for (auto& [name, one] : circles) {
+                one.fellows.erase(key);
+                if (one.head == key) one.head.reset();
+            }
             std::erase_if(letters, [&](auto const& one) { return one.second == key; });
             return {};
         }
@@ -121,6 +166,7 @@ struct model {
 class club : public cluster {
 public:
     model expected;
+    std::optional<std::size_t> with_full_disk;
 
     club(std::uint64_t of_seed, bool shards_members, bool shards_letters)
         : cluster(
@@ -131,6 +177,7 @@ public:
             auto const all = n.sharded("club", dunlin::shard_options().shards(2).copies(3));
             shards_members_ ? all.declare<fellow>() : n.declare<fellow>();
             shards_letters_ ? all.declare<letter>() : n.declare<letter>();
+            n.declare<circle>();
             shards_.insert_or_assign(i, std::pair(all, all.function("act", act<dunlin::space>)));
         });
         for (std::size_t i = 0; i < size(); ++i) restart(i);
@@ -148,6 +195,26 @@ public:
     void call(std::size_t i, text const& what, text const& key, text const& value = "") {
         EXPECT_EQ(outcome(i, what, key, value, {}), expected.apply(what, key, value))
             << what << " " << key << " " << value;
+    }
+
+    /// Without a key, it comes from the sequence. With one, each node that runs enters a member.
+    void enter_circles(std::size_t first, text const& key) {
+        std::vector<std::pair<text, std::shared_ptr<text>>> calls;
+        for (auto i = first; auto const& [member, one] : expected.members) {
+            auto const made = std::make_shared<text>();
+            auto const enter = [key, name = member, made](dunlin::node& n) { return enter_circle(n, key, name, made); };
+            if (running(i) && !held(i) && i != with_full_disk) spawn(i, enter), calls.emplace_back(member, made);
+            if (i = (i + 1) % 3; key.empty() || i == first) break;
+        }
+        for (auto const& call : calls) {
+            ASSERT_TRUE(time().run_until([&] { return !call.second->empty(); }, 2min));
+            auto& one = expected.circles[*call.second];
+            one.fellows.insert(call.first);
+            ++one.fees;
+            if (!key.empty()) continue;
+            one.head = call.first;
+            EXPECT_LT(std::exchange(last_number_, std::stoull(*call.second)), std::stoull(*call.second));
+        }
     }
 
     /// The cancelled call may have taken effect. Either way, its value must not stay reserved.
@@ -174,6 +241,7 @@ public:
     /// The node notices it at its next commit.
     void fill_disk(std::size_t i) {
         disk(i).set_room(0);
+        with_full_disk = i;
         node(i).open_now<ballast>("b")->bytes = text(1 << 16, 'x') + std::to_string(clock(i).steady_now().count());
         advance(1min);
     }
@@ -209,6 +277,12 @@ public:
         ASSERT_EQ(values<text>(i, shards_members_, &fellow::email), emails);
         EXPECT_EQ(values<std::int64_t>(i, shards_members_, &fellow::visits), visits);
         EXPECT_EQ(values<text>(i, shards_letters_, &letter::to), expected.letters);
+        for (auto const& one : expected.circles) {
+            auto const found = run(i, [&](dunlin::node& n) { return n.get<circle>(one.first); });
+            EXPECT_EQ(std::set<text>(found->fellows.begin(), found->fellows.end()), one.second.fellows) << one.first;
+            EXPECT_EQ(found->head.value(), one.second.head) << one.first;
+            EXPECT_EQ(found->fees.value(), one.second.fees) << one.first;
+        }
         for (auto const& one : expected.members) {
             auto const& email = one.second.email;
             auto const found = run(i, [&](dunlin::node& n) {
@@ -225,6 +299,7 @@ public:
 
 private:
     bool const shards_members_, shards_letters_;
+    std::uint64_t last_number_ = 0;
     unsigned calls_ = 0; // every second one is a write request, and the others are a shard function
     std::map<std::size_t, std::pair<dunlin::sharded, dunlin::shard_function<void, text, text>>> shards_;
 
@@ -285,6 +360,9 @@ void use_feature(club& c, std::size_t i, text const& feature, std::mt19937_64& c
     auto const drawn = [&](char const* prefix) { return prefix + std::to_string(chance() % 4); };
     auto const key = drawn("m"), other = drawn("m"), email = drawn("e"), child = drawn("l");
     if (feature.ends_with("_child")) return c.call(i, feature, child, key);
+    if (feature == "found_circle") return c.enter_circles(i, "");
+    if (feature == "share_circle")
+        return c.enter_circles(i, std::to_string(dunlin::rules::least_random_key + chance() % 3));
     if (feature == "break_rule") return c.call(i, "rename", key, "much too long");
     if (feature == "move_and_erase") {
         for (auto const& [moved, to] : std::map(c.expected.letters))
@@ -322,7 +400,7 @@ void use_during(club& c, text const& feature, text const& event, std::mt19937_64
     if (event == "away") c.compare(i); // a missing node holds up nothing
     if (event == "pause") c.release(other);
     if (event == "cut") c.heal(), c.advance(1min);
-    if (event == "full_disk") c.disk(other).set_room(UINT64_MAX), c.advance(1min);
+    if (event == "full_disk") c.disk(other).set_room(UINT64_MAX), c.with_full_disk.reset(), c.advance(1min);
     if (event == "lag_in_main") c.lag_in_main(other, false);
     if (event == "clock") c.clock(other).jump(2s);
     if (event == "join") c.join_slowly();

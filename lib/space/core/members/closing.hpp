@@ -97,6 +97,7 @@ struct cluster_view {
     std::uint64_t stays = 0;       // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
     bool is_founded = false;       // false also while the view is not known
     std::string without_commits{}; // like `older`, for a release that lacks transactions
+    bool shares_no_lives = false;  // some node has a release that knows no shared life but life 0
 
     // Only in the view of the whole cluster (lib/node/membership/probation.hpp):
     std::set<node_id> on_probation{};
