@@ -1,5 +1,6 @@
 """Changes of classes: finds those that would hide stored values, and says which line to write (docs/guides/changes.md)."""
 
+import contextlib
 import json
 import logging
 import os
@@ -9,15 +10,16 @@ from typing import NamedTuple
 
 from . import _native
 from ._caller import warn
-from ._dispatcher import log
-from ._errors import BadType, error
+from ._dispatcher import Dispatcher, log
+from ._errors import BadType, Stopped, error
 from ._forms import CounterForm, Form, TextForm
 from ._life import Part
-from ._object import Object, classes, declare_followers, type_of
+from ._object import Object, classes, type_of
 from ._stored import StoredValues
 from ._values import codec_of, converts
 from ._waiting import Steps, wait
 
+_DECLARE_EVERY = 5  # seconds
 _SPACE = "dunlin.space"  # in the file of check_classes(), it stands among the fields of a sharded class
 _VALUES = {"s": "str", "i": "int", "u": "UInt", "d": "float", "b": "bool", "n": "Decimal", "y": "bytes"}
 _COMPOUNDS = {"a": "T | None", "v": "a dataclass"}
@@ -127,17 +129,31 @@ def _count(space: _native.Space, name: str) -> Steps[int]:
     return count
 
 
+def _declare_stored(node: _native.Node, known: dict[str, type[Object]]) -> set[str]:
+    """Returns the names of the classes that it leaves to their sharded spaces."""
+    others = {name for name, cls in known.items() if cls._dunlin_sharded}
+    _native.declare_stored(node, [type_of(cls) for name, cls in known.items() if name not in others])
+    return others
+
+
+def keep_classes_declared(node: _native.Node, dispatcher: Dispatcher) -> None:
+    """Cascades and expiry need the class, also if the program never uses it. Classes, spaces and objects may come late."""
+
+    def look() -> None:
+        keep_classes_declared(node, dispatcher)
+        with contextlib.suppress(Stopped):
+            _declare_stored(node, _known_classes())
+
+    dispatcher.call_later(_DECLARE_EVERY, look)
+
+
 def look_at_stored(sharded: dict[str, Part[_native.Sharded]], node: _native.Node) -> None:
-    """For a node that has started. It warns, and lets the node finish the cascades of an earlier run."""
+    """For a node that has started. It warns of classes that hide stored values."""
     space = node.space("main")
     stored, known = _native.stored_fields(space), _known_classes()
-    for name in json.loads(stored):
-        if (cls := known.get(name)) and cls._dunlin_sharded:
-            if not space.lacks_data() and wait(_count(space, name)):
-                log.warning("%s", _moved(cls, "main"))
-        elif cls and cls._dunlin_erase_wins:
-            space.declare(type_of(cls))
-            declare_followers(cls, space)
+    for name in sorted(_declare_stored(node, known) & json.loads(stored).keys()):
+        if not space.lacks_data() and wait(_count(space, name)):
+            log.warning("%s", _moved(known[name], "main"))
     _warn_of_hidden(stored, known)
     for part in list(sharded.values()):
         _warn_of_hidden(_native.stored_sharded_fields(part.of(node)), known)

@@ -7,7 +7,8 @@ from types import UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
 
 from . import _native
-from ._forms import CounterForm, ExpiryForm, Form, TextForm
+from ._forms import CounterForm, ExpiryForm, Form, SetForm, TextForm
+from ._references import Later
 from ._values import Codec, Reference, codec_of, inside_optional
 
 NO_DEFAULT: Any = object()
@@ -30,6 +31,7 @@ class Declared:
     protect: bool = False
     ignore_case: bool = False
     unique_with: tuple[str, ...] = ()
+    sequence: bool = False
 
     def on_erase(self) -> list[str]:
         """The rules for the erase of its target. It may have one."""
@@ -57,11 +59,15 @@ def field(
     max: object = None,
     min_length: int | None = None,
     max_length: int | None = None,
+    sequence: bool = False,
 ) -> Any:
     """Says more of a field, as in `created: datetime = field(default_factory=now)`.
 
     `default_factory` is called by `create`. With `cascade`, the object is erased with the target of this Ref. With
-    `set_none`, the field becomes None then. With `protect`, the target cannot be erased; both classes must be transactional.
+    `set_none`, the field becomes None then, and a Set of them loses that element. With `protect`, the target cannot be
+    erased; both classes must be transactional.
+
+    With `sequence`, a `Key[int]` is 1, 2, 3 and so on instead of random. Then `create` needs a majority of the voters.
 
     A Unique field with `ignore_case` counts "Ada" and "ADA" as equal. `unique_with` names other fields: no two objects
     are equal in this field and in all of those.
@@ -75,7 +81,7 @@ def field(
     given = {"min": min, "max": max, "min_length": min_length, "max_length": max_length}
     limits = tuple((word, limit) for word, limit in given.items() if limit is not None)
     partners = (unique_with,) if isinstance(unique_with, str) else tuple(unique_with)
-    rules = set_none, protect, ignore_case, partners
+    rules = set_none, protect, ignore_case, partners, sequence
     return Declared(default, default_factory, cascade, stored_as, was, convert, required, secret, limits, *rules)
 
 
@@ -110,14 +116,22 @@ def _limit_words(form: Form, declared: Declared) -> list[str]:
 
 def target_of(form: Form) -> Any:
     """The class that a Ref, or an optional one, names. None for other fields."""
-    codec = form.codec if form.is_value else None
+    refs = refs_in(form) if form.is_value else None
+    return refs and refs._of
+
+
+def refs_in(form: Form) -> Any:
+    """The class of the references in a single value or a Set. None for other fields."""
+    codec = form.codec if form.is_value or isinstance(form, SetForm) else None
     codec = codec and (inside_optional(codec) or codec)
-    return codec.refs._of if isinstance(codec, Reference) else None
+    return codec.refs if isinstance(codec, Reference) else None
 
 
 def rules_of(form: Form, declared: Declared, *, is_unique: bool) -> str:
     if declared.default_factory and declared.default is not NO_DEFAULT:
         raise TypeError("it has a default and a default_factory; leave out one")
+    if declared.sequence:
+        raise TypeError("only a Key[int] can have sequence=True; for other numbers, use node.next_number()")
     if is_unique and not form.is_value:
         raise TypeError("only a single value can be Unique")
     if declared.required and declared.default is not NO_DEFAULT:
@@ -145,19 +159,24 @@ def pair_words(name: str, fields: dict[str, Declared]) -> str:
 
 
 def _cascade_target(form: Form, rule: str) -> str:
-    target = target_of(form)
-    if not target:
+    if not (refs := refs_in(form)):
         raise TypeError(f"{rule}=True needs a Ref")
-    if not hasattr(target, "_dunlin_erase_wins"):
-        raise TypeError(f"the target of a cascade must be defined first; move '{target.name}' up")
+    if not form.is_value and rule != "set_none":
+        raise TypeError(f"a Set cannot have {rule}=True; with set_none=True, an erased target leaves it")
+    if issubclass(refs._of, Later):  # its definition checks it
+        return refs._of.name
+    check_target(refs._of, rule)
+    name: str = refs._of._name
+    return name
+
+
+def check_target(target: Any, rule: str) -> None:
     if rule == "protect" and not target._dunlin_transactional:
         raise TypeError(f"protect=True needs coordination; write class {target.__name__}(..., transactional=True)")
     if rule == "protect" and any(isinstance(one, ExpiryForm) for one in target._forms.values()):
         raise TypeError(f"protect=True cannot keep a {target.__name__} from expiring; remove its Expiry, or use cascade=True")
     if not target._dunlin_erase_wins:
         raise TypeError(f"the target of a cascade must stay erased; write class {target.__name__}(..., erase_wins=True)")
-    name: str = target._name
-    return name
 
 
 def _earlier_types(form: Form, declared: Declared) -> list[str]:

@@ -13,7 +13,7 @@ from typing import Any, Self, SupportsFloat, TypeVar, overload
 from . import _native
 from ._arguments import Duration, require_function, seconds, shown, text, typed, whole
 from ._caller import warn
-from ._changes import look_at_stored
+from ._changes import keep_classes_declared, look_at_stored
 from ._decisions import Decisions
 from ._dispatcher import Dispatcher, Handler, log
 from ._errors import Error, error
@@ -117,6 +117,7 @@ class Node(Space, Decisions):
             warn("workers=0 without `data` or `join` makes an empty cluster; name the folder or address of your server")
         self._life = Life(texts, numbers, workers)
         self._life.after_start = functools.partial(look_at_stored, self._life.sharded)
+        self._life.set_up(keep_classes_declared)
         self._handles: dict[tuple[object, ...], Any] = {}
         super().__init__(Part(self._life, lambda node: node.space("main")))
 

@@ -20,7 +20,9 @@ from ._declarations import (
     NO_DEFAULT,
     SECRET,
     Declared,
+    check_target,
     pair_words,
+    refs_in,
     rules_of,
     take_limits,
     target_of,
@@ -77,6 +79,7 @@ Key: TypeAlias = Annotated[T, KEY]
 
 classes: "weakref.WeakSet[type[Object]]" = weakref.WeakSet()
 """All that have fields."""
+_awaiting_targets: "weakref.WeakSet[type[Object]]" = weakref.WeakSet()  # a rule of theirs names a later class
 
 
 class ShardedSpace(Protocol):
@@ -238,6 +241,8 @@ class Object(View, metaclass=_WithoutDict):
     _dunlin_validates: ClassVar[bool] = False
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
     _dunlin_key_type: ClassVar[type] = str
+    _dunlin_key_sequence: ClassVar[bool] = False
+    _dunlin_fragile: ClassVar[str] = ""  # a required field that a race can lose, until that was said
     _dunlin_label: ClassVar[str] = ""
     _dunlin_columns: ClassVar[tuple[str, ...]] = ()
     _dunlin_sharded: ClassVar[Any] = None
@@ -246,7 +251,7 @@ class Object(View, metaclass=_WithoutDict):
     def __init_subclass__(
         cls,
         name: str | None = None,
-        erase_wins: bool = False,
+        erase_wins: bool | None = None,
         sharded: ShardedSpace | None = None,
         validate: bool | None = _NOT_GIVEN,
         transactional: bool = _NOT_GIVEN,
@@ -266,17 +271,21 @@ class Object(View, metaclass=_WithoutDict):
         cls._dunlin_declared = {field: _declared_of(cls, field) for field in hints}
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
         cls._dunlin_transactional = bool(ours.get("transactional")) or any(base._dunlin_transactional for base in bases)
-        erase_wins = erase_wins or cls._dunlin_transactional or any(base._dunlin_erase_wins for base in bases)
-        cls._dunlin_erase_wins = erase_wins or any(one.on_erase() for one in cls._dunlin_declared.values())
+        has_lives = bool(erase_wins) or cls._dunlin_transactional or any(base._dunlin_erase_wins for base in bases)
+        cls._dunlin_erase_wins = has_lives or any(one.on_erase() and not _is_set(hints[field]) for field, one in cls._dunlin_declared.items())
         cls._forms = _forms_of(cls, hints, structs)
         has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
         cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
+        may_break = erase_wins is None and not cls._dunlin_erase_wins
+        may_break = may_break and not any(isinstance(form, BoundedCounterForm) for form in cls._forms.values())
+        cls._dunlin_fragile = next((field for field, one in cls._dunlin_declared.items() if one.required and may_break), "")
         _choose_view(cls, ours.get("label"), ours.get("columns"))
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
         declared = [(field, form.declaration()) for field, form in cls._forms.items()]
-        words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *_KEY_WORDS[cls._dunlin_key_type]]
+        key_words = ["key<sequence>"] if cls._dunlin_key_sequence else _KEY_WORDS[cls._dunlin_key_type]
+        words = ["typed", *["erase_wins"] * cls._dunlin_erase_wins, *key_words]
         if cls._dunlin_transactional:
             words.append("transactional")
             redirect_fields(cls)
@@ -352,6 +361,10 @@ Object._dunlin_own_field = vars(Object)["_field"]
 _KEY_WORDS: dict[type, list[str]] = {str: [], int: ["key<int>"], UUID: ["key<uuid>"]}
 
 
+def _is_set(hint: Any) -> bool:
+    return typing.get_origin(getattr(hint, "__origin__", None) if typing.get_origin(hint) is Annotated else hint) is Set
+
+
 def _is_whole(of: Object) -> bool:
     """False for an element of a Map or a List."""
     return isinstance(of._dunlin_own_field, _native.Field) and _native.is_object(of._dunlin_own_field)
@@ -369,9 +382,12 @@ def _take_key(cls: type[Object], hints: dict[str, Any]) -> dict[str, Any]:
     """Returns the other annotations."""
     keys = {name: typing.get_args(hint) for name, hint in hints.items() if KEY in getattr(hint, "__metadata__", ())}
     for name, (kind, *marks) in keys.items():
-        if len(keys) > 1 or kind not in _KEY_WORDS or marks != [KEY] or name in vars(cls):
-            problem = "a class has one Key, of int, UUID or str, without a default or an index"
+        given = vars(cls).get(name, Declared())
+        if len(keys) > 1 or kind not in _KEY_WORDS or marks != [KEY] or given not in (Declared(), Declared(sequence=kind is int)):
+            problem = "a class has one Key, of int, UUID or str, without a default or an index. Only an int can have sequence=True"
             raise error("bad_struct", f"the field '{name}' of '{cls.__name__}': {problem}")
+        if name in inspect.get_annotations(cls):
+            cls._dunlin_key_sequence = given.sequence
         cls._dunlin_key, cls._dunlin_key_type = name, kind
         setattr(cls, name, property(_own_key))
     return {name: hint for name, hint in hints.items() if name not in keys}
@@ -437,18 +453,52 @@ def _register(cls: type[Object], sharded: ShardedSpace | None) -> None:
     cls._dunlin_place = InTransactions(place) if cls._dunlin_transactional else place
     if not cls._type:
         return
+    _meet_earlier_children(cls)
     classes.add(cls)
     for name, declared in cls._dunlin_declared.items():
         if declared.stored_as:
             FIELD_NAMES[cls._name, declared.stored_as] = name
         if declared.on_erase():
-            target = target_of(cls._forms[name])
-            if not sharded and (home := target._dunlin_sharded):
-                home._declare_in_main(cls)
-            elif not sharded:
-                target._dunlin_followers.append(cls)
+            _follow(cls, refs_in(cls._forms[name])._of)
     if sharded:
         sharded._adopt(cls)
+
+
+def _follow(child: type[Object], target: Any) -> None:
+    if issubclass(target, Later):
+        _awaiting_targets.add(child)
+    elif not child._dunlin_sharded and (home := target._dunlin_sharded):
+        home._declare_in_main(child)
+    elif not child._dunlin_sharded:
+        target._dunlin_followers.append(child)
+
+
+def _meet_earlier_children(target: type[Object]) -> None:
+    """They have named the class before its definition, as one class of a cycle must."""
+    for child in [one for one in _awaiting_targets if one.__module__ == target.__module__]:
+        for name, declared in child._dunlin_declared.items():
+            refs = declared.on_erase() and refs_in(child._forms[name])
+            if not (refs and issubclass(refs._of, Later) and refs._of.name == target.__name__):
+                continue
+            try:
+                if target._name != target.__name__:
+                    raise TypeError(f"a class with name= must be defined before the rule that names it; move '{target.__name__}' up")
+                check_target(target, *declared.on_erase())
+            except TypeError as problem:
+                _awaiting_targets.discard(child)
+                raise error("bad_struct", f"the field '{name}' of '{child.__name__}': {problem}") from None
+            _follow(child, target)
+            refs._of = target
+
+
+def warn_of_fragments(cls: type[Object]) -> None:
+    """Not at the definition, because the class may be meant for elements, which cannot have erase_wins."""
+    if field := cls._dunlin_fragile:
+        cls._dunlin_fragile = ""
+        warn(
+            f"'{cls.__name__}.{field}' is required, but a write that races with an erase brings the object back without it. "
+            f"Write class {cls.__name__}(dunlin.Object, erase_wins=True), or erase_wins=False to accept that"
+        )
 
 
 def followers_of(cls: type[Object]) -> list[_native.Type]:

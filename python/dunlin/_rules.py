@@ -10,8 +10,8 @@ from ._attempt import Scope, origin_in
 from ._caller import warn
 from ._declarations import NO_DEFAULT
 from ._errors import error
-from ._forms import BoundedCounterForm
-from ._object import Object, declare_followers, key, refusal_of, type_of
+from ._forms import BoundedCounterForm, CounterForm
+from ._object import Object, declare_followers, key, refusal_of, type_of, warn_of_fragments
 from ._origins import note_removal, read_from
 from ._references import Ref, key_text, typed_key
 from ._values import require
@@ -111,10 +111,10 @@ def name_row(problem: Exception, row: str) -> None:
         problem.add_note(f"at {row}")
 
 
-def _warn_of_first_counts(cls: type[Object], values: dict[str, object]) -> None:
+def _warn_of_first_counts(cls: type[Object], values: dict[str, object], *, merges: bool) -> None:
     for field, value in values.items():
         form = cls._forms.get(field)
-        if form and _COUNTS.fullmatch(form.name) and value:
+        if form and _COUNTS.fullmatch(form.name) and value and not (merges and isinstance(form, CounterForm)):
             other = "claim the key first" if isinstance(form, BoundedCounterForm) else "give the class erase_wins=True"
             warn(
                 f"create() gives the counter '{cls.__name__}.{field}' a first value. If two processes create the same "
@@ -122,7 +122,8 @@ def _warn_of_first_counts(cls: type[Object], values: dict[str, object]) -> None:
             )
 
 
-def new_row(cls: type[Object], name: str | None, values: dict[str, object]) -> Row:
+def new_row(cls: type[Object], name: str | None, values: dict[str, object], *, merges: bool = False) -> Row:
+    """`merges`: it is for get_or_create()."""
     if name is None and "key" not in cls._forms:
         name = key_text(cls, values.pop("key", None))
     if name is not None:
@@ -132,8 +133,10 @@ def new_row(cls: type[Object], name: str | None, values: dict[str, object]) -> R
     for field, declared in cls._dunlin_declared.items():
         if field not in values and (declared.default_factory or declared.default is not NO_DEFAULT):
             values[field] = declared.default_factory() if declared.default_factory else declared.default
+    if cls._dunlin_fragile:
+        warn_of_fragments(cls)
     if name and not cls._dunlin_erase_wins:
-        _warn_of_first_counts(cls, values)
+        _warn_of_first_counts(cls, values, merges=merges)
     return name or "", states_of(cls, values), None
 
 

@@ -14,7 +14,7 @@ from ._attempt import Scope, origin_in, refuse_in_transaction, running
 from ._board import USUAL_WAIT
 from ._errors import Error, error
 from ._life import Part
-from ._object import Object, is_snapshot, place_of, require_object, type_of
+from ._object import Object, is_snapshot, place_of, require_object, type_of, warn_of_fragments
 from ._object import key as key_of
 from ._origins import name_of_space, origin, read_from
 from ._places import space_of
@@ -201,8 +201,9 @@ class Space:
         return await await_(self._load(what, keys))
 
     def declare(self, cls: type[T]) -> type[T]:
-        """Makes a type known before its first `open`, so that its objects expire. It can decorate the class."""
+        """Makes a type known before its first use, for example to an import. It can decorate the class."""
         place_of(cls).declare(self._of, type_of(cls))
+        warn_of_fragments(cls)
         return cls
 
     def all(self, cls: type[T]) -> Objects[T]:
@@ -409,7 +410,7 @@ class Space:
         if (found := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:  # so no factory runs in vain
             return found, False
         values = {field: value for field, value in fields.items() if field in cls._forms} | dict(defaults)  # without lookups
-        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, _given_key(cls, name, values), values), sought))
+        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, _given_key(cls, name, values), values, merges=True), sought))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         scope = yield from self._scope_of(of, "update")

@@ -7,6 +7,7 @@
 #include <dunlin/crdt/json/parse_json.hpp>
 #include <dunlin/crdt/type/description.hpp>
 #include <dunlin/dunlin.hpp>
+#include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/lib/service/in_shards/translators.hpp>
 #include <dunlin/lib/service/in_space/space_place.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
@@ -101,6 +102,7 @@ template <class T> nb::object write_one(held<T> const& of, dynamic_type type, st
                                         std::string const& key, nb::dict const& states, life_id life,
                                         nb::handle sought) {
     auto r = request_of(type, how, key, states, life);
+    if (!sought.is_none()) service::share_life(r);
     if constexpr (std::same_as<T, dynamic_objects>)
         if (auto done = of.change([&](T const& all) { return service::in_space::write_at_once(all.space(), r); }))
             return as_written(of, type, std::move(*done))();
@@ -110,6 +112,24 @@ template <class T> nb::object write_one(held<T> const& of, dynamic_type type, st
                    : service::write(in, std::move(r));
     };
     return writing(of, make, [of, type](write_result done) { return as_written(of, type, std::move(done)); });
+}
+
+/// Declares the types that need work without a call, in each space that has had objects of them.
+void declare_stored(held<node> const& of, std::vector<dynamic_type> const& types) {
+    auto const has_work = [](struct_ops const& type) {
+        auto const has_target = [](auto const& m) { return m.rules && m.rules->is_set; };
+        return type.has_lives() || type.may_end() || std::ranges::any_of(type.members(), has_target);
+    };
+    of.read([&](node const& running) {
+        auto& spaces = running.body()->spaces;
+        for (auto const& [name, space] : spaces.all()) {
+            if (name.starts_with("dunlin") || spaces.is_shard(name) || space->context().ended()) continue;
+            for (struct_ops const& type : types)
+                if (auto const* const used = space->find_type(type.name());
+                    space->types().registry.kinds().knows(type.name()) && !(used && used->known) && has_work(type))
+                    space->type_of(type);
+        }
+    });
 }
 
 nb::object exception_for(std::exception_ptr const& failure) {
@@ -232,6 +252,7 @@ void bind_checks(nb::module_& m) {
             return json_text(out);
         });
     });
+    m.def("declare_stored", declare_stored);
     m.def("fields_json", [](std::vector<dynamic_type> const& types, std::string const& stored) {
         return fields_json(types_in(types), stored);
     });

@@ -31,7 +31,7 @@ FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
 FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart", "pay", "seat", "reseat", "bulk"]
-FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out"]
+FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out", "found_circle", "share_circle"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -94,6 +94,11 @@ class Shop:
         class Wish(dunlin.Object):
             things: dunlin.Set[str]
 
+        class Circle(dunlin.Object, erase_wins=True):
+            id: dunlin.Key[int] = dunlin.field(sequence=True)
+            users: dunlin.Set[Ref[User]] = dunlin.field(set_none=True)
+            fees: dunlin.Counter
+
         class Seat(dunlin.Object):
             row: str = dunlin.field(ignore_case=True, unique_with="number")
             number: int
@@ -111,7 +116,7 @@ class Shop:
                 self.coins -= coins
 
         self.User, self.Order, self.Cart, self.Wish = map(node.declare, (User, Order, Cart, Wish))
-        self.Seat, self.Purse = map(node.declare, (Seat, Purse))
+        self.Seat, self.Purse, self.Circle = map(node.declare, (Seat, Purse, Circle))
         node.declare(DjangoSession)
         node.declare(DjangoLogOuts)
         if stage == "moving":
@@ -144,6 +149,7 @@ class History:
         self.users, self.orders, self.carts, self.wishes, self.claims = {}, {}, {}, {}, {}
         self.tenants, self.seats, self.purses, self.left = {}, {}, {}, 0
         self.sessions, self.logged_out, self.overtaken = {}, [], []
+        self.circles = {}
         self.stage, self.folder = "main", next(self.names)
         self.shop = Shop(self.stage, data=self.folder)
         self.tenant()
@@ -172,6 +178,7 @@ class History:
                 node.create(shop.User, email=user["email"])
         self.compare_seats_and_purses(shop)
         self.compare_sessions(shop)
+        eventually(lambda: shop.read(shop.Circle) == self.circles)
 
     def compare_sessions(self, shop):
         """The objects come first, because a tombstone would hide a lost erase."""
@@ -247,6 +254,8 @@ class History:
 
     def forget(self, key):
         del self.users[key]
+        for circle in self.circles.values():
+            circle["users"].discard(key)
         self.orders = {order: user for order, user in self.orders.items() if user != key}
         self.purses = {name: one for name, one in self.purses.items() if one["user"] != key}
         self.seats |= {name: one | {"user": None} for name, one in self.seats.items() if one["user"] == key}
@@ -259,6 +268,7 @@ class History:
 
     def recreate(self):
         parents = {*self.orders.values(), *(one["user"] for one in (self.seats | self.purses).values())}
+        parents.update(*(one["users"] for one in self.circles.values()))
         key, old = self.erase()
         if self.stage == "moving" and key in parents:  # its copy still has the children
             with pytest.raises(dunlin.Taken, match="--prune"):
@@ -266,6 +276,7 @@ class History:
             tool("copy", self.node.address, "User", "--to=users", "--prune", "--replace")
             children = self.shop.Order, self.shop.Seat, self.shop.Purse
             eventually(lambda: not any(self.node.all(one).where(user=key).count() for one in children))
+            eventually(lambda: not self.node.all(self.shop.Circle).where(users=key).count())
         self.create(key)
         for late in (lambda: self.node.update(old, days=1), lambda: old.put("late", 1)):
             with pytest.raises(dunlin.NotFound):
@@ -288,6 +299,18 @@ class History:
         order, key = self.dice.choice(sorted(self.orders)), self.some_user()[0]
         self.node.update(self.node.get(self.shop.Order, order), user=key)
         self.orders[order] = key
+
+    def found_circle(self):
+        circle = self.node.create(self.shop.Circle, users=set(self.users))
+        assert all(one["id"] < circle.id for one in self.circles.values() if not one["fees"])
+        self.circles[str(circle.id)] = {"id": circle.id, "users": set(self.users), "fees": 0}
+
+    def share_circle(self):
+        number, key = 2 * 10**15, self.some_user()[0]
+        if self.dice.random() < 0.5 and self.circles.pop(str(number), None):
+            self.node.erase(self.node.get(self.shop.Circle, number))
+        self.node.get_or_create(self.shop.Circle, number, defaults={"fees": 10})[0].users.add(key)
+        self.circles.setdefault(str(number), {"id": number, "users": set(), "fees": 10})["users"].add(key)
 
     def pay(self):
         for user in sorted(set(self.users) - {one["user"] for one in self.purses.values()}):

@@ -8,6 +8,8 @@ import re
 import shutil
 import subprocess
 import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from conftest import PROGRAMS, TOP, eventually
@@ -127,6 +129,38 @@ def test_workers_with_transactions_are_upgraded_and_rolled_back(start_worker):
         workers[number % 3] = start_worker("0.5", is_old=number >= 3)
         transact_together(workers, f"round{number}")
     assert workers[0].ask("change()") == "None"
+
+
+BASKETS = """
+import time
+class Basket(dunlin.Object, erase_wins=True):
+    points: dunlin.Counter
+    items: dunlin.Set[str]
+    steps: dunlin.List[str]
+def shop(item, start):
+    for number in range(20):
+        time.sleep(max(start + number * 0.02 - time.time(), 0))
+        node.get_or_create(Basket, str(number), defaults={"points": 10, "steps": ["begun"]})[0].items.add(item)
+def baskets():
+    return [(int(one.points), sorted(one.items), list(one.steps)) for one in node.all(Basket).objects()]
+"""
+
+
+@since("0.5")
+def test_an_old_worker_agrees_on_objects_that_new_ones_create_at_once(start_worker):
+    workers = old, *new = [start_worker("0.5", is_old=is_old) for is_old in (True, False, False)]
+    for worker in workers:
+        assert worker.ask(f"exec({BASKETS!r}, globals())") == "None"
+    for is_first in True, False:  # after an erase, an old member keeps the new ones from sharing a life
+        start = time.time() + 0.2
+        with ThreadPoolExecutor() as pool:
+            assert list(pool.map(Worker.ask, new, [f"shop({item!r}, {start})" for item in "ab"])) == ["None"] * 2
+        if is_first:
+            all_show(workers, "baskets()", [(10, ["a", "b"], ["begun"])] * 20)
+        eventually(lambda: len({worker.ask("baskets()") for worker in workers}) == 1)
+        subprocess.run([PROGRAMS / "dunlin", "verify", "state"], check=True)
+        assert old.ask("node.all(Basket).erase()") == "20"
+        all_show(workers, "baskets()", [])
 
 
 @since("0.5")

@@ -1,0 +1,216 @@
+"""A class that looks like a table behaves like one. tests/sim/rules/ has the races at chosen moments."""
+
+import json
+import subprocess
+import warnings
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import dunlin
+import pytest
+from conftest import PROGRAMS, eventually, run_script
+from dunlin import Key, Ref, Set, field
+
+KINDS = ["ordinary", "sharded", "transactional", "both"]
+
+
+def options_for(kind, node):
+    sharded = node.sharded("tables", shards=4, copies=1) if kind in ("sharded", "both") else None
+    return {"sharded": sharded, "transactional": kind in ("transactional", "both")}
+
+
+@pytest.fixture(params=KINDS)
+def options(request, node):
+    return options_for(request.param, node)
+
+
+@pytest.mark.parametrize("erase_wins", [False, True])
+def test_get_or_create_at_two_nodes_keeps_the_writes_of_both_and_the_defaults_of_one(erase_wins):
+    class Basket(dunlin.Object, erase_wins=erase_wins):
+        state: str = "new"
+        points: dunlin.Counter
+        items: Set[str]
+        steps: dunlin.List[str]
+
+    def fill(node, item):
+        with warnings.catch_warnings(action="error"):
+            basket, is_new = node.get_or_create(Basket, "ada", defaults={"points": 10, "steps": ["begun"]})
+        assert is_new
+        basket.items.add(item)
+        basket.points += 1
+        return basket
+
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
+        b.reach(a.receipt().token)
+        eventually(lambda: len(json.loads(b._life.node.status())["roster"]) == 2)
+    with dunlin.Node(data="a", sync_deadline=0) as a:
+        fill(a, "tea").state = "paid"
+    with dunlin.Node(data="b", sync_deadline=0) as b:
+        fill(b, "milk")
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
+        wanted = {"state": "paid", "points": 12, "items": {"tea", "milk"}, "steps": ["begun"]}
+        eventually(lambda: all(node.get(Basket, "ada") == wanted for node in (a, b)))
+
+
+def test_get_or_create_makes_a_new_object_after_each_erase(node, options):
+    class Lock(dunlin.Object, erase_wins=True, **options):
+        holder: str
+
+    for holder in "abcd":
+        lock, is_new = node.get_or_create(Lock, "door", defaults={"holder": holder})
+        assert (lock.holder, is_new) == (holder, True)
+        assert node.get_or_create(Lock, "door", defaults={"holder": "other"}) == (lock, False)
+        node.erase(lock)
+        node.get_or_create(Lock, "door")
+        with pytest.raises(dunlin.NotFound):
+            node.update(lock, holder="late")
+        node.erase(node.get(Lock, "door"))
+
+
+def test_get_or_create_in_an_atomic_is_undone_with_it(node):
+    class Visit(dunlin.Object, erase_wins=True):
+        count: dunlin.Counter
+
+    def visit():
+        node.get_or_create(Visit, "home")[0].count += 1
+
+    with pytest.raises(ZeroDivisionError), node.atomic():
+        visit(), 1 / 0
+    assert node.all(Visit).count() == 0
+    with node.atomic():
+        visit(), visit()
+    assert node.get(Visit, "home").count == 2
+
+
+def test_an_erased_target_leaves_a_set(node, options):
+    class Tag(dunlin.Object, erase_wins=True, **options):
+        name: str
+
+    class Post(dunlin.Object, **options):
+        tags: Set[Ref[Tag]] = field(set_none=True)
+
+    old, kept = node.create(Tag, "old"), node.create(Tag, "kept")
+    node.create_many(Post, [{"key": "both", "tags": {old, kept}}, {"key": "one", "tags": {old}}])
+    node.erase(old)
+    eventually(lambda: not node.all(Post).where(tags="old").count())
+    node.create(Tag, "old")
+    assert {dunlin.key(one): set(one.tags) for one in node.all(Post).objects()} == {"both": {"kept"}, "one": set()}
+    with pytest.raises(dunlin.BadType, match="set_none"):
+
+        class Doomed(dunlin.Object):
+            tags: Set[Ref[Tag]] = field(cascade=True)
+
+
+def test_references_with_rules_form_a_cycle(node, options):
+    class Team(dunlin.Object, erase_wins=True, **options):
+        captain: Ref["Athlete"] | None = field(set_none=True)
+
+    class Athlete(dunlin.Object, **options):
+        team: Ref[Team] = field(cascade=True)
+
+    team = node.create(Team, "reds")
+    captain, _ = node.create(Athlete, team=team), node.create(Athlete, team=team)
+    node.update(team, captain=captain)
+    node.erase(captain)
+    eventually(lambda: node.get(Team, "reds").captain is None)
+    node.erase(team)
+    eventually(lambda: not node.all(Athlete).count())
+
+
+@pytest.mark.parametrize(("given", "advice"), [({}, "erase_wins=True"), ({"erase_wins": True, "name": "other"}, "move 'Late' up")])
+def test_a_later_target_is_checked_when_it_is_defined(given, advice):
+    class Early(dunlin.Object):
+        late: Ref["Late"] = field(cascade=True)
+
+    with pytest.raises(dunlin.BadType, match=f"'late' of 'Early'.*{advice}"):
+
+        class Late(dunlin.Object, **given):
+            name: str
+
+
+def test_keys_come_from_a_sequence(node, options):
+    class Invoice(dunlin.Object, **options):
+        id: Key[int] = field(sequence=True)
+        number: dunlin.Unique[str | None]
+
+    assert [node.create(Invoice).id for _ in range(3)] == [1, 2, 3]
+    node.create_many(Invoice, [{}] * 300)
+    assert node.get_or_create(Invoice, number="x")[0].id == 304
+    with ThreadPoolExecutor(4) as pool:
+        assert sorted(pool.map(lambda _: node.create(Invoice).id, range(20))) == list(range(305, 325))
+    if options["transactional"]:
+        assert node.transact(lambda: node.create(Invoice).id) == 325
+    assert node.all(Invoice).order_by("-id").first().id == node.all(Invoice).count()
+
+
+def test_a_sequence_is_refused_where_it_cannot_work(node):
+    class Receipt(dunlin.Object):
+        id: Key[int] = field(sequence=True)
+        total: int
+
+    with pytest.raises(dunlin.BadCall, match="sequence"), node.atomic():
+        node.create(Receipt)
+    for hint in Key[str], int:
+        with pytest.raises(dunlin.BadType, match="sequence=True"):
+            type("Wrong", (dunlin.Object,), {"__annotations__": {"id": hint, "total": int}, "id": field(sequence=True)})
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_an_import_raises_the_sequence_above_its_keys(kind):
+    with dunlin.Node(data="state") as own:
+        options = options_for(kind, own)
+
+        @own.declare
+        class Parcel(dunlin.Object, **options):
+            id: Key[int] = field(sequence=True)
+            weight: int
+
+        assert own.create(Parcel).id == 1
+        Path("rows.jsonl").write_text("".join(json.dumps({"key": str(n), "weight": n}) + "\n" for n in (700, 90, 1000, 5)))
+        space = ["--space=tables"] * bool(options["sharded"])
+        subprocess.run([PROGRAMS / "dunlin", "import", "state", "rows.jsonl", "--type=Parcel", *space], check=True)
+        assert own.create(Parcel).id == 1001
+
+
+def test_a_required_field_warns_unless_the_class_has_chosen(node):
+    class Fragile(dunlin.Object):
+        title: str = field(required=True)
+
+    with pytest.warns(UserWarning, match="Fragile.title.*erase_wins=True") as said:
+        node.declare(Fragile)
+    assert said[0].filename == __file__
+    with warnings.catch_warnings(action="error"):
+        node.create(Fragile, title="once is enough")
+        for erase_wins in False, True:
+
+            class Chosen(dunlin.Object, erase_wins=erase_wins, name=f"Chosen{erase_wins}"):
+                title: str = field(required=True)
+
+            node.create(Chosen, title="x")
+
+
+def test_a_cascade_follows_an_expiry_although_the_program_only_defines_the_classes():
+    classes = """
+        class Visitor(dunlin.Object, erase_wins=True):
+            until: dunlin.Expiry
+        class Footprint(dunlin.Object):
+            of: dunlin.Ref[Visitor] = dunlin.field(cascade=True)
+    """
+    run_script(f"""{classes}
+        with dunlin.Node(data="state") as node:
+            visitor = node.space("tenant").create(Visitor)
+            node.space("tenant").create(Footprint, of=visitor)
+            visitor.until.after(1)
+    """)
+    run_script(f"""
+        import time
+        dunlin._changes._DECLARE_EVERY = 0.05
+        node = dunlin.Node(data="state")
+        node.start()
+        tenant = node.space("tenant"){classes}
+        def count():
+            return dunlin._waiting.wait(dunlin._changes._count(tenant._of.now(), "Footprint"))
+        assert count() == 1
+        while count():
+            time.sleep(0.05)
+    """)
