@@ -5,6 +5,7 @@
 #include <boost/json/value.hpp>
 #include <boost/system/system_error.hpp>
 #include <set>
+#include <span>
 
 namespace dunlin {
 
@@ -29,8 +30,19 @@ bool is_json_name_of(std::string_view shown, std::string const& name) {
     return shown.starts_with(name) && (shown.size() == name.size() || shown[name.size()] == ':');
 }
 
+/// The fields in which dunlin keeps the result of a transaction, the answer to a request, and hashes of that request.
+/// Any of them may tell a secret. They are listed here, because the schema has no descriptions of dunlin's own types.
+std::span<std::uint32_t const> kept_secrets_of(struct_ops const& type) {
+    static constexpr std::array of_result{field_id("bytes", "Rs")};
+    static constexpr std::array of_reply{field_id("request", "Rs"), field_id("change", "Rs"), field_id("body", "Rs")};
+    if (type.name() == "dunlin.result") return of_result;
+    if (type.name() == "dunlin.reply") return of_reply;
+    return {};
+}
+
 bool is_declared_secret(struct_ops const& type, std::uint32_t id, struct_ops::member const* own,
                         kind_registry const* schema) {
+    if (std::ranges::count(kept_secrets_of(type), id)) return true;
     auto const* const stored = schema ? schema->description(type.name(), id) : nullptr;
     return (own && own->description && own->description->is_secret) || (stored && stored->field->is_secret);
 }
@@ -192,7 +204,8 @@ bool has_secret_inside(type_ops const& field, kind_registry const* schema, unsig
 }
 
 void hide_secrets(struct_ops const& type, kind_registry const* schema, boost::json::value& json) {
-    if (!json.is_object() || !(type.has_secrets() || (schema && schema->has_secrets()))) return;
+    bool const has_some = type.has_secrets() || (schema && schema->has_secrets()) || !kept_secrets_of(type).empty();
+    if (!json.is_object() || !has_some) return;
     each_known_field(
         type, schema,
         [&](std::string const& name, std::uint32_t id, type_ops const& ops, struct_ops::member const* own) {

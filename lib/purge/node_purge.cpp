@@ -1,5 +1,4 @@
 #include "node_purge.hpp"
-#include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
 #include "../any_objects.hpp"
 #include "../decide/commit_feed.hpp"
@@ -50,13 +49,14 @@ std::string remains_text(std::vector<std::string> const& remains) {
 /// A repeated request then gets the status without the body, as after a very large answer. The struct of a reply
 /// belongs to the gateway, so this uses the names of its fields.
 void blank_reply(space_body& in, any_ref const& reply) {
-    boost::system::error_code ignored;
-    auto const kept = parse_json(reply.json(), ignored);
+    if (!reply.exists()) return;
+    // The type is closed to programs, so any_ref neither shows the body nor changes it.
+    auto& o = *in.find(*in.find_type(reply.type()), reply.key());
+    boost::json::value kept;
+    o.fields().to_json(o.value(), kept);
     auto const* const body = kept.as_object().if_contains("body");
     auto const* const status = kept.as_object().if_contains("status");
-    if (!reply.exists() || !body || body->is_null() || *body == "") return;
-    // The type is closed to programs, so any_ref cannot change it.
-    auto& o = *in.find(*in.find_type(reply.type()), reply.key());
+    if (!body || body->is_null() || *body == "") return;
     auto const* const kinds = &in.types().registry.kinds();
     apply(o.fields(), o.value(), {{"body"}, "set", ""}, kinds);
     if (status && *status == 200) apply(o.fields(), o.value(), {{"status"}, "set", 204}, kinds);
