@@ -131,7 +131,7 @@ def test_a_validator_of_the_program(pair):
     status, text = inspect(node, "PATCH", "/v1/main/Sailor/1", {"op": "set", "path": "/berth", "value": {"width": 0}})
     assert (status, "must be positive" in text, ada.berth) == (422, True, Berth(1))
     tool("set", node.address, "Sailor", "1", "berth", "set", '{"width":0}')
-    for read in (lambda: ada.berth, lambda: dunlin.plain(ada)):
+    for read in (lambda: ada.berth, lambda: dunlin.plain(ada, secrets=True)):
         with pytest.raises(ValueError, match=r"Sailor\.berth of the key '1'.*must be positive"):
             read()
     with pytest.raises(dunlin.BadType) as found:
@@ -274,8 +274,8 @@ def test_every_kind_of_field_is_written_alike_at_a_holder(node):
     second = {"count": 2, "is_new": False, "best": 0.5, "log": "", "tags": [b"x"], "crew": [], "load": {}, "until": None}
 
     def states(cls):
-        yield dunlin.plain(one := node.create(cls, **first))
-        yield dunlin.plain(one := node.update(one, **second))
+        yield dunlin.plain(one := node.create(cls, **first), secrets=True)
+        yield dunlin.plain(one := node.update(one, **second), secrets=True)
         one.sail()
         yield one.count
 
@@ -344,3 +344,37 @@ def test_an_older_holder_replaces_a_counter_or_a_text_that_was_a_value():
                 assert new.update(new.get(Merging, key), count=7, body="b") == {"count": 7, "body": "b"}
                 old.update(one, body="c")
                 assert new.get(Merging, key).body == "c"
+
+
+@pytest.mark.parametrize(("name", "value"), [("mail", "a@b"), ("nick", "Ada"), ("boss", "nobody")])
+def test_a_holder_that_lacks_a_rule_of_its_caller_refuses_to_set_the_field(name, value):
+    old, new = dunlin.Node(data="d"), dunlin.Node(data="d")
+
+    class Boss(dunlin.Object, erase_wins=True):
+        name: str
+
+    class Loose(dunlin.Object, name="Clerk", sharded=old.sharded("s", shards=8, copies=1)):
+        mail: str | None
+        nick: dunlin.Unique[str | None]
+        boss: Ref[Boss] | None
+        age: int
+
+    class Strict(dunlin.Object, name="Clerk", sharded=new.sharded("s", shards=8, copies=1)):
+        mail: dunlin.Unique[str | None]
+        nick: dunlin.Unique[str | None] = field(ignore_case=True)
+        boss: Ref[Boss] | None = field(cascade=True)
+        age: int
+
+    with old:
+        old.create(Loose, "first", age=1)
+        with new:
+            refusals, made = [], []
+            for key in "abcdefghijklmnop":
+                clerk = new.create(Strict, key, age=2)
+                try:
+                    made.append(new.update(clerk, age=3, **{name: value}))
+                except (dunlin.BadCall, dunlin.Taken, dunlin.NotFound) as refusal:
+                    refusals.append(str(refusal))
+                    assert new.get(Strict, key).age == 2
+            assert len(made) <= (name != "boss")
+            assert any(f"Clerk.{name} is unique or has a rule" in one for one in refusals)

@@ -60,13 +60,39 @@ private:
     awaitable<write_result> transact();
 };
 
-/// During a rollout, the caller may have fields that this program lacks.
+/// True if this line of a schema says that the field is unique, or refers to an object that must exist.
+bool is_guard_of(schema_line const& l, std::string const& field) {
+    auto const unique = unique_line(field);
+    return l.name == unique || l.name.starts_with(unique + " ") ||
+           (l.name.starts_with("dunlin.cascade ") && l.name.ends_with(" " + field));
+}
+
+/// Refuses a request that sets a field for which the caller has this rule, unless the holder's type has it too.
+void require_guard(struct_ops const& type, schema_line const& rule, operation_list const& change) {
+    for (auto const& m : type.members()) {
+        auto const sets_it = [&](operation const& one) {
+            return !one.path.empty() && one.path.front().starts_with(m.name + ":");
+        };
+        auto const is_same = [&](auto const& own) { return own.first == rule.name; };
+        if (is_guard_of(rule, m.name) && std::ranges::any_of(change.all, sets_it) &&
+            std::ranges::none_of(type.own_fields(), is_same))
+            throw_bad_call(printable(type.name() + "." + m.name) +
+                           " is unique or has a rule for its target, but the holder of this shard runs a program "
+                           "without that rule; set the field when all holders run the same program");
+    }
+}
+
+/// During a rollout, the caller may have fields and rules that this program lacks.
 void space_writer::take_callers_type() {
     auto* const type = body_.find_type(r_.type);
     if (!type || !type->known)
         throw boost::system::system_error(node_errc::unknown_type,
                                           "'" + printable(r_.type) + "' at a holder; declare it on every node");
     r_.declared = type->ops;
+    if (auto const* const change = r_.as<operation_list>())
+        for (auto const& text : *r_.lines)
+            if (schema_line l; read_line(text, l) && l.type == r_.type && is_own_field(l.name))
+                require_guard(*type->ops, l, *change);
     auto& registry = body_.types().registry;
     for (auto const& text : *r_.lines)
         if (schema_line l; read_line(text, l) && !registry.kinds().find(l.type, field_id(l.name, l.kind)))
