@@ -1,11 +1,14 @@
 """Attempt: one run of the function of a transaction, which the calls inside of it find through their context."""
 
 import contextlib
-from collections.abc import Iterator
+import functools
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
-from typing import TypeAlias
+from typing import Any, TypeAlias
 
 from . import _native
+from ._caller import warn
 from ._errors import error
 
 Home: TypeAlias = _native.Space | _native.Sharded
@@ -51,18 +54,18 @@ class Attempt(bytearray):
     def nested(self) -> Iterator[None]:
         """A part cannot be undone alone. So if it fails after a change, the whole fails."""
         self.open_call()
-        before = self._count_changes()
+        before = self.count_changes()
         self.open_parts += 1
         try:
             yield
         except BaseException as failure:
-            if self._count_changes() != before:
+            if self.count_changes() != before:
                 self.spoiled_by = failure
             raise
         finally:
             self.open_parts -= 1
 
-    def _count_changes(self) -> int:
+    def count_changes(self) -> int:
         if any(self):
             self[0] = 0
             self._changes += 1
@@ -71,6 +74,37 @@ class Attempt(bytearray):
 
 current: ContextVar[Attempt | None] = ContextVar("dunlin.attempt", default=None)
 running = current.get
+_beside: ContextVar[Attempt | None] = ContextVar("dunlin.beside", default=None)  # it has given this work to a pool
+
+
+def watch_pools() -> None:
+    """A pool does not pass the context on, so nothing else tells its work from that of other requests."""
+    submit: Callable[..., Any] = ThreadPoolExecutor.submit
+
+    @functools.wraps(submit)
+    def submit_and_note(pool: ThreadPoolExecutor, function: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
+        if attempt := running():
+            function = functools.partial(_run_beside, attempt, function)
+        return submit(pool, function, *arguments, **named)
+
+    ThreadPoolExecutor.submit = submit_and_note  # type: ignore[method-assign, assignment]
+
+
+def _run_beside(attempt: Attempt, function: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
+    before = _beside.set(attempt)
+    try:
+        return function(*arguments, **named)
+    finally:
+        _beside.reset(before)
+
+
+def warn_if_beside() -> None:
+    """For a call on transactional objects that is part of no transaction."""
+    if (attempt := _beside.get()) and attempt.call:
+        warn(
+            "a transaction has given this call to a thread pool, so it is no part of that transaction, and commits separately; "
+            "make it in the function itself, or use pool.submit(contextvars.copy_context().run, function)"
+        )
 
 
 def origin_in(scope: Scope) -> _native.Space | None:

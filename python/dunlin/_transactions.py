@@ -10,7 +10,7 @@ from typing import Any
 
 from . import _native
 from ._arguments import shown
-from ._attempt import Attempt, Home, current, running
+from ._attempt import Attempt, Home, current, running, warn_if_beside, watch_pools
 from ._caller import warn
 from ._errors import error
 from ._waiting import Steps, await_, wait
@@ -23,16 +23,18 @@ _busy_loops: weakref.WeakSet[asyncio.AbstractEventLoop] = weakref.WeakSet()  # t
 def _watch_changes() -> None:
     """Programs without transactions do not pay for that."""
     _native.mark_transactions_in(current)
+    watch_pools()
 
 
 class _Call:
-    """Each attempt is a with block, which sets `result`."""
+    """Each attempt is a with block, which ends with `take`."""
 
     def __init__(self, place: Callable[[], Steps[Home]], once: str | None, timeout: float) -> None:
         self.result: Any = None
         self._place, self._once, self._timeout = place, once, timeout
         self._call: _native.Call | None = None
         self._failure: Exception | None = None
+        warn_if_beside()
 
     def must_run(self) -> Steps[bool]:
         """Ends the last attempt, and begins another if that has lost a conflict."""
@@ -53,6 +55,15 @@ class _Call:
         assert self._call
         self._attempt = Attempt(self._call)
         self._outside = current.set(self._attempt)
+
+    def take(self, result: object) -> None:
+        """Inside the with block, so that a warning that is an error undoes the changes."""
+        if result is False and self._attempt.count_changes():
+            warn(
+                "this transaction returns False, and its changes are committed all the same; "
+                "raise an exception to undo them, or return another value to keep them"
+            )
+        self.result = result
 
     def __exit__(self, _: object, failure: BaseException | None, __: object) -> bool:
         """An exception counts only if what the function has read was current."""
@@ -80,8 +91,8 @@ class _Call:
             return None if self._failure else ""
         try:
             self.result = json.loads(text := json.dumps(self.result))
-        except (TypeError, ValueError):
-            self._failure = TypeError(f"a transaction with an id keeps its result as JSON, which cannot hold {shown(self.result)}; return strings, numbers, lists or dicts")
+        except (TypeError, ValueError) as problem:  # it names only the class; the result may have a secret
+            self._failure = TypeError(f"a transaction with an id keeps its result as JSON, which cannot hold this one ({problem}); return strings, numbers, lists or dicts")
             return None
         return text
 
@@ -112,7 +123,7 @@ def transact(place: Callable[[], Steps[Home]], function: Callable[[], Any], once
         warn("this transaction blocks the event loop, and may wait for others of that loop; use await node.atransact(lambda: ...)")
     while wait(call.must_run()):
         with call:
-            call.result = _finished(function())
+            call.take(_finished(function()))
     return call.result
 
 
@@ -126,5 +137,5 @@ async def atransact(
     _busy_loops.add(asyncio.get_running_loop())
     while await await_(call.must_run()):
         with call:
-            call.result = await _awaited(function())
+            call.take(await _awaited(function()))
     return call.result

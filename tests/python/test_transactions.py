@@ -2,11 +2,13 @@
 
 import asyncio
 import contextlib
+import contextvars
 import json
 import subprocess
 import types
 import urllib.error
 import urllib.request
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 
@@ -78,7 +80,7 @@ def banks(request, pair):
 
 def elsewhere(function):
     with ThreadPoolExecutor() as pool:
-        return pool.submit(function).result()
+        return contextvars.Context().run(pool.submit, function).result()
 
 
 def tool(node, command, *words):
@@ -440,3 +442,48 @@ def test_holders_need_not_have_a_new_class(pair):
         value: int
 
     assert [node.create(Coin, str(n), value=n).value for n in range(30)] == list(range(30))
+
+
+def test_a_transaction_that_returns_false_after_a_change_commits_and_warns(node):
+    class Seat(dunlin.Object, transactional=True):
+        taken: int
+
+        @dunlin.method
+        def take(self, count):
+            self.taken += count
+            return False
+
+    seat = node.create(Seat)
+    for call in lambda: seat.take(1), lambda: asyncio.run(node.atransact(lambda: seat.take(1))):
+        with pytest.warns(UserWarning, match="returns False"):
+            assert call() is False
+    for change in lambda: node.create(Seat), lambda: node.queue("mails").push("a"), lambda: node.update(seat, taken=2):
+        with pytest.warns(UserWarning, match="returns False") as warned:
+            node.transact(lambda: bool(change()) and False)  # noqa: B023
+        assert warned[0].filename == __file__
+    with warnings.catch_warnings(action="error"):
+        assert node.transact(lambda: seat.taken > 2) is False
+        with pytest.raises(UserWarning):
+            seat.take(1)
+    assert node.get(Seat, dunlin.key(seat)).taken == 2
+
+
+def test_a_call_that_a_transaction_gives_to_a_thread_pool_warns(node):
+    class Seat(dunlin.Object, transactional=True):
+        taken: int
+
+        @dunlin.method
+        def take(self):
+            self.taken += 1
+
+    seat = node.create(Seat, "a")
+    with ThreadPoolExecutor(1) as pool:
+        for call in seat.take, lambda: node.update(seat, taken=5), lambda: node.create(Seat):
+            with pytest.warns(UserWarning, match="commits separately"):
+                node.transact(lambda: pool.submit(call).result())  # noqa: B023
+        with warnings.catch_warnings(action="error"):
+            assert node.transact(lambda: pool.submit(pow, 2, exp=3).result()) == 8
+            pool.submit(seat.take).result()
+            with contextlib.suppress(ZeroDivisionError):
+                node.transact(lambda: (pool.submit(contextvars.copy_context().run, seat.take).result(), 1 / 0))
+    assert node.get(Seat, "a").taken == 6
