@@ -14,7 +14,7 @@ from pathlib import Path
 from . import _native
 from ._dispatcher import log
 from ._errors import Error, TimedOut
-from ._waiting import Lasting, Steps, steady_time
+from ._waiting import Lasting, Pause, Steps, steady_time
 
 TOKEN_LIFE = 60  # seconds. By then a change has arrived, or a crash has lost it
 USUAL_WAIT = 2
@@ -88,6 +88,16 @@ class Board:
 def suffix_of(space: str) -> str:
     """Of its board, and of its cookie."""
     return "" if space == "main" else "-" + hashlib.sha256(space.encode()).hexdigest()[:8]
+
+
+def level_with_peers(space: _native.Space, timeout: float) -> Steps[None]:
+    """Fetches what the linked nodes have now. It usually takes one round trip, and gives up in silence."""
+    poll, until = space.level_with_peers(), steady_time() + timeout
+    try:
+        while not poll.is_done() and steady_time() < until:
+            yield Pause(0.001)
+    finally:
+        poll.cancel()
 
 
 def missing_after_wait(space: _native.Space, board: Board | None, tokens: set[str], timeout: float) -> Steps[set[str]]:

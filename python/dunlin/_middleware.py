@@ -8,7 +8,13 @@ from typing import Any, NamedTuple, TypeAlias
 
 from . import _native
 from ._arguments import Duration, require_argument, seconds, text
-from ._board import TOKEN_LIFE, USUAL_WAIT, missing_after_wait, suffix_of
+from ._board import (
+    TOKEN_LIFE,
+    USUAL_WAIT,
+    level_with_peers,
+    missing_after_wait,
+    suffix_of,
+)
 from ._dispatcher import log
 from ._errors import Error
 from ._life import Part
@@ -115,6 +121,11 @@ class _Middleware:
         if not (tokens or self._life.node):
             return _Begun("", drops_cookie=False)
         space = yield from self._space._get()
+        # A browser also sends the cookies of other applications on this host. A new member is known after the poll.
+        if cookie and cookie[1] != header and space.is_of_stranger(cookie[1]) and space.is_synced():
+            yield from level_with_peers(space, self._timeout)
+            if space.is_of_stranger(cookie[1]):
+                tokens.discard(cookie[1])
         missing = yield from missing_after_wait(space, self._life.board(self._name), tokens, self._timeout)
         return _Begun(space.seal().token(), drops_cookie=bool(cookie and cookie[1] in missing))
 

@@ -25,7 +25,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
 from . import Expiry, Map, Node, NotFound, Object, Receipt, Taken, _life, field
-from ._board import USUAL_WAIT, missing_after_wait
+from ._board import USUAL_WAIT, level_with_peers, missing_after_wait
 from ._receipt import waits_for_second_machine
 from ._slots import sync_folder
 from ._waiting import wait
@@ -69,7 +69,7 @@ class SessionStore(SessionBase):
         return bool(session_key and _Entry(session_key).read() is not None)
 
     def load(self) -> Any:
-        if self.session_key and (data := _Entry(self.session_key).read()) is not None:
+        if self.session_key and (data := _Entry(self.session_key, is_expected=True).read()) is not None:
             return self.decode(data)
         self._missed_key, self._session_key = self.session_key, None
         return {}
@@ -112,7 +112,8 @@ class SessionStore(SessionBase):
 class _Entry:
     """What is stored for one session key, after a wait for the changes of the other workers."""
 
-    def __init__(self, session_key: str) -> None:
+    def __init__(self, session_key: str, *, is_expected: bool = False) -> None:
+        """A key that `is_expected` comes from a cookie. Django deletes that if the log-in has not arrived."""
         self._is_replicated = not _is_testing() and waits_for_second_machine(_REPLICATED, getattr(settings, _REPLICATED, None))
         self._node = node = _started_node()
         self._key = hashlib.sha256(session_key.encode(errors="surrogatepass")).hexdigest()
@@ -120,10 +121,16 @@ class _Entry:
         self._tombstone = folder.file(f"logged-out/{self._key[:2]}/{self._key}") if folder else None
         missing = wait(missing_after_wait(node._now(), self._board, set(), USUAL_WAIT))
         self._lags = bool(missing or (self._board and self._board.is_late()))
+        self._session = self._find()
+        if is_expected and not self._session and not self._is_logged_out():
+            wait(level_with_peers(node._now(), USUAL_WAIT))
+            self._session = self._find()
+
+    def _find(self) -> DjangoSession | None:
         try:
-            self._session: DjangoSession | None = node.get(DjangoSession, self._key)
+            return self._node.get(DjangoSession, self._key)
         except NotFound:
-            self._session = None
+            return None
 
     def read(self) -> str | None:
         with contextlib.suppress(NotFound):  # another request has just erased it

@@ -6,6 +6,7 @@
 #include <dunlin/lib/call/change_token.hpp>
 #include <dunlin/lib/service/in_shards/shard_survey.hpp>
 #include <dunlin/lib/service/in_shards/shard_tokens.hpp>
+#include <dunlin/lib/service/rules/places.hpp>
 #include <dunlin/lib/shards/offers.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <dunlin/lib/space/space_body.hpp>
@@ -16,6 +17,17 @@ namespace dunlin::python {
 namespace {
 using any_space = held<dynamic_objects>;
 using any_sharded = held<sharded>;
+
+/// True if the token names a node that this one knows neither as a writer of the space, nor from the roster.
+bool is_of_stranger(space_body& in, std::string const& token) {
+    auto const change = change_token::read(token, in.name());
+    if (!change || in.known().covers(change->writer, change->number)) return false;
+    auto const& cluster = in.context().cluster;
+    auto const& node = change->writer.node;
+    bool is_known = !cluster.is_known || cluster.members.contains(node) || cluster.others.contains(node);
+    in.table().each_run(node, [&](auto) { is_known = true; });
+    return !is_known;
+}
 
 /// It is undone if Python drops it.
 class python_atomic {
@@ -151,6 +163,17 @@ void bind_objects(nb::module_& m) {
                  return operation(
                      s, [&](auto& all, auto done) { all.space().reach(token, deadline, std::move(done)); },
                      run_by::caller);
+             })
+        .def("is_of_stranger",
+             [](any_space const& s, std::string const& token) {
+                 return s.read([&](auto& all) { return is_of_stranger(*all.space().body(), token); });
+             })
+        .def("level_with_peers",
+             [](any_space const& s) {
+                 auto const start = [](auto& all, auto done) {
+                     boost::asio::co_spawn(all.space().executor(), rules::catch_up(all.space()), std::move(done));
+                 };
+                 return operation(s, start, [](bool is_level) { return later(is_level); });
              })
         .def("ready",
              [](any_space const& s) {

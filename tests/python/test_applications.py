@@ -110,16 +110,30 @@ def test_a_client_with_its_token_reads_its_writes_on_another_machine(pair, site,
 
 @sites
 def test_a_token_that_never_arrives_costs_one_wait_and_no_answer(site, caplog):
-    with dunlin.Node() as lost, dunlin.Node(data="state") as node:
+    with dunlin.Node(data="state", listen="127.0.0.1:0") as node, dunlin.Node(data="lost", join=node.address) as lost:
+        node.reach(site(lost)("POST")[1]["dunlin-token"], 60)
+        node.stop()
         token = site(lost, saved=True)("POST")[1]["dunlin-token"]
+        lost.stop()
+        node.start()
         call = site(node, timeout=0.01)
         assert "Max-Age=0" in call("GET", cookie=f"dunlin-token={token}")[1]["set-cookie"]
         assert caplog.text.count("has not arrived") == 1
         Path("state/written").write_bytes(b"\xff" * 80 + f"{dunlin._waiting.steady_time():.0f} {token}".ljust(80).encode())
         for bad in "", "x", "é\r\n", "A" * 10_000:
             answer, headers = call("GET", dunlin_token=bad)
-            assert answer == 0 and "set-cookie" not in headers
+            assert answer == 1 and "set-cookie" not in headers
         assert caplog.text.count("has not arrived") == 2
+
+
+@sites
+def test_the_cookie_of_another_application_costs_no_wait_and_stays(pair, site, caplog):
+    with dunlin.Node() as other:
+        cookie = site(other)("POST")[1]["set-cookie"].split(";")[0]
+    for node in pair:
+        node.ready()
+        assert site(node, timeout=5)("GET", cookie=cookie)[1].get("set-cookie") is None
+    assert "has not arrived" not in caplog.text
 
 
 @sites

@@ -196,6 +196,21 @@ def test_a_log_in_can_wait_for_a_second_machine(worker, setting, variable, waits
     assert a(f"engine._SAVE_WITHIN = {0.2 if waits else 60}; user(log_in())").startswith("TimedOut" if waits else "ada")
 
 
+def test_a_request_that_overtakes_its_log_in_waits_for_it(worker):
+    address = f"127.0.0.1:{free_port()}"
+    a, b = worker(DUNLIN_DATA="a", DUNLIN_LISTEN=address), worker(DUNLIN_DATA="b", DUNLIN_JOIN=address)
+    first = a("log_in()")
+    eventually(lambda: b(f"user({first!r})") == "ada")
+    for count in range(30):  # the log-in and the request arrive together
+        key = f"{count:032}"
+        b.send_signal(signal.SIGSTOP)
+        assert a(f"s = Store({key!r}); s._session_cache = {{'user': 'ada'}}; s.save(must_create=True)") is None
+        b.send(f"user({key!r})")
+        b.send_signal(signal.SIGCONT)
+        assert b.result() == "ada"
+    assert b("user('x' * 32)") is None
+
+
 def test_made_up_cookies_take_bounded_room_until_their_log_outs_expire(worker):
     a = worker()
     made_up = (f"made up {n}" for n in range(5000))
