@@ -115,6 +115,8 @@ class Queue:
             def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
                 handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit, first=self._part.life.caught_up)
                 number = dispatcher.add(handler)
+                if folder := self._part.life.folder:
+                    folder.runs_jobs = True
                 self._part.native.work(
                     dispatcher.mailbox, number, concurrency, attempts, between, handler.limit_for_node(), spread
                 )

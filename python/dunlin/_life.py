@@ -234,6 +234,8 @@ class Life:
         folder, shutdown = self._folder, self._shutdown
         try:
             try:
+                if folder:
+                    folder.warn_of_visit()
                 has_left = node.has_left()
                 unsaved = None if has_left else (yield from self._confirm(node))
                 if shutdown and not has_left:

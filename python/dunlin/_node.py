@@ -6,6 +6,7 @@ import functools
 import json
 import math
 import os
+import re
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextvars import ContextVar
 from typing import Any, Self, SupportsFloat, TypeVar, overload
@@ -111,6 +112,10 @@ class Node(Space, Decisions):
                 numbers[option] = float(flag)
         if "founders" in texts:
             texts["join"] = f"{texts.get('join', '')} {texts['founders']}"
+        if workers is None and (named := os.environ.get("DUNLIN_WORKERS", "").strip()):
+            if not re.fullmatch(r"[0-9]{1,9}", named):
+                raise error("bad_option", f"DUNLIN_WORKERS {shown(named)} is not a number that is 0 or more")
+            workers = int(named)
         if workers is not None and (not isinstance(workers, SupportsFloat) or not workers >= 0):
             raise error("bad_option", f"workers={shown(workers)}: pass a number that is 0 or more")
         if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():

@@ -272,14 +272,21 @@ class Slot:
         original = Path(folder, self.path("slot").name)
         return lock == self._lock_id() and (not os.path.exists(original) or original.samefile(self.path("slot")))
 
-    def has_original(self) -> bool:
-        """True if its member is still in its home too. So this folder was not just moved."""
+    def original(self) -> "Slot | None":
+        """Its home, if its member is still there too. So this folder was not just moved."""
         try:
             _, folder = json.loads(_text_of(self.path("home")))
-            original = Slot(Path(folder), self.number)
-            return original.identity() == self.identity() and not original.file().samefile(self.file())
+            found = Slot(Path(folder), self.number)
+            return found if found.identity() == self.identity() and not found.file().samefile(self.file()) else None
         except (ValueError, TypeError, OSError):
-            return False
+            return None
+
+    def runs_elsewhere(self) -> bool:
+        """For a free slot: a process has its member in another folder."""
+        if original := self.original():
+            with contextlib.suppress(OSError):  # it is another user's
+                return original.holder() is not None
+        return bool(self.identity()) and not self.is_home() and self.has_living_holder()
 
     def shares_key_with_original(self) -> bool:
         """For a free slot."""
@@ -291,7 +298,7 @@ class Slot:
             _, folder = json.loads(_text_of(self.path("home")))
         except (ValueError, TypeError):
             return False
-        return self.has_original() and _text_of(Path(folder, "cluster.key")) == _text_of(self._folder / "cluster.key")
+        return bool(self.original()) and _text_of(Path(folder, "cluster.key")) == _text_of(self._folder / "cluster.key")
 
     def copy_warning(self) -> str:
         return (

@@ -13,16 +13,17 @@ import contextlib
 import itertools
 import json
 import math
+import multiprocessing
 import os
 import re
 import secrets
 from pathlib import Path
-from typing import IO
+from typing import IO, NamedTuple
 
 from . import _native
 from ._dispatcher import log
 from ._errors import error
-from ._servers import gunicorn_times_this_wait
+from ._servers import gunicorn_times_this_wait, is_worker
 from ._slots import (
     Holder,
     Process,
@@ -44,6 +45,8 @@ _WAIT_FOR_FIRST_FILE = 15  # to copy it costs far less than to fetch the objects
 _WAIT_FOR_SLOT = 30
 _COPY_AGAIN_AFTER = 5  # if the disk had no room
 _WAIT_FOR_COPIES = 600  # workers that start together make theirs in turn
+_SHORT_RUN = 300
+_LINKING_OPTIONS = "`listen`, `join`, `founders`, `key_file` and their variables"
 _OF_A_SLOT = re.compile(r"\d+\.db|.*\.removed-\d+")
 
 
@@ -60,6 +63,12 @@ def _is_reload(workers: list[Holder]) -> bool:
     return any(h.parent == os.getppid() and h.start < process_start() - _SAME_START for h in workers)
 
 
+class _Visit(NamedTuple):
+    began: float
+    hosts: set[Holder]  # the workers of other programs that ran before
+    adds_member: bool
+
+
 class Folder:
     """A process's use of a data folder. Call `enter`, start the node, and call `admit_next`. Then `leave`."""
 
@@ -68,6 +77,8 @@ class Folder:
         self.is_first = False  # no other worker ran at `enter`
         self.had_sigterm = False
         self.is_ending = False  # its machine is being shut down (_shutdown.py)
+        self.runs_jobs = False
+        self._visit: _Visit | None = None
         self._path = path
         self._texts = texts
         self._workers = workers
@@ -92,6 +103,8 @@ class Folder:
         if try_lock(self._starting):
             self._disk = text_made_once(self._starting, secrets.token_hex(8))
             free, held = self.survey()
+            if not held and not self._is_private():
+                self._refuse_copy(free)
             # With nobody to join, a script would be an empty cluster of its own.
             if self._workers == 0 and (self._texts.get("join", "").strip() or _workers_in(held)):
                 return self.options(None, held)
@@ -99,7 +112,16 @@ class Folder:
                 if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
                     log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
                     (self._path / "cluster.key").unlink(missing_ok=True)
+                elif not held and not self._is_private() and (original := slot.original()):
+                    log.warning(
+                        "'%s' is a copy of '%s', and takes its place in the cluster, so it changes the real data; to experiment, "
+                        "start it without %s; if the original never runs again, delete the files *.home in the copy",
+                        self._path,
+                        original.file().parent,
+                        _LINKING_OPTIONS,
+                    )
                 self._passed_over = {one.number for one in free}
+                self._note_visit(slot, _workers_in(held))
                 self._choose_port(slot, _workers_in(held))
                 self._take(slot, is_first=not held)
                 return self.options(slot, held)
@@ -215,7 +237,7 @@ class Folder:
             slot.note_home()
             if not self._is_private() and not slot.is_home() and slot.has_living_holder():
                 return False
-            if self._texts.get("join", "").strip() and slot.has_original():
+            if self._texts.get("join", "").strip() and slot.original():
                 if not self._has_warned_of_copy:
                     log.warning("%s", slot.copy_warning())
                 self._has_warned_of_copy = True
@@ -258,6 +280,33 @@ class Folder:
             open_private(self._path / "alone").close()
         else:
             (self._path / "alone").unlink(missing_ok=True)
+
+    def warn_of_visit(self) -> None:
+        """Call it at the stop. Only then does a script differ from a program that stays, such as a task queue."""
+        visit, self._visit = self._visit, None
+        if not visit or self.had_sigterm or is_worker() or steady_time() > visit.began + _SHORT_RUN:
+            return
+        if (visit.adds_member or self.runs_jobs) and visit.hosts & set(self.staying_holders()):
+            log.warning(
+                "this short run beside the workers of '%s' %s; give a script workers=0, or set DUNLIN_WORKERS=0 for it",
+                self._path,
+                "could have taken their jobs" if self.runs_jobs else "has added a member to their cluster",
+            )
+
+    def _note_visit(self, slot: Slot, workers: list[Holder]) -> None:
+        """The processes of one program are no visitors."""
+        is_one_of_many = self._workers is not None or multiprocessing.parent_process()
+        hosts = {one for one in workers if one.process not in (os.getpid(), os.getppid()) and one.start < process_start() - _SAME_START}
+        self._visit = None if is_one_of_many else _Visit(steady_time(), hosts, not slot.has_data())
+
+    def _refuse_copy(self, slots: list[Slot]) -> None:
+        """A copy whose original stands still may be meant to replace it. This one cannot be."""
+        if any(slot.runs_elsewhere() for slot in slots):
+            raise error(
+                "bad_option",
+                f"'{self._path}' is a copy of a folder that is in use, and would change the real data; to experiment, start it "
+                f"without {_LINKING_OPTIONS}; to replace the original, stop that first; to add a member, name an empty folder",
+            )
 
     def _lacks_room(self) -> bool:
         return steady_time() < self._no_room_at + _COPY_AGAIN_AFTER

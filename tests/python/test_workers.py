@@ -1,6 +1,7 @@
 """The processes of one folder start and end in any order, and nobody has to act."""
 
 import json
+import os
 import shutil
 import socket
 import subprocess
@@ -393,6 +394,45 @@ def test_a_copy_that_joins_cannot_leave_and_has_stand_ins_only_without_its_origi
     assert len(copy._life._stand_ins.nodes()) == is_moved
     with pytest.raises(dunlin.BadCall, match="is a copy"):
         copy.leave(60)
+
+
+@pytest.mark.parametrize("is_copied_live", [False, True])
+def test_a_copy_of_a_folder_that_is_in_use_does_not_join(worker, caplog, is_copied_live):
+    stays = worker("a", listen="127.0.0.1:0")
+    real = worker(join=stays.address)
+    real.ready()
+    if not is_copied_live:
+        real.stop()
+    subprocess.run(["cp", "-a", "state", "copy"], check=True)
+    real.start()
+    for options in {"join": stays.address}, {"listen": "127.0.0.1:0"}, {"join": stays.address, "workers": 0}:
+        with pytest.raises(dunlin.BadValue, match="copy of a folder that is in use"):
+            worker("copy", **options)
+    real.stop()
+    worker("copy", join=stays.address)
+    assert "takes its place in the cluster" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("variable", "work", "warning"), [("", "", "added a member"), ("", "node.queue('q').work()(print)", "their jobs"), ("0", "", None)]
+)
+def test_a_script_that_joins_a_server_as_a_member_warns(worker, variable, work, warning):
+    server = worker()
+    script = f"import dunlin\ndunlin._workers._SAME_START = 0\nnode = dunlin.Node(data='state')\n{work}\nnode.ready()"
+    # Through a shell, because a child of the server counts as a part of its program.
+    command = ["sh", "-c", '"$0" -c "$1"; exit $?', sys.executable, script]
+    done = subprocess.run(command, env=os.environ | {"DUNLIN_WORKERS": variable}, capture_output=True, text=True, timeout=120, check=True)
+    if warning:
+        assert warning in done.stderr and "DUNLIN_WORKERS=0" in done.stderr
+    else:
+        assert (done.stderr, files(), len(members(server))) == ("", ["0.db"], 1)
+
+
+def test_a_wrong_number_of_workers_in_the_environment(monkeypatch):
+    monkeypatch.setenv("DUNLIN_WORKERS", "many")
+    with pytest.raises(dunlin.BadValue, match="DUNLIN_WORKERS 'many'"):
+        dunlin.Node()
+    dunlin.Node(workers=1)
 
 
 def test_health_shows_a_leave_that_waits(worker, start):

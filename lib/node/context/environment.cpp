@@ -28,7 +28,8 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_FOUNDERS",
                                       "DUNLIN_EXPECT",
                                       "DUNLIN_DISPOSABLE",
-                                      "DUNLIN_REPLICATED", // only Python reads it
+                                      "DUNLIN_REPLICATED", // only Python reads these two
+                                      "DUNLIN_WORKERS",
                                       "DUNLIN_KEY_FILE",
                                       "DUNLIN_NAME",
                                       "DUNLIN_MEMORY",
