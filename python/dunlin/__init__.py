@@ -50,10 +50,10 @@ from ._object import (
     ref,
     snapshot,
 )
-from ._plain import plain
 from ._query import Condition, Counted, Explanation, Objects, Page, Query, Row, Rows
 from ._receipt import Atomic, Receipt
 from ._references import Ref
+from ._secrets import plain
 from ._sharded import Sharded, ShardFunction, method
 from ._space import Space
 from ._values import Json, Places, UInt

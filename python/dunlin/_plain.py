@@ -3,13 +3,35 @@
 import enum
 import functools
 import importlib
+from collections.abc import Callable
+from contextvars import ContextVar
 from typing import Any, NoReturn
 
 from . import _native
 
 
+class Secrets(enum.Enum):
+    """What a plain copy does with secret fields (_secrets.py)."""
+
+    INCLUDED = enum.auto()
+    UNSAID = enum.auto()  # it has them, and warns
+    LEFT_OUT = enum.auto()
+    KEPT_FROM_CLIENT = enum.auto()  # it leaves them out, and logs that
+
+
+secrets_wanted: ContextVar[Secrets | None] = ContextVar("dunlin.secrets", default=None)
+
+
+def with_secrets(wanted: Secrets, copy: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
+    before = secrets_wanted.set(wanted)
+    try:
+        return copy(*arguments, **named)
+    finally:
+        secrets_wanted.reset(before)
+
+
 def plain(value: Any) -> Any:
-    """A copy of an object or a field that consists of Python's own types. It is read in one step."""
+    """The copy for this package itself. It has the secret fields, unless it is a part of a copy without them."""
     kind = type(value)
     if issubclass(kind, View):
         return value._dunlin_plain_copy()
@@ -29,7 +51,7 @@ def plain(value: Any) -> Any:
 @functools.cache
 def _pydantic_serializer() -> object:
     core = importlib.import_module("pydantic_core")
-    as_plain = core.core_schema.wrap_serializer_function_ser_schema(lambda value, dump: dump(plain(value)))
+    as_plain = core.core_schema.wrap_serializer_function_ser_schema(lambda value, dump: dump(with_secrets(Secrets.KEPT_FROM_CLIENT, plain, value)))
     return core.SchemaSerializer(core.core_schema.any_schema(serialization=as_plain))
 
 
@@ -122,7 +144,7 @@ def _teach_yaml(representer: Any) -> None:
     """PyYAML knows only the classes that are registered. Its subclasses may have tables of their own."""
     if "yaml_multi_representers" in vars(representer):
         for kind in (View, Marked, _native.Counter):
-            representer.add_multi_representer(kind, lambda dumper, value: dumper.represent_data(plain(value)))
+            representer.add_multi_representer(kind, lambda dumper, value: dumper.represent_data(with_secrets(Secrets.UNSAID, plain, value)))
     for subclass in representer.__subclasses__():
         _teach_yaml(subclass)
 

@@ -131,7 +131,7 @@ class Shop:
         node.start()
 
     def read(self, cls, space=None):
-        return {dunlin.key(one): dunlin.plain(one) for one in (space or self.node).all(cls).objects()}
+        return {dunlin.key(one): dunlin.plain(one, secrets=True) for one in (space or self.node).all(cls).objects()}
 
     @contextlib.contextmanager
     def session(self, cookie=None):

@@ -121,7 +121,7 @@ class Callers:
 
     def stored(self, space, prefix):
         place, cls = self.places[space]
-        return {key[-1]: dunlin.plain(one) for key, one in place.load(cls, [prefix + key for key in "abcd"]).items()}
+        return {key[-1]: dunlin.plain(one, secrets=True) for key, one in place.load(cls, [prefix + key for key in "abcd"]).items()}
 
     def has_settled(self):
         command = [PROGRAMS / "dunlin", "status", self.address, "--quick"]

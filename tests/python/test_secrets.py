@@ -1,0 +1,169 @@
+"""A secret leaves only if the program asks for it (docs/guides/schema.md)."""
+
+import copy
+import json
+import traceback
+import warnings
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import Annotated, Any, Literal
+
+import dunlin
+import pytest
+from conftest import PROGRAMS, ask, eventually, free_port, listens, run_script
+from dunlin import field
+from fastapi import FastAPI
+from fastapi.encoders import jsonable_encoder
+from test_applications import call_asgi
+from test_schema import inspect, tool
+
+CODE = "98765"
+
+
+class Drawer(dunlin.Object):
+    code: str = field(secret=True)
+    row: int
+
+
+class Teller(dunlin.Object):
+    name: str
+    pin: str = field(secret=True)
+    drawers: dunlin.Map[str, Drawer]
+
+
+@dataclass
+class Shift:
+    drawers: Any
+
+
+WITHOUT = {"name": "ada", "drawers": {"a": {"row": 4}}}
+WHOLE = {"name": "ada", "pin": CODE, "drawers": {"a": {"code": CODE, "row": 4}}}
+
+
+@pytest.fixture
+def ada(node):
+    return node.create(Teller, "ada", **WHOLE)
+
+
+def test_a_plain_copy_has_the_secrets_that_the_program_asks_for(ada):
+    with warnings.catch_warnings(action="error"):
+        assert dunlin.plain([{"who": ada}], secrets=False) == [{"who": WITHOUT}]
+        assert dunlin.plain(ada.drawers, secrets=False) == WITHOUT["drawers"]
+        assert dunlin.plain(ada, secrets=True) == WHOLE
+        assert ada == WHOLE and CODE not in repr(ada)
+        assert copy.deepcopy(ada.drawers) == WHOLE["drawers"]
+        ada.drawers["b"] = ada.drawers.pop("a")
+        assert ada.drawers["b"].code == CODE
+    with pytest.raises(TypeError, match="secrets='no'"):
+        dunlin.plain(ada, secrets="no")
+
+
+@pytest.mark.parametrize("copy_of", [dunlin.plain, dict])
+def test_a_copy_that_does_not_say_so_keeps_its_secrets_and_warns(ada, copy_of):
+    with pytest.warns(UserWarning, match="secrets=False") as warned:
+        assert copy_of(ada) == WHOLE
+    assert {one.filename for one in warned} == {__file__}
+
+
+@pytest.mark.parametrize("model", [None, Any, dict[str, Any]])
+def test_a_route_sends_no_secret_unless_it_asks(ada, model):
+    app = FastAPI()
+    app.get("/", response_model=model)(lambda: {"one": ada, "list": [ada], "map": ada.drawers, "shift": Shift(ada.drawers)})
+    app.get("/asks", response_model=model)(lambda: dunlin.plain(ada, secrets=True))
+    drawers = WITHOUT["drawers"]
+    assert call_asgi(app, "GET", "/")[0] == {"one": WITHOUT, "list": [WITHOUT], "map": drawers, "shift": {"drawers": drawers}}
+    assert call_asgi(app, "GET", "/asks")[0] == WHOLE
+    with pytest.warns(UserWarning, match="has secrets"):
+        assert jsonable_encoder(ada, exclude={"name", "drawers"}) == {"pin": CODE}
+
+
+def test_that_holds_if_fastapi_is_imported_last():
+    script = """
+        class Teller(dunlin.Object):
+            name: str
+            pin: str = dunlin.field(secret=True)
+        ada = dunlin.Node().create(Teller, name="ada", pin="1")
+        import asyncio, logging, sys, fastapi.routing
+        logging.basicConfig(stream=sys.stdout)
+        for _ in range(2):
+            print(asyncio.run(fastapi.routing.serialize_response(response_content=ada)))
+    """
+    told, *sent = run_script(script).splitlines()
+    assert "secret fields of 'Teller' are left out" in told
+    assert sent == ["{'name': 'ada'}"] * 2
+
+
+def test_no_reader_gets_the_result_of_a_transaction(pair):
+    node, other = pair
+
+    class Voucher(dunlin.Object, transactional=True):
+        code: str = field(secret=True)
+
+    assert node.transact(lambda: node.create(Voucher, "a", code=CODE).code, id="a") == CODE
+    [key] = eventually(lambda: json.loads(inspect(other, "GET", "/v1/main/dunlin.result")[1]).get("keys"))
+    for at in pair:
+        shown = [inspect(at, "GET", f"/{part}/main/dunlin.result/{key}")[1] for part in ("v1", "inspector")]
+        shown += [inspect(at, "GET", "/v1/main/dunlin.result?objects")[1], tool("get", at.address, "dunlin.result", key)]
+        assert [one for one in shown if CODE in one or "(secret)" not in one] == []
+        assert key not in inspect(at, "GET", f"/v1/main/dunlin.result?scan&bytes__contains={CODE}")[1]
+        assert tool("export", at.address, "-").count(CODE) == 1  # the voucher
+    assert other.transact(lambda: None, id="a") == CODE
+
+
+def test_no_reader_gets_a_kept_reply_or_the_hash_of_its_request(start):
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as node:
+        node.create(Teller, "ada")
+        port = free_port()
+        start(PROGRAMS / "dunlin", "serve", "--http", f"127.0.0.1:{port}", DUNLIN_JOIN=node.address)
+        eventually(lambda: listens(port))
+        url = f"http://127.0.0.1:{port}/v1/main/"
+        change = [{"path": "/name", "op": "set", "value": "Ada"}]
+        first, second = (ask("PATCH", url + "Teller/ada", change, **{"Idempotency-Key": "1"}) for _ in range(2))
+        assert first == second and first["name"] == "Ada"
+        [key] = ask("GET", url + "dunlin.reply")["keys"]
+        kept = ask("GET", f"{url}dunlin.reply/{key}")
+        assert kept["body"] == kept["request"] == "(secret)"
+
+
+@pytest.mark.parametrize("kind", ["ordinary", "sharded", "transactional"])
+def test_no_error_repeats_a_value_for_a_secret_field(node, kind):
+    class Branch(dunlin.Object, erase_wins=True):
+        name: str
+
+    class Safe(dunlin.Object, transactional=kind == "transactional", sharded=node.sharded("s") if kind == "sharded" else None):
+        word: str = field(secret=True, max_length=3)
+        token: dunlin.Unique[str | None] = field(secret=True)
+        number: int = field(secret=True, max=5)
+        ratio: float = field(secret=True)
+        sum: Annotated[Decimal, dunlin.Places(2)] = field(secret=True)
+        side: Literal["a", "b"] = field(secret=True, default="a")
+        extra: dunlin.Json = field(secret=True)
+        codes: dunlin.Set[int] = field(secret=True)
+        branch: dunlin.Ref[Branch] | None = field(secret=True, cascade=True)
+
+    one, everything = node.create(Safe), node.all(Safe).scan()
+    calls = [
+        lambda name, value: node.create(Safe, **{name: value}),
+        lambda name, value: node.create_many(Safe, [{name: value}] * 2),
+        lambda name, value: node.update(one, **{name: value}),
+        lambda name, value: node.get(Safe, **{name: value}),
+        lambda name, value: node.get_or_create(Safe, **{name: value}),
+    ]
+    for how in "exact", "in", "range", "gte", "isnull", "contains":
+        calls.append(lambda name, value, how=how: everything.where(**{f"{name}__{how}": value}).count())
+    refusals = []
+    for name in Safe.__annotations__:
+        for value in CODE, int(CODE), int(CODE) * 10**30, Decimal(f"{CODE}.125"), [CODE], (CODE,):
+            for call in calls:
+                try:
+                    call(name, value)
+                except (dunlin.Error, TypeError, ValueError, OverflowError) as refusal:
+                    refusals.append("".join(traceback.format_exception(refusal, limit=0)))
+    assert len(refusals) > 300
+    assert [one for one in refusals if CODE in one] == []
+
+
+def test_the_error_for_a_result_does_not_repeat_it(node):
+    with pytest.raises(TypeError, match="type set") as refused:
+        node.transact(lambda: {"code": CODE, "tags": {1}}, id="a")
+    assert CODE not in str(refused.value)
