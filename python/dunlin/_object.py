@@ -44,9 +44,10 @@ from ._forms import (
 )
 from ._origins import keep_frozen, name_of_space, note_removal, origin, read_from
 from ._places import Place
-from ._plain import View, plain
+from ._plain import Secrets, View, plain, secrets_wanted, with_secrets
 from ._pydantic import schema_of
 from ._references import Later, Ref, refs_to, typed_key
+from ._secrets import copied_fields, guard_fastapi
 from ._snapshot import are_equal
 from ._transactional import InTransactions, redirect_fields
 from ._values import (
@@ -239,6 +240,7 @@ class Object(View, metaclass=_WithoutDict):
     _dunlin_own_field: _native.Field  # the same as `_field`, unless a transaction shows its private copy there
     _dunlin_place: ClassVar[Place] = Place()
     _dunlin_validates: ClassVar[bool] = False
+    _dunlin_has_secret: ClassVar[bool] = False
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
     _dunlin_key_type: ClassVar[type] = str
     _dunlin_key_sequence: ClassVar[bool] = False
@@ -279,6 +281,9 @@ class Object(View, metaclass=_WithoutDict):
         may_break = erase_wins is None and not cls._dunlin_erase_wins
         may_break = may_break and not any(isinstance(form, BoundedCounterForm) for form in cls._forms.values())
         cls._dunlin_fragile = next((field for field, one in cls._dunlin_declared.items() if one.required and may_break), "")
+        cls._dunlin_has_secret = any(form.has_secret for form in cls._forms.values())
+        if cls._dunlin_has_secret:
+            guard_fastapi()
         _choose_view(cls, ours.get("label"), ours.get("columns"))
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
@@ -345,14 +350,17 @@ class Object(View, metaclass=_WithoutDict):
                 raise _unreadable(self, name, problem) from None
 
         own_key = [(self._dunlin_key, _own_key(self))] if self._dunlin_key else []
-        return itertools.chain(own_key, ((name, read(name, form)) for name, form in self._forms.items()))
+        fields = copied_fields(type(self)) if self._dunlin_has_secret else self._forms.items()
+        return itertools.chain(own_key, ((name, read(name, form)) for name, form in fields))
 
     def _dunlin_plain_copy(self) -> dict[str, Any]:
+        if self._dunlin_has_secret and not secrets_wanted.get():  # a copy for this package itself
+            return with_secrets(Secrets.INCLUDED, self._dunlin_plain_copy)  # type: ignore[no-any-return]
         return dict(iter(self))  # dict(self) would call a field that is named `keys`
 
     def __repr__(self) -> str:
         try:
-            return f"{type(self).__name__}({', '.join(_shown_field(self, name, value) for name, value in self)})"
+            return f"{type(self).__name__}({', '.join(_shown_field(self, name, value) for name, value in self._dunlin_plain_copy().items())})"
         except NotFound:
             return f"<{type(self).__name__} {key(self)!r}, which is gone>"
 
