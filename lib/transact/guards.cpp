@@ -106,7 +106,8 @@ awaitable<void> attempt::bind_to_parent(copy& child, rules::guard wanted) {
             life = co_await rules::find_life(main_, *it, type, key);
         }
     }
-    if (wanted.needs_parent(*child->get().made_by) && !life && !child.is_import) throw_not_found(type, key);
+    if (wanted.needs_parent(*child->get().made_by) && !life && !child.is_import)
+        throw_not_found(type, rules::shown_target(*wanted.member, key));
     if (life && rules::is_named(home) && place != home.name()) {
         if (field.rules->with_target == on_erase::protect)
             throw_bad_call("an object of the space '" + printable(home.name()) + "' cannot protect one of '" +

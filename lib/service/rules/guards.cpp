@@ -1,4 +1,5 @@
 #include "guards.hpp"
+#include "../../../crdt/type/description.hpp"
 #include "../../../crdt/type/index_values.hpp"
 #include "../../../crdt/type/register_ops.hpp"
 #include "../../../net/explain.hpp"
@@ -12,6 +13,10 @@ guard::guard(object const& o, struct_ops::member const& m) : member(&m), value(v
 void guard::throw_taken(struct_ops const& type) const {
     throw boost::system::system_error(node_errc::taken, printable(type.name() + "." + member->name) + " " +
                                                             name_text(type, *member, name));
+}
+
+std::string shown_target(struct_ops::member const& m, std::string const& key) {
+    return m.description && m.description->is_secret ? secret_text : key;
 }
 
 std::vector<guard> guards_of(object const& o) {

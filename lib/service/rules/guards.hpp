@@ -25,6 +25,8 @@ struct guard {
     [[noreturn]] void throw_taken(struct_ops const& type) const;
 };
 
+/// The key that this reference names, as a message may show it.
+std::string shown_target(struct_ops::member const& m, std::string const& key);
 /// Those of the fields that have a value, or a default.
 std::vector<guard> guards_of(object const& o);
 /// Writes the defaults of empty guarded fields, because others must see them. Throws bad_call for one that has no

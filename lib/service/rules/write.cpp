@@ -164,7 +164,8 @@ awaitable<void> writing::find_target(guard wanted) {
     auto const& type = wanted.member->rules->cascade_from;
     auto const key = wanted.parent_key();
     auto found = co_await find_parent(in_, type, key);
-    if (wanted.needs_parent(*o_->made_by) && !found.life && !what_.is_import) throw_not_found(type, key);
+    if (wanted.needs_parent(*o_->made_by) && !found.life && !what_.is_import)
+        throw_not_found(type, shown_target(*wanted.member, key));
     if (found.life && is_named(in_) && name_of(found.in) != in_.name()) warn_of_missing_cascade(in_, *wanted.member);
     targets_.push_back({wanted.member, std::move(found.in), std::move(found.life)});
 }
@@ -343,7 +344,7 @@ awaitable<void> writing::finish(std::string token, bool is_confirmed) {
             continue;
         }
         erase_own_life();
-        throw_not_found(type, one.life->key);
+        throw_not_found(type, shown_target(*one.member, one.life->key));
     }
 }
 
@@ -502,7 +503,7 @@ void bind_in_space(space const& in, object& o) {
             throw boost::system::system_error(
                 reworded(node_errc::not_found, "there is no such object in the space or shard of this atomic; if it is "
                                                "in another one, create its child outside"),
-                printable(type) + " '" + printable(key) + "'");
+                printable(type) + " '" + printable(shown_target(*one.member, key)) + "'");
         bind_to_life(registry.kinds(), o, *one.member, place, holding{.key = key, .life = object_in(parent).life()});
     }
 }
