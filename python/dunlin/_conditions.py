@@ -5,7 +5,8 @@ from typing import Any
 
 from . import _native
 from ._arguments import shown, text
-from ._errors import error
+from ._declarations import SECRET
+from ._errors import Error, error
 from ._forms import TextForm
 from ._object import Object, classes, type_of
 from ._values import Codec, Reference, as_number, codec_of, inside_optional
@@ -97,6 +98,18 @@ def is_test(cls: type[Object], name: str, rest: str) -> bool:
 
 
 def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
+    """Its errors do not repeat a value for a secret field."""
+    try:
+        return _test(cls, name, how, value)
+    except (TypeError, ValueError, ArithmeticError) as problem:
+        if isinstance(problem, Error) or how not in _LOOKUPS or not (name in cls._forms and cls._forms[name].has_secret):
+            raise
+        kind = next((one for one in (TypeError, OverflowError) if isinstance(problem, one)), ValueError)
+    path, needs = name if how == "exact" else f"{name}__{how}", "; it takes a list of values" * (how in ("in", "range"))
+    raise kind(f"where({path}={SECRET}): this {type(value).__name__} does not fit the field or the lookup{needs}")
+
+
+def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
     field, codec = field_of(cls, name)
     path, kind = name if how == "exact" else f"{name}__{how}", type_of(cls)
     if how not in _LOOKUPS:
