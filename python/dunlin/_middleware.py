@@ -22,7 +22,7 @@ from ._node import Node, spaces_of_request
 from ._receipt import waits_for_second_machine
 from ._shard_changes import begin_request
 from ._space import Space
-from ._waiting import Lasting, Steps, await_, steady_time, wait
+from ._waiting import Lasting, Pause, Steps, await_, steady_time, wait
 
 _SAVE_WITHIN = 30
 _REPLICATE_WITHIN = 10  # gunicorn kills a worker that is silent for 30 s
@@ -121,13 +121,21 @@ class _Middleware:
         if not (tokens or self._life.node):
             return _Begun("", drops_cookie=False)
         space = yield from self._space._get()
-        # A browser also sends the cookies of other applications on this host. A new member is known after the poll.
-        if cookie and cookie[1] != header and space.is_of_stranger(cookie[1]) and space.is_synced():
-            yield from level_with_peers(space, self._timeout)
-            if space.is_of_stranger(cookie[1]):
-                tokens.discard(cookie[1])
+        is_lost = False
+        if cookie and cookie[1] != header and (yield from self._is_foreign(space, cookie[1])):
+            tokens.discard(cookie[1])
+            is_lost = not space.is_synced()  # or each request would wait for the cluster again
         missing = yield from missing_after_wait(space, self._life.board(self._name), tokens, self._timeout)
-        return _Begun(space.seal().token(), drops_cookie=bool(cookie and cookie[1] in missing))
+        return _Begun(space.seal().token(), drops_cookie=is_lost or bool(cookie and cookie[1] in missing))
+
+    def _is_foreign(self, space: _native.Space, token: str) -> Steps[bool]:
+        """A browser also sends the cookies of other applications on this host. But one of the two nodes may just be new."""
+        until = steady_time() + self._timeout
+        while space.is_of_stranger(token) and not space.is_synced() and steady_time() < until:
+            yield Pause(0.01)
+        if space.is_of_stranger(token):
+            yield from level_with_peers(space, until - steady_time())
+        return space.is_of_stranger(token)
 
     def _end(self, begun: _Begun, request: _Request, cache_control: Callable[[], str]) -> Steps[_Headers]:
         """The headers for the answer. A shared cache would not keep a public one with a cookie."""

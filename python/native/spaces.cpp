@@ -24,7 +24,7 @@ bool is_of_stranger(space_body& in, std::string const& token) {
     if (!change || in.known().covers(change->writer, change->number)) return false;
     auto const& cluster = in.context().cluster;
     auto const& node = change->writer.node;
-    bool is_known = !cluster.is_known || cluster.members.contains(node) || cluster.others.contains(node);
+    bool is_known = cluster.members.contains(node) || cluster.others.contains(node);
     in.table().each_run(node, [&](auto) { is_known = true; });
     return !is_known;
 }

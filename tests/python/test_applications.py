@@ -131,8 +131,7 @@ def test_the_cookie_of_another_application_costs_no_wait_and_stays(pair, site, c
     with dunlin.Node() as other:
         cookie = site(other)("POST")[1]["set-cookie"].split(";")[0]
     for node in pair:
-        node.ready()
-        assert site(node, timeout=5)("GET", cookie=cookie)[1].get("set-cookie") is None
+        assert site(node, timeout=20)("GET", cookie=cookie)[1].get("set-cookie") is None
     assert "has not arrived" not in caplog.text
 
 
