@@ -120,9 +120,9 @@ std::string limit_problem(logical_type const& type, bytes_view value) {
 }
 
 std::string form_problem(logical_type const& type, bytes_view value) {
-    constexpr std::int64_t day = 86'400'000'000'000;
     if (value.empty() && !type.target.empty()) return {}; // it names no object
-    if (type.name == "date" && decoder(value).i() % day) return "must be a date without a time, such as 2026-12-24";
+    if (type.name == "date" && !days_of_date(decoder(value).i()))
+        return "must be a date without a time, such as 2026-12-24";
     if (type.name == "uuid" && canonical_uuid(value) != value) return "must be a UUID, in lower case and with hyphens";
     if (type.name == "digits" && canonical_digits(value) != value) return "must be a whole number of 64 bits";
     if (type.name == "json" && !is_json(value)) return "must be the text of a JSON document";
@@ -143,7 +143,7 @@ boost::json::value normalized_text(logical_type const& type, std::string const& 
     bool const is_choice = type.kind == 's' && std::ranges::count(type.choices, text, &named::bytes);
     auto const choice = std::ranges::find(type.choices, text, &named::name);
     if (!is_choice && !text.empty() && choice != type.choices.end()) return json_of_bytes(type.kind, choice->bytes);
-    auto const number = type.name == "date"       ? time_from_text(text + "T00:00:00Z")
+    auto const number = type.name == "date"       ? date_from_text(text)
                         : type.name == "duration" ? duration_from_text(text)
                                                   : std::nullopt;
     if (number) return *number;
@@ -173,6 +173,7 @@ bool logical_type::has_times() const {
 }
 
 bool logical_type::has_limits() const {
+    if (name == "duration" && !bounds.empty() && text() == time_of_day_words) return false; // these make its type
     return !bounds.empty() || min_length || max_length || std::ranges::any_of(inside, &logical_type::has_limits);
 }
 

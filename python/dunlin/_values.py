@@ -146,6 +146,8 @@ class _Compound(Codec):
 
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _MICROSECOND = timedelta(microseconds=1)
+_NS_IN_A_DAY = 86_400 * 10**9
+_WHOLE_DAYS_MAX = 2**63 // _NS_IN_A_DAY
 _PLACES_MAX = 255
 _COUNT = Codec("unsigned", "u")
 _STRING = Codec("string", "s")
@@ -199,22 +201,45 @@ class _Time(Codec):
         return _EPOCH + native // 1000 * _MICROSECOND
 
 
-class _Date(_Time):
-    """Its midnight in UTC."""
+class _Date(Codec):
+    """Its midnight in UTC. Where nanoseconds end, each further day counts as one (crdt/json/time_text.hpp)."""
 
     def __init__(self) -> None:
-        Codec.__init__(self, "date", "i")
+        super().__init__("date", "i")
 
     def to_native(self, value: date) -> int:
         require(value, date)
         if isinstance(value, datetime):
             raise TypeError("a date is needed here, not a datetime; use its date()")
-        return super().to_native(datetime.combine(value, time(), UTC))
+        days = value.toordinal() - _EPOCH.toordinal()
+        whole = max(-_WHOLE_DAYS_MAX, min(days, _WHOLE_DAYS_MAX))
+        return whole * _NS_IN_A_DAY + days - whole
 
     sought = to_native
 
-    def from_native(self, native: int) -> Any:
-        return super().from_native(native).date()
+    def from_native(self, native: int) -> date:
+        whole = max(-_WHOLE_DAYS_MAX, min(native // _NS_IN_A_DAY, _WHOLE_DAYS_MAX))
+        far = _EPOCH.toordinal() + whole + native - whole * _NS_IN_A_DAY
+        is_far = abs(whole) == _WHOLE_DAYS_MAX and 1 <= far <= date.max.toordinal()
+        return date.fromordinal(far if is_far else _EPOCH.toordinal() + whole)
+
+
+class _TimeOfDay(Codec):
+    """The duration since midnight. Its limits tell it from other durations (crdt/json/time_text.hpp)."""
+
+    def __init__(self) -> None:
+        super().__init__(f"duration min 0 max {_NS_IN_A_DAY - 1}", "i")
+
+    def to_native(self, value: time) -> int:
+        require(value, time)
+        if value.tzinfo is not None:
+            raise ValueError(f"{value} has a time zone, and would read back without it; store the zone in another field")
+        return (datetime.combine(_EPOCH, value, UTC) - _EPOCH) // _MICROSECOND * 1000
+
+    sought = to_native
+
+    def from_native(self, native: int) -> time:
+        return (_EPOCH + native // 1000 * _MICROSECOND).time()
 
 
 class _TimeSpan(Codec):
@@ -614,7 +639,7 @@ class Watched(Codec):
         return self._of.to_native(value)
 
 
-_CONVERTED = {datetime: _Time(), date: _Date(), timedelta: _TimeSpan(), Decimal: _Decimal(), UUID: _Uuid()}
+_CONVERTED = {datetime: _Time(), date: _Date(), time: _TimeOfDay(), timedelta: _TimeSpan(), Decimal: _Decimal(), UUID: _Uuid()}
 SEARCHABLE = "dunlin.searchable"
 UNIQUE = "dunlin.unique"  # a plain "unique" may be a comment of an earlier program
 KEY = "dunlin.key"
@@ -657,8 +682,6 @@ def as_number(codec: Codec, bound: object) -> tuple[str, str] | None:
         return None
     if type(inner) in (Codec, _Decimal) and inner.kind in "iudn" and isinstance(bound, int | float | Decimal) and not isinstance(bound, bool):
         return inner.kind, float.__repr__(bound) if isinstance(bound, float) else str(Decimal(bound))
-    if isinstance(inner, _Date):
-        bound = datetime.combine(bound, time(), UTC) if type(bound) is date else None
     if isinstance(inner, _Time):
         bound = bound - _EPOCH if type(bound) is datetime and bound.utcoffset() is not None else None
     return ("i", f"{bound // _MICROSECOND}000") if isinstance(inner, _Time | _TimeSpan) and type(bound) is timedelta else None
@@ -667,7 +690,7 @@ def as_number(codec: Codec, bound: object) -> tuple[str, str] | None:
 def _family(codec: Codec) -> str:
     if isinstance(codec, _Tuple):
         return f"tuple {codec.of.kind} {_family(inside_optional(codec.of) or codec.of)}"
-    special = {_Time: "time", _Date: "date", _TimeSpan: "span", _Json: "json", _Model: "json", _Struct: "struct"}
+    special = {_Time: "time", _Date: "date", _TimeOfDay: "clock", _TimeSpan: "span", _Json: "json", _Model: "json", _Struct: "struct"}
     return special.get(type(codec)) or {"s": "text", "b": "bool", "y": "bytes"}.get(codec.kind, "number")
 
 
@@ -678,9 +701,9 @@ def converts(old: Codec, new: Codec) -> bool:
         return False
     before, after = _family(old_inner or old), _family(new_inner or new)
     if after in ("text", "json"):
-        return before not in ("time", "date", "span")
+        return before not in ("time", "date", "clock", "span")
     if before in ("text", "json"):
-        return after not in ("date", "span", "bytes")
+        return after not in ("date", "clock", "span", "bytes")
     return before == after or (before, after) == ("date", "time")
 
 
@@ -719,7 +742,7 @@ def codec_of(annotation: Any, outer: tuple[object, ...] = ()) -> Codec:
             return _Struct(annotation, outer)
     raise TypeError(
         f"{annotation!r} is not a supported value type; "
-        "use int, float, bool, str, bytes, Decimal, UUID, datetime, date, timedelta, an "
+        "use int, float, bool, str, bytes, Decimal, UUID, datetime, date, time, timedelta, an "
         "Enum, a Literal, dunlin.Json, a frozen dataclass or pydantic model, tuple[T, ...] or T | None. "
         "Collections that change are dunlin.Set, dunlin.Map and dunlin.List"
     )

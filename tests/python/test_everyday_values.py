@@ -4,7 +4,7 @@ import enum
 import json
 import subprocess
 from dataclasses import dataclass
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Annotated, Literal
 from uuid import UUID
@@ -178,7 +178,8 @@ def test_a_wrong_declaration_names_its_field(declared):
         (Price, Decimal("0.125")),
         (UUID, str(UUID(int=1))),
         (date, datetime(2020, 1, 1, tzinfo=UTC)),
-        (date, date.max),
+        (time, time(6, 30, tzinfo=UTC)),
+        (time, timedelta(hours=6)),
         (timedelta, timedelta.max),
         (Literal["a"] | None, "b"),
         (Literal[1] | None, True),

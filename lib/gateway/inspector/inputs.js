@@ -4,7 +4,7 @@ import {button, el} from "./dom.js"
 import {isProse} from "./fields.js"
 import {parseJson, toJson} from "./gateway.js"
 import {picker} from "./picker.js"
-import {durationOf, durationText, localTimeOf, msOf, nsInMs, onWallClock} from "./times.js"
+import {durationOf, durationText, localTimeOf, msOf, msOfDate, nsInMs, onWallClock, storedDate} from "./times.js"
 import {hexOf, scalarText} from "./values.js"
 
 /** @import {Logical} from "./fields.js" */
@@ -120,8 +120,8 @@ function checkbox(checked) {
 
 /** @type {(present: any) => Input} */
 function dateInput(present) {
-    const input = lineInput("", (text) => BigInt(Date.parse(text)) * nsInMs, {type: "date", max: "9999-12-31"})
-    if (present !== undefined) input.element.valueAsNumber = msOf(present)
+    const input = lineInput("", (text) => storedDate(Date.parse(text)), {type: "date", max: "9999-12-31"})
+    if (present !== undefined) input.element.valueAsNumber = msOfDate(present)
     return input
 }
 

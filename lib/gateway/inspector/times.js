@@ -12,6 +12,20 @@ export const msOf = (ns) => Number(BigInt(ns) / nsInMs) - Number(BigInt(ns) % ns
 /** @param {number} ms A date is stored as midnight in UTC, which is the day before in America. */
 export const dateText = (ms) => new Date(ms).toLocaleDateString(undefined, {dateStyle: "medium", timeZone: "UTC"})
 
+const msInDay = 86_400_000, nsInDay = 86_400n * second, wholeDaysMost = 106_751
+
+/** @param {number | bigint | string} stored A date. Beyond `wholeDaysMost`, each day counts as one nanosecond. */
+export function msOfDate(stored) {
+    const days = Number(BigInt(stored) / nsInDay)
+    return Math.abs(days) < wholeDaysMost ? msOf(stored) : (days + Number(BigInt(stored) % nsInDay)) * msInDay
+}
+
+/** @param {number} ms The inverse of msOfDate(). */
+export function storedDate(ms) {
+    const days = ms / msInDay, whole = Math.max(-wholeDaysMost, Math.min(days, wholeDaysMost))
+    return BigInt(whole) * nsInDay + BigInt(days - whole)
+}
+
 /** @param {number} ms Gives the time at which a clock in UTC shows what the browser's clock shows at `ms`. */
 export function onWallClock(ms) {
     const at = new Date(ms), day = new Date(0).setUTCFullYear(at.getFullYear(), at.getMonth(), at.getDate())

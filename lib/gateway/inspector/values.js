@@ -2,7 +2,7 @@
 import {el, numberText, timeText} from "./dom.js"
 import {elementOf, isSecret, keyTypeOf, membersOf} from "./fields.js"
 import {toJson} from "./gateway.js"
-import {dateText, durationText, msOf} from "./times.js"
+import {dateText, durationText, msOf, msOfDate} from "./times.js"
 
 /** @import {Field, Logical} from "./fields.js" */
 /** @import {Model} from "./model.js" */
@@ -32,7 +32,7 @@ export function scalarText({name, choices, limits}, value) {
         return text.replace(/^(-?\d+)\.?(\d*)$/, (_, whole, rest) => `${whole}.${rest.padEnd(limits.places, "0")}`)
     if (!/^-?\d+$/.test(text)) return text
     if (name === "duration") return durationText(BigInt(text))
-    if (name === "date") return dateText(msOf(value))
+    if (name === "date") return dateText(msOfDate(value))
     return name === "time" ? timeText(msOf(value)) : name === "deadline" ? timeText(Number(value)) : text
 }
 
