@@ -155,6 +155,10 @@ std::vector<command> const& commands() {
           {"--format", "FORMAT", "jsonl, csv, sqlite, or snapshots for check_classes; FILE.csv means csv"}},
          "FILE may be - for standard output, and BACKUP - for standard input. The export needs room in TMPDIR for\n"
          "a copy of the data file, or for two if it reads a DATAFILE.", reads_files},
+        {"classes", "FILE", "prints Python classes for the tables of a database", 1, 1, write_classes, {},
+         "FILE is an SQLite database, or the JSON of Django's dumpdata. Comments mark what had to be guessed.\n"
+         "When a running program has declared these classes, `dunlin import` needs no option for FILE.\n"
+         "    dunlin classes shop.db > models.py"},
         {"import", "ADDRESS FILE", "creates the objects of a file or a database that do not exist yet",
          2, 2, import_objects,
          {type, space, {"--dry-run", nullptr, "checks the file and counts, but changes nothing"},
@@ -172,7 +176,7 @@ std::vector<command> const& commands() {
           {"--durations", "UNIT", "s, ms, us or ns, for durations that are numbers"},
           {"--decimal", "SIGN", "point or comma, if it cannot be detected from the numbers"},
           {"--dates", "ORDER", "dmy or mdy, if it cannot be detected from the dates"},
-          {"--zone", "ZONE", "for times without an offset: UTC, or a name such as Europe/Berlin"}},
+          {"--zone", "ZONE", "for times without an offset: UTC, which a database gets by default, or Europe/Berlin"}},
          "FILE is JSON Lines, CSV, a table of pg_dump, an SQLite database, or the JSON of Django's dumpdata. It may be\n"
          "- for standard input. All rows are checked before the first is written."},
         {"copy", "ADDRESS TYPE", "copies the objects of a type into another space, and compares the result", 2, 2,

@@ -120,6 +120,8 @@ int export_objects(call const& c);
 int import_objects(call const& c);
 /// Checks or writes lines of an export. Returns how many objects it has created, or throws.
 std::uint64_t import_exported(call const& c, std::string const& file, char const* how);
+// classes.cpp
+int write_classes(call const& c);
 // serve.cpp
 int serve(call const& c);
 // completion.cpp

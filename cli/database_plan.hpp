@@ -16,7 +16,6 @@ struct table_plan {
     database_table table;
     std::string space, type;
     std::vector<dunlin::field_shape> const* fields;
-    std::size_t key = 0;                               // its column
     std::vector<dunlin::field_shape const*> columns{}; // null: the column has no field
     std::vector<link> links{};
 };
@@ -32,6 +31,8 @@ struct misfit : std::exception {
     explicit misfit(std::vector<std::string> all) : lines(std::move(all)) {}
 };
 
+/// It compares as bare_name() does.
+bool is_plural_of(std::string const& name, std::string const& type);
 /// The type that a field refers to; empty if there is none.
 std::string target_of(dunlin::field_shape const& field);
 /// Parents come before their children, unless they refer to each other.

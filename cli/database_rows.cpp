@@ -1,11 +1,12 @@
 #include "database_rows.hpp"
 #include "fields.hpp"
-#include "table/json_parts.hpp"
+#include "table/dates.hpp"
 #include "terminal.hpp"
 #include <cmath>
 #include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/type/description.hpp>
+#include <iostream>
 
 namespace cli {
 
@@ -16,20 +17,39 @@ using cell_storage = database_cell::storage;
 std::string links_table(table_plan::link const& of, char const* suffix = "") {
     return sql_name("links " + of.table.name + " " + std::to_string(of.from) + suffix);
 }
+
+void show_plan(table_plan const& one) {
+    std::cerr << shown_text(one.table.name + " -> " + one.type) << ": " << one.table.rows << " rows\n";
+    if (!one.table.has_primary_key)
+        std::cerr << "  it has no usable primary key, so the keys are "
+                  << (one.table.key.empty() ? "the numbers of its rows"
+                                            : "in its column " + shown_text(one.table.columns[one.table.key[0]].name))
+                  << "\n";
+    for (auto const& link : one.links)
+        std::cerr << shown_text(link.table.name + " -> " + one.type + "." + link.field->name) << ": " << link.table.rows
+                  << " rows\n";
+    for (auto const& f : *one.fields)
+        if (f.name.find(':') == std::string::npos && !std::ranges::count(one.columns, &f) &&
+            !std::ranges::count(one.links, &f, &table_plan::link::field))
+            std::cerr << "  " << shown_text(one.type + "." + f.name) << " has no column, and stays empty\n";
+}
 } // namespace
 
-database_rows::database_rows(std::string const& path, database_hints const& hints, fields_of_type const& fields)
-    : file_(path), spelling_(hints.file.spelling) {
-    auto const tables = file_.tables();
-    plans_ = plan_tables(tables, hints, fields);
+database_rows::database_rows(database file, database_hints const& hints, fields_of_type const& fields)
+    : file_(std::move(file)), plans_(plan_tables(file_.tables(), hints, fields)), spelling_(hints.file.spelling),
+      is_of_django_(file_.has("django_migrations")), watches_zones_(spelling_.zone.empty()) {
     spelling_.writer = written_by::other;
     if (!spelling_.decimal) spelling_.decimal = '.';
-    is_of_django_ = std::ranges::count(tables, "django_migrations", &database_table::name);
+    if (spelling_.zone.empty()) spelling_.zone = "UTC";
     if (!spelling_.duration_unit && is_of_django_) spelling_.duration_unit = 1000;
+    for (auto const& plan : plans_) {
+        show_plan(plan);
+        for (std::size_t k = 0; k < plan.columns.size(); ++k) find_epoch(plan, k);
+    }
     progress shown;
     for (auto const& plan : plans_) {
         size_ += plan.table.rows;
-        file_.run("SELECT " + sql_name(plan.table.columns[plan.key].name) + " FROM " + sql_name(plan.table.name), {},
+        file_.run("SELECT " + plan.table.key_in_sql("t") + " FROM " + sql_name(plan.table.name) + " AS t", {},
                   [&](database_row const& r) {
                       shown.show("reading the keys");
                       keys_.insert(dunlin::hash128(plan.type + '\0' + key_in(plan, r[0])));
@@ -38,13 +58,32 @@ database_rows::database_rows(std::string const& path, database_hints const& hint
     }
 }
 
+void database_rows::find_epoch(table_plan const& plan, std::size_t column) {
+    auto const* const f = plan.columns[column];
+    if (spelling_.epoch_unit || !f || !holds_time(*f)) return;
+    auto const& name = plan.table.columns[column].name;
+    file_.run("SELECT max(abs(1.0 * " + sql_name(name) + ")) FROM " + sql_name(plan.table.name) + " WHERE typeof(" +
+                  sql_name(name) + ") = 'integer'",
+              {}, [&](database_row const& r) {
+                  auto const unit = likely_epoch_unit(r[0].real);
+                  if (!unit) return;
+                  (of_epochs_[f] = spelling_).epoch_unit = unit;
+                  std::cerr << "  the numbers in " << shown_text(name) << " are read as "
+                            << (unit == 1000        ? "microseconds"
+                                : unit == 1'000'000 ? "milliseconds"
+                                                    : "seconds")
+                            << " since 1970; --epoch names another unit\n";
+              });
+}
+
 /// The table of the owners compares the keys, because it may ignore their case, for example.
 void database_rows::copy_links(table_plan const& plan, table_plan::link const& one) {
-    auto const key = "o." + sql_name(plan.table.columns[plan.key].name);
-    auto const named = column_in_sql(one.table.columns[one.from], true);
-    file_.run("CREATE TEMP TABLE " + links_table(one) + " AS SELECT CAST(" + key + " AS TEXT) AS owner, " + named +
-              " AS named, " + column_in_sql(one.table.columns[one.to], true) + " AS element FROM " +
-              sql_name(one.table.name) + " AS t LEFT JOIN " + sql_name(plan.table.name) + " AS o ON " + key + " = +" +
+    auto const& from = one.table.columns[one.from];
+    auto const named = "t." + sql_name(from.name);
+    file_.run("CREATE TEMP TABLE " + links_table(one) + " AS SELECT iif(o." + sql_name(from.parent_column) +
+              " ISNULL, NULL, CAST(" + plan.table.key_in_sql("o") + " AS TEXT)) AS owner, " + named + " AS named, " +
+              reference_in_sql(one.table.columns[one.to]) + " AS element FROM " + sql_name(one.table.name) +
+              " AS t LEFT JOIN " + sql_name(plan.table.name) + " AS o ON o." + sql_name(from.parent_column) + " = +" +
               named);
     file_.run("CREATE INDEX " + links_table(one, " index") + " ON " + links_table(one) + " (owner)");
     file_.run("SELECT named FROM " + links_table(one) + " WHERE owner ISNULL", {}, [&](database_row const& r) {
@@ -55,28 +94,25 @@ void database_rows::copy_links(table_plan const& plan, table_plan::link const& o
 }
 
 /// A foreign key may name another unique column than the primary key. If that has no such row, the key leads nowhere.
-std::string database_rows::column_in_sql(database_table::column const& c, bool as_key) const {
-    auto own = "t." + sql_name(c.name);
+std::string database_rows::reference_in_sql(database_table::column const& c) const {
+    auto const own = "t." + sql_name(c.name);
     auto const parent = std::ranges::find(plans_, c.parent, [](table_plan const& p) { return p.table.name; });
-    if (!as_key || parent == plans_.end() || c.parent_column.empty()) return own;
-    auto const& key = parent->table.columns[parent->key].name;
-    if (lower_case(key) == lower_case(c.parent_column)) return own;
-    return "coalesce((SELECT p." + sql_name(key) + " FROM " + sql_name(c.parent) + " AS p WHERE p." +
-           sql_name(c.parent_column) + " = " + own + "), 'the row with ' || " + own + ")";
-}
-
-std::string database_rows::text_in(database_cell const& c) const {
-    return file_.has_json_cells() && c.text.starts_with('"') ? json_string(c.text) : c.text;
+    if (c.parent.empty() || parent == plans_.end()) return as_key_in_sql(own);
+    auto const& to = parent->table;
+    if (to.key.size() == 1 && to.columns[to.key[0]].name == c.parent_column) return as_key_in_sql(own);
+    return "coalesce((SELECT " + to.key_in_sql("p") + " FROM " + sql_name(c.parent) + " AS p WHERE p." +
+           sql_name(c.parent_column) + " = " + own + "), iif(trim(" + own + ") = '', '', 'the row with ' || " + own +
+           "))";
 }
 
 std::string database_rows::key_in(table_plan const& of, database_cell const& c) const {
-    if (c.is != cell_storage::text || !dunlin::is_utf8(c.text) || (file_.has_json_cells() && c.text == "null"))
+    if (c.is == cell_storage::null || !dunlin::is_utf8(c.text) || (file_.has_json_cells() && c.text == "null"))
         throw std::runtime_error("the table " + of.table.name +
-                                 " has a primary key that is neither text nor an integer");
-    return normalized_key(*of.fields, text_in(c));
+                                 " has a primary key that is NULL, or is not UTF-8; correct or delete this row");
+    return normalized_key(*of.fields, file_.text_in(c));
 }
 
-boost::json::value database_rows::value_in(database_cell const& c, dunlin::field_shape const& f) const {
+boost::json::value database_rows::value_in(database_cell const& c, dunlin::field_shape const& f) {
     auto const as_bytes = [](std::string const& base64) { return boost::json::object{{"$bytes", base64}}; };
     bool const is_single = std::string_view("RXN").find(f.kind[0]) != std::string::npos;
     char const kind = !is_single ? '\0' : f.kind == "Ra" ? f.inner : f.kind[1];
@@ -87,17 +123,29 @@ boost::json::value database_rows::value_in(database_cell const& c, dunlin::field
         if (std::string_view("RXNACBFD").find(f.kind[0]) == std::string::npos) return nullptr;
         throw bad_cell("NULL", "would read as another value; make the field optional, or give these rows a value");
     }
-    if (c.is == cell_storage::blob) return as_bytes(dunlin::to_base64(c.text));
+    bool const is_bytes = !file_.has_json_cells() && is_single && logical_name(f) == "bytes";
+    if (c.is == cell_storage::blob || (is_bytes && c.is == cell_storage::text))
+        return as_bytes(dunlin::to_base64(c.text));
     if (!dunlin::is_utf8(c.text)) throw bad_cell("this text", "is not UTF-8");
     // Django reads a decimal with the 15 digits that SQLite shows.
     bool const is_shortened = c.is == cell_storage::real && !(is_of_django_ && kind == 'n') &&
                               (kind == 'i' || kind == 'u' || std::strtod(c.text.c_str(), nullptr) != c.real);
-    auto const text = is_shortened ? dunlin::number_text(c.real) : text_in(c);
+    auto const text = is_shortened ? dunlin::number_text(c.real) : file_.text_in(c);
     if (is_json) return boost::json::string(is_shortened ? text : c.text);
-    if (!file_.has_json_cells() && is_single && logical_name(f) == "bytes") return as_bytes(dunlin::to_base64(text));
+    if (is_bytes) return as_bytes(dunlin::to_base64(text));
     if (c.is == cell_storage::real && kind == 'd' && std::isfinite(c.real)) return c.real;
-    if (kind == 'y' && file_.has_json_cells() && c.text.starts_with('"')) return as_bytes(text_in(c));
-    auto value = value_of_cell({text, false, true}, f, spelling_);
+    if (kind == 'y' && file_.has_json_cells() && c.text.starts_with('"')) return as_bytes(text);
+    if (trimmed(text).empty() && f.kind == "Ra" && (!target_of(f).empty() || logical_name(f) == "uuid"))
+        return stored_null();
+    auto const epoch = of_epochs_.find(&f);
+    auto value = value_of_cell({text, false, true}, f, epoch == of_epochs_.end() ? spelling_ : epoch->second);
+    if (value.is_null() && f.kind != "Ra" && std::string_view("RXNCBFD").find(f.kind[0]) != std::string::npos)
+        throw bad_cell(
+            text, "is empty, and would read as another value; make the field optional, or give these rows a value");
+    if (watches_zones_ && value.is_int64() && holds_time(f) && logical_name(f) != "date" && lacks_zone(text)) {
+        watches_zones_ = false;
+        std::cerr << "Times without an offset are read as UTC; --zone names another zone.\n";
+    }
     return value.is_null() ? value_in({}, f) : value;
 }
 
@@ -122,9 +170,12 @@ row database_rows::row_of(table_plan const& plan, database_row const& cells, pla
             follow_references(made.value[field.name] = make(), field);
         } catch (bad_cell const& e) { throw bad_row(at, column, "for the key '" + made.key + "', " + e.what()); }
     };
-    for (std::size_t k = 0; k < plan.columns.size(); ++k) // a fixture of Django may leave fields out
-        if (auto const* const f = plan.columns[k]; f && !(file_.has_json_cells() && cells[k].is == cell_storage::null))
-            add(plan.table.columns[k].name, *f, [&] { return value_in(cells[k], *f); });
+    for (std::size_t k = 0; k < plan.columns.size(); ++k) {
+        // A fixture of Django may leave fields out.
+        bool const is_missing = file_.has_json_cells() && cells[k].is == cell_storage::null;
+        if (auto const* const f = plan.columns[k])
+            add(plan.table.columns[k].name, *f, [&] { return is_missing ? nullptr : value_in(cells[k], *f); });
+    }
     for (auto const& one : plan.links)
         add(one.table.name, *one.field, [&] {
             boost::json::array all;
@@ -139,10 +190,11 @@ void database_rows::read(std::function<void(row&&)> const& take) {
     std::uint64_t done = 0;
     for (auto const& plan : plans_) {
         std::string sql = "SELECT ";
-        for (std::size_t k = 0; k < plan.columns.size(); ++k)
-            sql += plan.columns[k] ? column_in_sql(plan.table.columns[k], !target_of(*plan.columns[k]).empty()) + ", "
-                                   : "NULL, ";
-        sql += column_in_sql(plan.table.columns[plan.key], false) + " FROM " + sql_name(plan.table.name) + " AS t";
+        for (std::size_t k = 0; auto const* const f : plan.columns) {
+            auto const& c = plan.table.columns[k++];
+            sql += (!f ? "NULL" : target_of(*f).empty() ? "t." + sql_name(c.name) : reference_in_sql(c)) + ", ";
+        }
+        sql += plan.table.key_in_sql("t") + " FROM " + sql_name(plan.table.name) + " AS t";
         place at;
         at.table = &plan.table.name;
         file_.run(sql, {}, [&](database_row const& cells) {

@@ -1,4 +1,5 @@
 #include "fields.hpp"
+#include "table/cells.hpp"
 #include "table/dates.hpp"
 #include <boost/json.hpp>
 #include <dunlin/crdt/type/description.hpp>
@@ -36,6 +37,7 @@ boost::json::value with_date(dunlin::field_shape const& field, boost::json::valu
     constexpr std::int64_t ns_max = 9'000'000'000'000'000'000, ns_in_ms = 1'000'000;
     auto const unit = field.kind == "Ei" ? ns_in_ms : 1;
     auto const* const n = value.if_int64();
+    if (n && field.is_time && logical_name(field) == "date") return boost::json::string(day_text(*n));
     if (!n || (!field.is_time && unit == 1) || *n > ns_max / unit || *n < -ns_max / unit) return value;
     return boost::json::string(date_text(*n * unit));
 }

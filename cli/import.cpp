@@ -1,7 +1,7 @@
 // Import: creates the objects of a file at one node. It reads the file twice: first the node checks all rows, and only
 // then it writes them.
 #include "copy.hpp"
-#include "database_rows.hpp"
+#include "exported_rows.hpp"
 #include "fields.hpp"
 #include "table/cells.hpp"
 #include "table/dates.hpp"
@@ -81,25 +81,12 @@ void copy_as_utf8(std::istream& in, std::string const& to) {
     if (!out.flush()) throw std::runtime_error("there is no room for a copy of the input in TMPDIR");
 }
 
-void show_plans(std::vector<table_plan> const& all) {
-    for (auto const& one : all) {
-        std::cerr << shown_text(one.table.name + " -> " + one.type) << ": " << one.table.rows << " rows\n";
-        for (auto const& link : one.links)
-            std::cerr << shown_text(link.table.name + " -> " + one.type + "." + link.field->name) << ": "
-                      << link.table.rows << " rows\n";
-        for (auto const& f : *one.fields)
-            if (f.name.find(':') == std::string::npos && !std::ranges::count(one.columns, &f) &&
-                !std::ranges::count(one.links, &f, &table_plan::link::field))
-                std::cerr << "  " << shown_text(one.type + "." + f.name) << " has no column, and stays empty\n";
-    }
-}
-
 class importer {
     static constexpr std::size_t rows_max = 500, bytes_max = 480 << 10; // a call to a shard has room for twice that
     connection node_;
     file_hints const hints_;
     bool const is_verbatim_; // see lib/service/in_space/import.cpp
-    std::optional<database_rows> database_;
+    std::unique_ptr<row_source> database_;
     std::map<std::pair<std::string, std::string>, std::vector<dunlin::field_shape>> fields_; // by space and type
     std::map<std::string, std::string> columns_;
     struct batch {
@@ -108,6 +95,22 @@ class importer {
     };
     std::map<std::pair<std::string, std::string>, batch> batches_;
     boost::unordered_flat_map<dunlin::octets<16>, place> firsts_; // by the hash of a key, or of a unique value
+
+    struct gaps {
+        place first;
+        std::uint64_t count = 0;
+    };
+    std::map<std::string, gaps> zeros_; // by TYPE.FIELD: empty cells that will read as 0
+
+    void note_zeros(row const& r, std::vector<dunlin::field_shape> const& fields) {
+        for (auto const& [name, value] : r.value) {
+            auto const f = value.is_null()
+                               ? std::ranges::find(fields, std::string_view(name), &dunlin::field_shape::name)
+                               : fields.end();
+            if (f != fields.end() && reads_as_zero(*f))
+                ++zeros_.try_emplace(r.type + "." + f->name, gaps{r.at}).first->second.count;
+        }
+    }
 
     void require_once(std::pair<std::string, std::string> const& of, place const& at, std::string const& field,
                       std::string const& value, std::string const& shown) {
@@ -169,7 +172,7 @@ public:
         : node_(c.connect()), hints_(std::move(hints)), is_verbatim_(is_verbatim) {}
 
     /// From now on, the rows come from this database.
-    std::vector<table_plan> const& open_database(call const& c, std::string const& path) {
+    void open_database(call const& c, std::string const& path) {
         database_hints hints{hints_, {}, {}};
         for (auto [it, end] = c.options.equal_range("--as"); it != end; ++it) {
             auto const sign = it->second.find('=');
@@ -182,7 +185,12 @@ public:
         for (auto const& space : spaces)
             for (auto const& type : json::value_to<std::vector<std::string>>(node_.json({"types", space})))
                 if (!type.starts_with("dunlin")) hints.spaces[type] = space;
-        return database_.emplace(path, hints, std::bind_front(&importer::fields_of, this)).plans();
+        database file(path);
+        fields_of_type const fields = std::bind_front(&importer::fields_of, this);
+        if (file.has(layout_view))
+            database_ = std::make_unique<exported_rows>(std::move(file), hints, fields);
+        else
+            database_ = std::make_unique<database_rows>(std::move(file), hints, fields);
     }
 
     void run(std::string const& file, char const* how) {
@@ -198,6 +206,7 @@ public:
             auto const& fields = fields_of(r.space, r.type);
             if (!is_verbatim_) r.key = normalized_key(fields, r.key);
             if (!writes) require_once({r.space, r.type}, r.at, "", r.key, "the key '" + r.key + "'");
+            if (!writes && !r.is_exported) note_zeros(r, fields);
             if (database_ && !batches_.contains({r.space, r.type})) send_all(how); // parents come first
             auto values = dunlin::json_text(std::move(r.value));
             bool const is_large = values.size() > bytes_max;
@@ -219,6 +228,10 @@ public:
             throw;
         }
         send_all(how);
+        for (auto const& [field, found] : std::exchange(zeros_, {}))
+            std::cerr << "dunlin: warning: " << shown_text(field) << " has no value in " << found.count
+                      << " of the rows, first in " << shown_text(found.first.text())
+                      << ". There it reads as 0, false or 1970; to keep the difference, make the field optional\n";
     }
 };
 } // namespace
@@ -253,7 +266,7 @@ int import_objects(call const& c) {
     bool const is_dry = c.has("--dry-run");
     for (bool const writes : {false, true}) {
         try {
-            if (is_database && !writes) show_plans(reader.open_database(c, is_sqlite ? path : copy));
+            if (is_database && !writes) reader.open_database(c, is_sqlite ? path : copy);
             if (!writes || !is_dry) reader.run(copy, writes ? "write" : "check");
         } catch (misfit const& e) {
             for (auto const& line : e.lines) std::cerr << shown_text(line) << "\n";

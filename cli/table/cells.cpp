@@ -7,6 +7,7 @@
 #include <dunlin/crdt/bytes/digits.hpp>
 #include <dunlin/crdt/bytes/value.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/crdt/json/time_text.hpp>
 #include <dunlin/crdt/json/value_from_json.hpp>
 #include <dunlin/crdt/type/description.hpp>
 
@@ -116,9 +117,17 @@ bool truth(std::string const& text) {
 
 bool has_choices(field_shape const& f) { return f.described && !f.described->value.without_optional().choices.empty(); }
 
+/// Of the values in its optional or its vector. The field must be described.
+dunlin::logical_type const& innermost_type(field_shape const& f) {
+    auto const* type = &f.described->value;
+    while (type->kind != 'v' && !type->inside.empty()) type = type->inside.data();
+    return *type;
+}
+
 /// The node reads the forms with a unit, such as 8:00:00.
-json::value duration_value(std::string const& text, spelling const& of_column) {
+json::value duration_value(std::string const& text, field_shape const& f, spelling const& of_column) {
     std::string const bare(trimmed(text));
+    if (bare.find(':') != bare.npos && is_time_of_day(innermost_type(f))) return read_time_of_day(text);
     if (bare.find_first_not_of("-0123456789.") != bare.npos) return json::string(bare);
     if (of_column.duration_unit) return read_epoch(bare, of_column.duration_unit, 1);
     if (bare == "0" || of_column.writer == written_by::exporter) return json::string(bare);
@@ -147,12 +156,11 @@ void check_reference(std::string const& text, field_shape const& f, spelling con
                              "--escapes none if it is the key");
 }
 
-json::value time_value(std::string const& text, field_shape const& f, spelling of_column) {
-    if (logical_name(f) == "date") of_column.zone = "UTC"; // it is the same day everywhere
+json::value time_value(std::string const& text, field_shape const& f, spelling const& of_column) {
     auto const unit = time_unit(f);
     auto const digits = trimmed(text).substr(trimmed(text).starts_with('-') ? 1 : 0);
     if (digits.find_first_not_of("0123456789.") != digits.npos || std::ranges::count(digits, '.') > 1)
-        return read_date(text, of_column) / unit;
+        return logical_name(f) == "date" ? read_day(text, of_column) : read_date(text, of_column) / unit;
     if (of_column.epoch_unit) return read_epoch(text, of_column.epoch_unit, unit);
     // An expiry of 12 or 13 digits would be over in a smaller unit, and beyond the year 5000 in seconds.
     auto const size = std::min(digits.find('.'), digits.size());
@@ -177,7 +185,7 @@ void read_inner(json::value& v, field_shape const& f, spelling const& of_column)
         if (has_times)
             v = time_value(*digits, f, of_column);
         else if (logical_name(f) == "duration")
-            v = duration_value(*digits, of_column);
+            v = duration_value(*digits, f, of_column);
         else if (f.inner == 'd' || f.kind.ends_with('d'))
             v = double_of(plain_number(*digits, '.'), of_column.rounds);
         else if (f.inner == 'n' || f.kind.ends_with('n'))
@@ -190,6 +198,8 @@ void read_inner(json::value& v, field_shape const& f, spelling const& of_column)
             v = whole.is_null() ? json::value(double_of(plain_number(*digits, '.'), of_column.rounds)) : whole;
     } else if (v.is_string() && has_times) {
         v = trimmed(v.get_string()).empty() ? json::value() : time_value(std::string(v.get_string()), f, of_column);
+    } else if (v.is_string() && f.described && is_time_of_day(innermost_type(f))) {
+        v = duration_value(std::string(v.get_string()), f, of_column);
     } else if (v.is_array()) {
         for (auto& element : v.get_array()) read_inner(element, f, of_column);
     } else if (v.is_object()) {
@@ -310,11 +320,15 @@ bool names_a_sum(std::string_view text) {
     return text == "Grand Total" || is_one_of(std::string(text), " Total TOTAL Total: Totals Sum Summe Gesamt ");
 }
 
-std::string logical_name(field_shape const& f) {
-    if (!f.described) return {};
-    auto const* type = &f.described->value;
-    while (type->kind != 'v' && !type->inside.empty()) type = type->inside.data();
-    return type->name;
+std::string logical_name(field_shape const& f) { return f.described ? innermost_type(f).name : ""; }
+
+bool is_time_of_day(dunlin::logical_type const& type) {
+    return type.name == "duration" && type.text().starts_with(dunlin::time_of_day_words);
+}
+
+bool reads_as_zero(field_shape const& f) {
+    if (f.kind == "Ei" || (f.described && !f.described->default_json.empty())) return false;
+    return std::string_view("iudnb").find(single_kind(f)) != std::string_view::npos;
 }
 
 bool is_secret(field_shape const& f) { return f.described && f.described->is_secret; }
@@ -354,7 +368,7 @@ static json::value read_cell(cell const& c, field_shape const& f, spelling const
         return dunlin::is_utf8(bytes) ? json::value(bytes) : json::object{{"$bytes", dunlin::to_base64(bytes)}};
     }
     if (kind == 's') check_reference(text, f, of_column);
-    if (kind == 'i' && logical_name(f) == "duration") return duration_value(text, of_column);
+    if (kind == 'i' && logical_name(f) == "duration") return duration_value(text, f, of_column);
     if ((kind == 'i' || kind == 'u') && has_choices(f) && std::ranges::any_of(text, is_letter))
         return json::string(trimmed(text));
     if (kind == 'i' && holds_time(f)) return time_value(text, f, of_column);

@@ -6,6 +6,7 @@
 #include "records.hpp"
 #include "spelling.hpp"
 #include <boost/json/object.hpp>
+#include <dunlin/crdt/type/logical_type.hpp>
 #include <dunlin/lib/space/core/schema/shapes.hpp>
 
 namespace cli {
@@ -21,6 +22,10 @@ std::string unguarded(std::string text);
 bool names_a_sum(std::string_view text);
 /// Such as date or json, for the values of the field (crdt/type/logical_type.hpp). It may be empty for a plain one.
 std::string logical_name(dunlin::field_shape const& field);
+/// True for the type of Python's `time`.
+bool is_time_of_day(dunlin::logical_type const& type);
+/// True if the field reads as 0, as false or as the start of 1970 while it is not written.
+bool reads_as_zero(dunlin::field_shape const& field);
 bool is_secret(dunlin::field_shape const& field);
 bool holds_number(dunlin::field_shape const& field);
 bool holds_time(dunlin::field_shape const& field);

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <ctime>
+#include <dunlin/crdt/json/time_text.hpp>
 #include <filesystem>
 #include <optional>
 #include <set>
@@ -75,11 +76,12 @@ year_month_day day_of(std::string_view text, date_parts const& p, char order) {
     auto const m = month_number(of_month) ? month_number(of_month) : small_number(of_month, 2);
     if (y < 0 || m < 0 || d < 0) throw no_date();
     year_month_day const date{year(y), month(unsigned(m)), day(unsigned(d))};
-    if (!date.ok()) throw bad_cell(text, "is not a valid calendar date");
-    if (y < 1678 || y > 2261) throw bad_cell(text, "is not between the years 1678 and 2261");
+    if (!date.ok() || y == 0) throw bad_cell(text, "is not a valid calendar date");
     if (!order) throw bad_cell(text, "may have the day or the month first; say --dates dmy or --dates mdy");
     return date;
 }
+
+bool fits_nanoseconds(year_month_day date) { return date.year() >= year(1678) && date.year() <= year(2261); }
 
 struct time_of_day {
     nanoseconds since_midnight{};
@@ -166,12 +168,41 @@ char day_order_of(std::string_view text) { return proven_order(split_date(text))
 std::int64_t read_date(std::string_view text, spelling const& of_file) {
     auto const parts = split_date(text);
     auto const date = day_of(text, parts, of_file.day_order);
+    if (!fits_nanoseconds(date))
+        throw bad_cell(text, "is not between the years 1678 and 2261; a field for dates takes all years");
     auto const time = parts.time.empty() ? time_of_day() : time_in(text, parts.time);
     nanoseconds const local = sys_days(date).time_since_epoch() + time.since_midnight;
     if (time.offset) return (local - *time.offset).count();
     if (!of_file.zone.empty()) return (local - offset_in_zone(text, floor<seconds>(local), of_file.zone)).count();
     if (parts.time.empty()) return local.count();
     throw bad_cell(text, "has no time zone; say --zone UTC, or a zone such as --zone Europe/Berlin");
+}
+
+std::int64_t read_day(std::string_view text, spelling const& of_file) {
+    auto const parts = split_date(text);
+    auto const date = day_of(text, parts, of_file.day_order);
+    auto const time = parts.time.empty() ? time_of_day() : time_in(text, parts.time);
+    auto const in_utc = time.since_midnight - time.offset.value_or(seconds()); // it is the same day everywhere
+    if (in_utc % days(1) != nanoseconds()) throw bad_cell(text, "must be a date without a time, such as 2026-12-24");
+    return dunlin::stored_date(sys_days(date).time_since_epoch().count() + in_utc / days(1));
+}
+
+bool lacks_zone(std::string_view text) {
+    auto const time = split_date(text).time;
+    return !time.empty() && !time_in(text, time).offset;
+}
+
+std::int64_t read_time_of_day(std::string_view text) {
+    auto const time = time_in(text, lower_case(trimmed(text)));
+    if (time.offset) throw bad_cell(text, "has a time zone, which a time of day cannot keep; use a field for strings");
+    if (time.since_midnight >= days(1)) throw bad_cell(text, "is not before midnight");
+    return time.since_midnight.count();
+}
+
+std::int64_t likely_epoch_unit(double largest) {
+    for (std::int64_t const unit : {1'000'000'000, 1'000'000, 1000})
+        if (auto const ns = largest * double(unit); ns >= 1e17 && ns < 1e19) return unit;
+    return 0;
 }
 
 std::int64_t read_epoch(std::string const& text, std::int64_t unit, std::int64_t to_unit) {
@@ -200,6 +231,16 @@ std::string date_text(std::int64_t ns) {
     text.erase(text.find_last_not_of('0') + 1);
     if (text.ends_with('.')) text.pop_back();
     return text + "Z";
+}
+
+std::string day_text(std::int64_t stored) {
+    auto const count = dunlin::days_of_date(stored);
+    if (!count) return date_text(stored);
+    year_month_day const date{sys_days(days(*count))};
+    char written[64];
+    std::snprintf(written, sizeof written, "%04d-%02u-%02uT00:00:00Z", int(date.year()), unsigned(date.month()),
+                  unsigned(date.day()));
+    return written;
 }
 
 } // namespace cli

@@ -24,6 +24,7 @@ struct row {
     std::uint64_t bytes_read = 0;
     std::string space, type, key;
     boost::json::object value;
+    bool is_exported = false; // so a field without a value had none before
 };
 
 using fields_of_type =

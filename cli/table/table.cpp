@@ -142,7 +142,7 @@ class table_reader {
     }
 
     row row_of(record_reader const& at, std::vector<cell> const& cells) {
-        row r{at.line(), at.bytes_read(), hints_.space, hints_.type, {}, {}};
+        row r{at.line(), at.bytes_read(), hints_.space, hints_.type, {}, {}, header_.writer == written_by::exporter};
         if (is_header(cells))
             throw bad_row(r.at, "", "this seems to be a header; delete it. If it is a row, say --escapes none");
         for (std::size_t k = 0; k < std::max(cells.size(), columns_.size()); ++k) {

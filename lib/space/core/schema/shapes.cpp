@@ -47,7 +47,8 @@ void describe_values(field_description const* said, type_ops const& type, field_
     auto const& value = said->value;
     if (!value.inside.empty() && value.kind != 'v') shape.inner = value.inside[0].kind;
     shape.has_times = value.has_times() && !holds_time(type);
-    if (said->has_rules() || !said->default_json.empty() || !value.without_optional().target.empty())
+    auto const& inner = value.without_optional(); // bytes and vectors have the same kind
+    if (said->has_rules() || !said->default_json.empty() || !inner.target.empty() || inner.name == "bytes")
         shape.described = std::make_shared<field_description>(*said);
 }
 
