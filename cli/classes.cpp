@@ -39,7 +39,7 @@ struct class_draft {
     std::vector<field_draft> fields{}; // one for each column, and then its sets
     std::vector<std::string> remarks{};
     bool is_set = false; // a join table that needs no class
-    bool is_transactional = false, is_visited = false, is_written = false;
+    bool needs_transactions = false, is_visited = false, is_written = false;
 
     bool has_field(std::size_t k) const { return !table->is_key(k) || key_needs_field(*table); }
 };
@@ -300,7 +300,7 @@ private:
 
     /// The cascade to a child that is protected must be refused too.
     static void make_transactional(class_draft& one) {
-        if (std::exchange(one.is_transactional, true)) return;
+        if (std::exchange(one.needs_transactions, true)) return;
         for (auto const& f : one.fields)
             if (f.on_erase == "cascade") make_transactional(*f.target);
     }
@@ -344,7 +344,7 @@ private:
                                            "fields, indexes or empty tables,",
                                            "so compare the classes with your models: an int may be a reference, and "
                                            "more fields may be optional."});
-        if (std::ranges::any_of(classes_, [](auto const& one) { return one.second.is_transactional; }))
+        if (std::ranges::any_of(classes_, [](auto const& one) { return one.second.needs_transactions; }))
             remarks.insert(remarks.end(),
                            {"Some rules, such as protect=True, need transactional classes, whose writes wait for a "
                             "majority of the voters.",
@@ -415,7 +415,7 @@ private:
         if (bare_name(t.name) != bare_name(one.names.type))
             remarks.insert(remarks.begin(), "From the table " + python_string(t.name) + ".");
         body_ += "\n\nclass " + one.names.type + "(dunlin.Object, " +
-                 (one.is_transactional ? "transactional" : "erase_wins") + "=True):\n" +
+                 (one.needs_transactions ? "transactional" : "erase_wins") + "=True):\n" +
                  comment_lines(remarks, "    ") + key_lines(one);
         for (std::size_t k = 0; k < one.fields.size(); ++k) {
             auto f = one.fields[k];

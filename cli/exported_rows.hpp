@@ -1,4 +1,4 @@
-// Exported rows: reads an SQLite export (sql_export.hpp) as objects again. Its view has a JSON list, with for each type:
+// Exported rows: reads an SQLite export (sql_export.hpp) as objects again. Its view has a JSON list of the types:
 //
 //   {"name":"Trip","space":"main","type":"Trip","secrets":["code"],
 //    "keys":[{"name":"key","form":"text","kind":"s","like":""}],
