@@ -357,7 +357,7 @@ private:
         return comment_lines(remarks, "") + "\n";
     }
 
-    std::string const& used(std::string const& annotation) {
+    std::string used(std::string annotation) {
         for (auto const* const name : {"dt", "Decimal", "Annotated", "UUID"})
             if (annotation.find(name) != annotation.npos) uses_.insert(name);
         return annotation;

@@ -4,6 +4,7 @@ import ast
 import contextlib
 import importlib.util
 import inspect
+import itertools
 import json
 import pickle
 import random
@@ -247,7 +248,7 @@ def test_values_that_differ_from_their_declaration(node, move_in):
         found = [exactly(getattr(node.get(moved.Odd, key), f"c{n}")) for key in (1, 2, 3)]
         assert found == list(map(exactly, expected or stored)), declared
     lines = moved.text.splitlines()
-    guessed = {after.split(":")[0].strip() for line, after in zip(lines, lines[1:], strict=False) if "# Guess" in line}
+    guessed = {after.split(":")[0].strip() for line, after in itertools.pairwise(lines) if "# Guess" in line}
     assert guessed >= {"c0", "c1", "c2", "c3", "c5", "c7", "c8", "c9", "c10", "c11", "c14", "c15", "c19", "c20", "c21"}
     assert not guessed & {"c4", "c6", "c12", "c13", "c18"}
 
