@@ -11,10 +11,15 @@ VERSION = "14.0.0"  # that of Python 3.11
 
 
 def word_class(character: str) -> int:
-    """0 is between words, 1 is part of one, and 2 is a word of its own."""
-    if unicodedata.name(character, "").startswith(("CJK UNIFIED", "CJK COMPATIBILITY IDEOGRAPH", "HIRAGANA LETTER")):
+    """See word_part in lib/index/unicode.cpp. 3 and 4 are the Extend, Format and ZWJ of rule WB4 in UAX #29."""
+    name, category = unicodedata.name(character, ""), unicodedata.category(character)
+    if name.startswith(("CJK UNIFIED", "CJK COMPATIBILITY IDEOGRAPH", "HIRAGANA LETTER")):
         return 2
-    return int(unicodedata.category(character)[0] in "LMN")
+    if (category == "Cf" and name != "ZERO WIDTH SPACE") or "VARIATION SELECTOR" in name or name.startswith("EMOJI MODIFIER"):
+        return 4
+    if category[0] == "M" or (name.startswith("HALFWIDTH") and name.endswith("VOICED SOUND MARK")):
+        return 3
+    return int(category[0] in "LN")
 
 
 def table(declaration: str, rows: list[list[int]]) -> str:
@@ -39,7 +44,7 @@ inline constexpr char const* version = "{VERSION}";
 // clang-format off
 /// A character, and the one to three characters to which it folds.
 {table("char32_t folds[][4]", folds)}
-/// The first character of each range, and its class: 0 is between words, 1 is part of one, and 2 is a whole word.
+/// The first character of each range, and its word_part (unicode.cpp).
 {table("char32_t word_classes[][2]", starts)}
 // clang-format on
 

@@ -2,6 +2,7 @@
 #include "unicode_tables.hpp"
 #include <algorithm>
 #include <boost/nowide/utf/utf.hpp>
+#include <cstdint>
 #include <iterator>
 
 namespace dunlin {
@@ -30,9 +31,17 @@ void append_folded(char32_t code, std::string_view bytes, std::string& to) {
         if (one) utf8_coding::encode(one, std::back_inserter(to));
 }
 
-char32_t word_class(char32_t code) {
-    if (code >= 'a' && code <= 'z') return 1;
-    return std::ranges::upper_bound(unicode_tables::word_classes, code, {}, first_column)[-1][1];
+enum class word_part : std::uint8_t {
+    none,
+    letter, // or a digit
+    whole,
+    mark,
+    unseen // such as a soft hyphen or a variation selector. Nobody types it into a search, so it is left out
+};
+
+word_part word_part_of(char32_t code) {
+    if (code >= 'a' && code <= 'z') return word_part::letter;
+    return word_part(std::ranges::upper_bound(unicode_tables::word_classes, code, {}, first_column)[-1][1]);
 }
 } // namespace
 
@@ -48,12 +57,13 @@ std::string folded_case(std::string_view text) {
 std::vector<std::string> words_in(std::string_view text) {
     constexpr std::size_t word_bytes_max = 64;
     std::vector<std::string> all;
-    bool is_in_word = false;
+    auto base = word_part::none; // the last character that is no mark
     each_character(text, [&](char32_t code, std::string_view bytes) {
-        auto const is = word_class(code);
-        if (is == 2 || (is == 1 && !is_in_word)) all.emplace_back();
-        if (is != 0) append_folded(code, bytes, all.back());
-        is_in_word = is == 1;
+        auto const is = word_part_of(code);
+        if (is == word_part::unseen) return;
+        if (is == word_part::whole || (is == word_part::letter && base != is)) all.emplace_back();
+        if (is != word_part::mark) base = is;
+        if (base != word_part::none) append_folded(code, bytes, all.back());
     });
     for (auto& word : all) word.resize(std::min(word.size(), word_bytes_max));
     std::ranges::sort(all);

@@ -9,14 +9,19 @@ namespace dunlin {
 // ---- which indexes the file keeps
 
 /// Goes on with the indexes of the file whose terms this program can find. The rows that it writes become stale in the
-/// others.
+/// others. An index with the words of release 0.5 is built anew.
 void indexes::take_stored() {
     if (!space_.file.exists() || context_.ended() || !context_.state.is(start_stage::done) || !space_.file.number())
         return;
     for (auto const& info : space_.file->indexes(space_.file.number())) {
         auto& type = space_.types.codec.type_of(info.id.type);
-        if (auto const shape = dunlin::shape_of(info.definition, *type.ops); shape && !dropped_.contains(info.id))
+        if (dropped_.contains(info.id)) continue;
+        if (auto const shape = dunlin::shape_of(info.definition, *type.ops)) {
             store(of(type, *shape));
+        } else if (auto const older = shape_with_older_words(info.definition, *type.ops)) {
+            drop_stored(info.id);
+            store(of(type, *older));
+        }
     }
 }
 

@@ -11,21 +11,13 @@ namespace dunlin {
 
 namespace {
 /// In the order of term_kind.
-constexpr std::array<std::string_view, 7> term_names{"", "fold(", "words(", "unique(", "$key", "$number", "$all"};
+constexpr std::array<std::string_view, 8> term_names{"",        "fold(", "words(",  "unique(",
+                                                     "number(", "$key",  "$number", "$all"};
 
 char kind_for_query(type_ops const& type) { return type.kind() == "A" ? 's' : index_kind(type); }
 
 void fold_term(char kind, std::string& term) {
     if (text_in_term(kind, term)) term = folded_case(term); // the head of an optional has no capital
-}
-
-/// A key that is no number, because it is older than the declaration, counts as 0.
-std::string number_in_key(bytes_view key) {
-    std::int64_t number = 0;
-    std::from_chars(key.data(), key.data() + key.size(), number);
-    encoder out;
-    out.i(number);
-    return out.take();
 }
 
 void add_own_values(indexed_field const& field, void const* fields, std::vector<std::string>& to) {
@@ -49,7 +41,11 @@ void add_computed_values(indexed_field const& field, void const* fields, std::ve
         for (auto const& one : all) joined.append(text_in_term(kind, one).value_or("")) += ' ';
         all = words_in(joined);
     } else {
-        for (auto& one : all) fold_term(kind, one);
+        for (auto& one : all)
+            if (field.term == term_kind::number)
+                one = numbered_term(kind, one);
+            else
+                fold_term(kind, one);
         std::ranges::sort(all);
     }
     std::move(all.begin(), std::unique(all.begin(), all.end()), std::back_inserter(to));
@@ -111,6 +107,34 @@ char kind_of_terms(indexed_field const& field) {
 std::optional<bytes_view> text_in_term(char kind, bytes_view term) {
     if (kind == 's') return term;
     return kind == 'a' && term.starts_with("\1s") ? std::optional(term.substr(2)) : std::nullopt;
+}
+
+std::optional<std::int64_t> integer_in(bytes_view text) {
+    std::int64_t number = 0;
+    std::from_chars(text.data(), text.data() + text.size(), number);
+    return std::to_string(number) == text ? std::optional(number) : std::nullopt;
+}
+
+std::string number_in_key(bytes_view key) {
+    std::int64_t number = 0;
+    std::from_chars(key.data(), key.data() + key.size(), number);
+    encoder out;
+    out.i(number);
+    return out.take();
+}
+
+std::string numbered_term(char kind, std::string const& term) {
+    auto const text = text_in_term(kind, term).value_or("");
+    if (text.empty()) return term;
+    auto const head = term.substr(0, term.size() - text.size());
+    return integer_in(text) ? head + '\1' + number_in_key(text) : head + '\2' + std::string(text);
+}
+
+std::string unnumbered_term(char kind, std::string const& term) {
+    auto const text = text_in_term(kind, term).value_or("");
+    if (text.empty()) return term;
+    auto const head = term.substr(0, term.size() - text.size());
+    return head + (text[0] == '\1' ? std::to_string(decoder(text.substr(1)).i()) : std::string(text.substr(1)));
 }
 
 void add_terms_of(indexed_field const& field, struct_ops const& type, bytes_view key, void const* fields,

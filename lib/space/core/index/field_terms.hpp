@@ -24,6 +24,15 @@ inline std::string term_of_text(indexed_field const& field, std::string const& t
 /// The reverse. Nothing for an optional without a string.
 std::optional<bytes_view> text_in_term(char kind, bytes_view term);
 
+/// Nothing unless the text is exactly how that number is written.
+std::optional<std::int64_t> integer_in(bytes_view text);
+/// The term "$number". A key that is no number, because it is older than the declaration, counts as 0.
+std::string number_in_key(bytes_view key);
+/// Makes the term "number(field)" of the term of a reference. An empty text comes first, and other texts last.
+std::string numbered_term(char kind, std::string const& term);
+/// The reverse.
+std::string unnumbered_term(char kind, std::string const& term);
+
 /// Appends the terms of the object with this key and these fields.
 void add_terms_of(indexed_field const& field, struct_ops const& type, bytes_view key, void const* fields,
                   std::vector<std::string>& to);

@@ -20,7 +20,7 @@ struct field_index;
 struct examination;
 
 /// What an index or a test takes from a field (field_terms.hpp). The last three need no field.
-enum class term_kind : std::uint8_t { value, folded, words, unique_name, key, key_number, nothing };
+enum class term_kind : std::uint8_t { value, folded, words, unique_name, number, key, key_number, nothing };
 
 /// A field of a struct, and the function that encodes its value.
 struct indexed_field {

@@ -29,10 +29,12 @@ void add_values_of(indexed_field const& field, object const& o, std::vector<std:
 }
 
 /// All that decides its terms, besides its name and its kind.
-std::string reading_in(struct_ops const& type, indexed_field const& field) {
+std::string reading_in(struct_ops const& type, indexed_field const& field, bool has_older_words = false) {
     if (field.is_key()) return {};
     auto reading = reading_of(*field.type);
-    if (field.term != term_kind::value) reading.append(" unicode ") += unicode_version();
+    if (field.term != term_kind::value && field.term != term_kind::number)
+        reading.append(" unicode ") += unicode_version();
+    if (field.term == term_kind::words && !has_older_words) reading += " WB4";
     auto const* const rules = type.at_offset(field.offset).rules;
     if (!rules) return reading;
     for (auto const& was : rules->earlier) reading += std::string(" was ") + was.kind;
@@ -85,7 +87,7 @@ bool is_same_index(index_shape const& a, index_shape const& b) {
            a.is_counted == b.is_counted;
 }
 
-std::string definition_of(index_shape const& shape, struct_ops const& type) {
+static std::string definition_with(index_shape const& shape, struct_ops const& type, bool has_older_words) {
     encoder out;
     out.u8(shape.is_counted);
     for (auto const* fields : {&shape.fields, &shape.filters}) {
@@ -94,18 +96,30 @@ std::string definition_of(index_shape const& shape, struct_ops const& type) {
             if (!one.is_storable) return {};
             out.bytes(name_of_field(type, one));
             out.bytes(one.type->kind());
-            out.bytes(reading_in(type, one));
+            out.bytes(reading_in(type, one, has_older_words));
         }
     }
     return out.take();
 }
 
-std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type) {
+static std::optional<index_shape> shape_with(bytes_view definition, struct_ops const& type, bool has_older_words) {
     index_shape found;
     found.is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view) {
         if (auto const field = find_field(type, name)) (is_filter ? found.filters : found.fields).push_back(*field);
     });
-    return definition_of(found, type) == definition ? std::optional(std::move(found)) : std::nullopt;
+    return definition_with(found, type, has_older_words) == definition ? std::optional(std::move(found)) : std::nullopt;
+}
+
+std::string definition_of(index_shape const& shape, struct_ops const& type) {
+    return definition_with(shape, type, false);
+}
+
+std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type) {
+    return shape_with(definition, type, false);
+}
+
+std::optional<index_shape> shape_with_older_words(bytes_view definition, struct_ops const& type) {
+    return shape_with(definition, type, true);
 }
 
 std::string index_title(bytes_view definition) {
