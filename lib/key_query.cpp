@@ -1,6 +1,7 @@
 #include "key_query.hpp"
 #include "../net/explain.hpp"
 #include "node/node_body.hpp"
+#include "service/calls/keys.hpp"
 #include "service/in_shards/shards_place.hpp"
 #include "service/in_space/space_place.hpp"
 #include "service/rules/places.hpp"
@@ -82,11 +83,14 @@ key_query key_query::with_objects() const {
 }
 
 call_start<key_page> key_query::reading() const {
-    return service::as_call(scope_, service::keys_request{type_, prefix_, after_, with_objects_, limit_});
+    service::keys_request const r{type_, prefix_, after_, with_objects_, limit_};
+    return service::spawned_call<key_page>(scope_.executor(), [in = scope_, r] { return service::list_keys(in, r); });
 }
 
 call_start<std::size_t> key_query::counting() const {
-    return service::as_call(scope_, service::count_request{{type_, prefix_, after_}});
+    service::count_request const r{{type_, prefix_, after_}};
+    return service::spawned_call<std::size_t>(scope_.executor(),
+                                              [in = scope_, r] { return service::count_keys(in, r); });
 }
 
 } // namespace dunlin

@@ -9,6 +9,7 @@
 #include "service/in_space/space_place.hpp"
 #include "service/spawned_call.hpp"
 #include "space/core/index/index_shape.hpp"
+#include "space/core/index/integer_keys.hpp"
 #include "space/features/indexes.hpp"
 #include "space/space_body.hpp"
 
@@ -156,11 +157,25 @@ std::optional<index_page> query_body::answer_now() const {
                                                                                                       : std::nullopt;
 }
 
+query_body query_body::unnumbered() const {
+    auto other = *this;
+    if (auto const rows = std::exchange(other.plan_.numbered, nullptr); rows && range().after)
+        other.range().after = rows->in_index(*range().after);
+    return other;
+}
+
+std::optional<index_page> query_body::shown(std::optional<index_page> page) const {
+    if (page) plan_.numbered->show(*page);
+    return page;
+}
+
 std::optional<index_page> query_body::local() const {
+    if (plan_.numbered) return shown(unnumbered().local());
     return index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
 }
 
 std::optional<index_page> query_body::at_once() const {
+    if (plan_.numbered) return shown(unnumbered().at_once());
     return index_ ? body().features().indexes.page_at_once(*index_, range()) : std::nullopt;
 }
 
@@ -171,6 +186,12 @@ std::optional<std::size_t> query_body::rank(std::string_view key) const {
 }
 
 call_start<index_page> query_body::reading() const {
+    if (plan_.numbered)
+        return converted<index_page>(unnumbered().reading(),
+                                     [rows = plan_.numbered](boost::system::error_code&, index_page page) {
+                                         rows->show(page);
+                                         return page;
+                                     });
     if (name_ || with_json)
         return service::spawned_call<index_page>(scope_.executor(), [what = *this] { return read_by_name(what); });
     return [what = *this](auto who) { what.read(nullptr, handler_of(std::move(who), what.scope_.executor())); };
@@ -190,7 +211,7 @@ call_start<std::size_t> query_body::counting() const {
 }
 
 call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) const {
-    auto one = *this;
+    auto one = unnumbered();
     one.with_json = false;
     if (!index_)
         return service::spawned_call<std::optional<std::size_t>>(scope_.executor(),
@@ -224,14 +245,15 @@ void query_body::require_watchable() const {
 
 call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
     require_watchable();
-    return [what = *this, last = not_empty(last, "watch")](auto who) {
+    return [what = unnumbered(), numbered = plan_.numbered, last = not_empty(last, "watch")](auto who) {
         auto handler = handler_of(std::move(who), what.scope_.executor());
         if (std::exchange(last->waits, true))
             return refuse_call(what.scope_.executor(), std::move(handler), second_next());
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
-        auto answer = [last, h = std::move(handler)](boost::system::error_code ec, index_page p) mutable {
+        auto answer = [last, numbered, h = std::move(handler)](boost::system::error_code ec, index_page p) mutable {
             last->waits = false;
             std::optional<index_page> rows;
+            if (numbered) numbered->show(p);
             if (!ec) rows = std::move(p);
             if (ec == node_errc::stopped || ec == node_errc::closed) ec = {};
             std::move(h)(ec, std::move(rows));

@@ -94,6 +94,9 @@ public:
 
 private:
     space_body& body() const { return *scope_.in().body(); }
+    /// The same query, but its rows have the values of the index (integer_keys.hpp).
+    query_body unnumbered() const;
+    std::optional<index_page> shown(std::optional<index_page> page) const;
     /// With `last`, it waits for other rows.
     void read(std::shared_ptr<index_page> last, page_handler handler) const;
     void read_others_of_shards(std::shared_ptr<reported_page> const& last, page_handler handler) const;

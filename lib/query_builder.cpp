@@ -2,6 +2,7 @@
 #include "service/calls/joins.hpp"
 #include "service/rules/places.hpp"
 #include "space/core/index/index_shape.hpp"
+#include "space/core/index/integer_keys.hpp"
 
 namespace dunlin {
 
@@ -93,6 +94,11 @@ std::string query_builder::value_kinds() const {
     return kinds;
 }
 
+query_plan query_builder::plan() const {
+    return plan_with_numbers(*type_, wish,
+                             compares_references(*type_, wish) && !scope_.storage().has_older_holders(scope_));
+}
+
 query_body query_builder::body() const {
     query_body made(scope_, *type_, plan());
     made.has_limit = has_limit;
@@ -105,7 +111,7 @@ bool query_builder::has_all() const {
 }
 
 query_body query_builder::body_for_loop() const {
-    if (!has_all()) return body();
+    if (!has_all() || has_integer_keys(*type_)) return body();
     if (query_body by_hash(scope_, *type_, query_plan()); by_hash.has_index()) return by_hash;
     auto by_key = *this; // only the file of this node can be read in the order of its rows
     by_key.where({});

@@ -1,6 +1,6 @@
 // Query builder: collects the calls of a query in any order, and gives its results. The typed queries, the dynamic
 // ones, the gateway and the tool all use it. Its values are sortable (crdt/type/index_values.hpp).
-// Threads  Building needs no executor. body() and the results need that of the scope.
+// Threads  Building needs no executor. plan(), body() and the results need that of the scope.
 #pragma once
 #include "index/value_sums.hpp"
 #include "query_body.hpp"
@@ -52,9 +52,10 @@ public:
     std::string value_kinds() const;
     /// Makes the type known to the scope.
     void declare() const { key_query const unused(scope_, *type_); }
-    query_plan plan() const { return plan_query(*type_, wish); }
+    query_plan plan() const;
     query_body body() const;
-    /// For a loop over objects. If nothing was chosen, it has all, in the order that is quickest to read.
+    /// For a loop over objects. If nothing was chosen, it has all: by their integer keys, or else in
+    /// the order that is quickest to read.
     query_body body_for_loop() const;
     bool has_all() const;
 

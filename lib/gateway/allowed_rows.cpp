@@ -1,5 +1,4 @@
 #include "allowed_rows.hpp"
-#include "bookmark.hpp"
 #include "target.hpp"
 #include <unordered_set>
 
@@ -45,7 +44,7 @@ class row_filter {
         if (run_++ == 0) run_start_ = row;
         if (run_ < hidden_run) return false;
         run_ = 0;
-        auto const mark = bookmark::between(run_start_, row, page_.skipped);
+        auto const mark = bookmark::between(run_start_, row, page_.skipped, wanted_.numbers);
         if (mark) page_.resume = mark->text(secrets_->keys.front(), secrets_->nonce, wanted_.listing);
         return mark.has_value();
     }

@@ -3,7 +3,7 @@
 // Bounds  A page ends early after 10,000 to 21,000 hidden rows. The number is drawn for each page: with a fixed one, a
 //         client could find a hidden key by trying from which start on the page ends early.
 #pragma once
-#include "../space/core/index/index_page.hpp"
+#include "bookmark.hpp"
 #include "permit.hpp"
 
 namespace dunlin::web {
@@ -24,6 +24,7 @@ struct wanted_rows {
     std::string resume;              // a bookmark from the client, or empty
     bool keeps_ties = false;         // the page does not end between rows with equal values
     bool may_end_early = true;
+    sorted_numbers numbers = sorted_numbers::none;
 };
 
 struct allowed_page : row_batch {

@@ -7,6 +7,7 @@
 #include "../service/calls/query_words.hpp"
 #include "../service/place.hpp"
 #include "../service/rules/places.hpp"
+#include "../space/core/index/integer_keys.hpp"
 #include "../space/core/index/query_answer.hpp"
 #include <boost/asio/use_awaitable.hpp>
 #include <set>
@@ -34,6 +35,11 @@ std::string cursor_of_row(index_row const& row, std::string_view field) {
     out.bytes(row.key);
     out.bytes(row.value);
     return checked_text(out.take(), field);
+}
+
+sorted_numbers numbers_in(query_plan const& plan) {
+    if (!plan.numbered) return sorted_numbers::none;
+    return plan.numbered->orders.empty() ? sorted_numbers::keys : sorted_numbers::references;
 }
 
 awaitable<row_batch> read_by_value(query_body what, std::optional<index_row> after, std::size_t count) {
@@ -79,7 +85,7 @@ bool asks_for_index(target const& t) {
 /// The parameters that decide which index is needed.
 struct ordered_list::wish {
     std::optional<std::string> order, count_by, filter, aggregate, by;
-    bool scans;
+    bool scans, orders_by_key = false;
     std::deque<served_index> const* allowed;
     std::vector<service::query_word> conditions;
     std::vector<std::string> fields; // of the index, in its order
@@ -96,7 +102,8 @@ struct ordered_list::wish {
     }
 
     bool examines() const {
-        return filter || aggregate || (order && (order->starts_with('-') || order->find(',') != order->npos));
+        return filter || aggregate || orders_by_key ||
+               (order && (order->starts_with('-') || order->find(',') != order->npos));
     }
     std::optional<std::string> const& last() const { return count_by ? count_by : order; }
 
@@ -176,8 +183,9 @@ struct ordered_list::wish {
 std::optional<ordered_list> ordered_list::of(query_scope const& in, std::deque<served_index> const& allowed, target& t,
                                              std::shared_ptr<permit> only) {
     wish asked(t, allowed);
-    auto const* type =
-        asked.scans || asked.examines() ? service::declared_type(in, std::string(t[2])) : asked.find_in(t);
+    auto const* const declared = service::declared_type(in, std::string(t[2]));
+    asked.orders_by_key = declared && asked.order && service::is_name_of_key(*declared, *asked.order);
+    auto const* type = asked.scans || asked.examines() ? declared : asked.find_in(t);
     for (auto const& one : allowed)
         if (!type && asked.examines() && one.type->name() == t[2]) type = one.type;
     if (!type)
@@ -225,11 +233,11 @@ ordered_list::ordered_list(query_scope const& in, struct_ops const& type, wish c
     if (asked.scans) add_to_link("scan");
     for (auto const& [parameter, text] : asked.conditions)
         add_to_link(percent_encoded(parameter) + "=" + percent_encoded(text));
-    bool const has_one_value = range.from.has_value();
+    bool const has_one_value = range.from || numbers_in(what_.plan()) == sorted_numbers::keys;
     for (std::string const bound : {"from", "to"})
         if (auto const text = has_one_value || examines() ? std::nullopt : t.take(bound)) {
             auto value = service::read_sortable(type, field_, *text);
-            bound == "to" ? what_.plan().set_greatest(std::move(value)) : void(range.from = std::move(value));
+            bound == "to" ? what_.plan().set_greatest(std::move(value)) : what_.plan().set_least(std::move(value));
             add_to_link(bound + "=" + percent_encoded(*text));
         }
     if (gives_ != result::count && gives_ != result::sums)
@@ -253,6 +261,7 @@ void ordered_list::take_page(target& t) {
     if (after && !range.after) t.refuse("'after' is not from a page in this order. Use `next` as it is.");
     wanted_ = {range.after, range.skip, range.limit, after ? link_ + "&after=" + percent_encoded(*after) : link_,
                t.take("resume").value_or("")};
+    wanted_.numbers = numbers_in(what_.plan());
 }
 
 /// The link to what follows the first `rows` of the page. If there is no row to name, it counts from this page's start.
@@ -394,6 +403,7 @@ awaitable<void> ordered_list::read_count(response& a) const {
     if (only_) {
         wanted_rows none;
         none.skip = SIZE_MAX;
+        none.numbers = numbers_in(what_.plan());
         auto const rows = source();
         auto const page = co_await allowed_rows(rows, none, *only_);
         if (page.has_more) co_return a.problem(400, "There are too many rows to check. Add a condition.");

@@ -1,6 +1,6 @@
 #include "type_requests.hpp"
 #include "../../crdt/json/json_text.hpp"
-#include "../service/place.hpp"
+#include "../service/calls/keys.hpp"
 #include "../space/listing.hpp"
 #include "allowed_rows.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -15,7 +15,7 @@ awaitable<row_batch> read_by_key(query_scope in, service::keys_request r, std::o
                                  std::size_t count) {
     if (after) r.after = after->key;
     r.limit = count;
-    key_page page = co_await service::ask(in, r);
+    key_page page = co_await service::list_keys(in, r);
     row_batch batch;
     for (auto& key : page.keys) batch.rows.push_back({std::move(key), {}});
     batch.objects = std::move(page.objects);
@@ -98,6 +98,7 @@ awaitable<void> list_in_key_order(query_scope const& in, target& t, permit const
                       "&limit=" + std::to_string(wanted.limit) + "&after=";
     wanted.listing = link + percent_encoded(after);
     service::keys_request const r{std::string(t[2]), prefix, after, with_objects};
+    if (service::lists_numbers(in, r)) wanted.numbers = sorted_numbers::keys;
     row_source const read = std::bind_front(read_by_key, in, r);
     auto const page = co_await page_of_keys(read, wanted, only);
     auto const next = page.rows.empty() ? wanted.listing + link_position(wanted.skip, page.resume)
@@ -105,7 +106,7 @@ awaitable<void> list_in_key_order(query_scope const& in, target& t, permit const
     show_keys(page, with_objects, next, a);
 }
 
-awaitable<void> count_keys(query_scope const& in, target& t, permit const* only, response& a) {
+awaitable<void> show_count(query_scope const& in, target& t, permit const* only, response& a) {
     service::keys_request const r{std::string(t[2]), t.take("prefix").value_or(""), {}};
     t.finish("prefix, count, reach, deadline");
     if (t.why()) co_return a.problem(t.why());
@@ -166,7 +167,7 @@ awaitable<void> answer_type_request(query_scope in, target& t, std::shared_ptr<p
     bool const is_by_key = in.shards() || t.has("prefix") || t.has("after") || t.has("objects") || t.has("count");
     auto const answer = t.has("usage")           ? show_usage
                         : t.has("fields")        ? show_fields
-                        : t.take_switch("count") ? count_keys
+                        : t.take_switch("count") ? show_count
                         : is_by_key              ? list_in_key_order
                                                  : list_in_hash_order;
     co_await answer(in, t, only.get(), a);

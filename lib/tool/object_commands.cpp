@@ -4,6 +4,7 @@
 #include "../call/run_on.hpp"
 #include "../decide/pause.hpp"
 #include "../node/node_body.hpp"
+#include "../service/calls/keys.hpp"
 #include "../service/in_space/space_place.hpp"
 #include "../service/write_request.hpp"
 #include "tool_server.hpp"
@@ -52,7 +53,8 @@ awaitable<std::string> list_fields(request const& r) { return perform<service::f
 
 awaitable<std::string> list_objects(request const& r) {
     service::keys_request const asked{r.words[2], r.words[3], r.words[4], r.words[5] == "objects", 1000};
-    auto const page = co_await perform(r, asked);
+    auto const in = scope_named(r.node(), r.words[1]);
+    auto const page = co_await run_on(in.executor(), service::list_keys(in, asked));
     std::string objects;
     for (auto const& one : page.objects) objects.append(objects.empty() ? "" : ",").append(one);
     co_return R"({"keys":)" + names_json(page.keys) + R"(,"objects":[)" + objects + R"(],"more":)" +

@@ -81,12 +81,7 @@ awaitable<std::string> answer_of_query(query_builder query, boost::json::object 
 }
 
 /// If no index has all its fields, that of one field may still narrow it.
-awaitable<std::string> run_query_of_tool(query_scope in, std::string name, boost::json::object asked) {
-    auto const* const type = service::declared_type(in, name);
-    if (!type)
-        throw refusal("the program of this node has not declared the type '" + printable(name) +
-                      "', or not yet used it; let it call declare() at its start");
-    auto query = query_of_tool(in, *type, asked);
+awaitable<std::string> answer_with_some_index(query_builder query, boost::json::object asked) {
     for (std::exception_ptr first;; query.wish.examines = true) try {
             co_return co_await answer_of_query(query, asked);
         } catch (boost::system::system_error const& e) {
@@ -94,6 +89,35 @@ awaitable<std::string> run_query_of_tool(query_scope in, std::string name, boost
             if (first) std::rethrow_exception(first);
             first = std::current_exception();
         }
+}
+
+/// True if an index of its fields exists, which sorts integer keys as text.
+awaitable<bool> has_index_of_text(query_builder query) {
+    query.limit(1);
+    try {
+        query_body const as_text(query.scope(), query.type(), plan_query(query.type(), query.wish));
+        co_await wait_for<void(boost::system::error_code, index_page)>(boost::asio::use_awaitable, as_text.reading());
+    } catch (boost::system::system_error const&) { co_return false; }
+    co_return true;
+}
+
+awaitable<std::string> run_query_of_tool(query_scope in, std::string name, boost::json::object asked) {
+    auto const* const type = service::declared_type(in, name);
+    if (!type)
+        throw refusal("the program of this node has not declared the type '" + printable(name) +
+                      "', or not yet used it; let it call declare() at its start");
+    auto query = query_of_tool(in, *type, asked);
+    std::exception_ptr missing;
+    try {
+        co_return co_await answer_with_some_index(query, asked);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != node_errc::not_indexed) throw;
+        missing = std::current_exception();
+    }
+    bool const is_indexed = co_await has_index_of_text(query);
+    if (!is_indexed) std::rethrow_exception(missing);
+    query.wish.origin = row_origin::scan; // nobody has allowed a second index for the order of the numbers
+    co_return co_await answer_of_query(query, asked);
 }
 } // namespace
 

@@ -137,6 +137,11 @@ void bind_lookups(nb::module_& m) {
                             query_expression::number_test(dynamic_query::field_of(type, field), how, kind, number),
                             false);
                     })
+        .def_static("days",
+                    [](dynamic_type type, text field, text how, std::vector<service::day_span> const& days) {
+                        return lookup::test(service::test_of_days(dynamic_query::field_of(type, field), how, days),
+                                            false);
+                    })
         .def_static("null",
                     [](dynamic_type type, text field, bool is_null, bool is_reference) {
                         return lookup::test(

@@ -257,6 +257,18 @@ TEST(gateway_hidden, a_listing_gets_past_rows_that_are_too_long_for_a_link) {
     }
 }
 
+TEST(gateway_hidden, a_bookmark_between_numbers_is_a_round_number) {
+    using enum web::sorted_numbers;
+    auto const place = [](dunlin::index_row const& a, dunlin::index_row const& b, web::sorted_numbers numbers) {
+        return web::bookmark::between(a, b, 0, numbers).value().place;
+    };
+    EXPECT_EQ(place({"900", "red"}, {"1900", "red"}, keys), (dunlin::index_row{"1024", "red"}));
+    EXPECT_EQ(place({"5", ""}, {"-1000", ""}, keys), (dunlin::index_row{"0", ""}));
+    EXPECT_EQ(place({"1", "\1s900"}, {"2", "\1s1900"}, references), (dunlin::index_row{"", "\1s1024"}));
+    EXPECT_EQ(place({"1900", "7"}, {"900", "7"}, references), (dunlin::index_row{"9", "7"}));
+    EXPECT_FALSE(web::bookmark::between({"old", ""}, {"5", ""}, 0, keys));
+}
+
 TEST(gateway_hidden, a_bookmark_names_no_row_and_shows_nothing) {
     auto const by_key = web::bookmark::between({"user-ada", "red"}, {"user-eve", "red"}, 2).value();
     auto const by_value = web::bookmark::between({"ada", "4711"}, {"eve", "4299"}, 0).value();

@@ -51,7 +51,7 @@ export class ObjectTable {
 
     /** Takes the columns from the model. */
     describe() {
-        const {fields, label, showsKey} = this.#model, key = el("th", {scope: "col"}, "Key")
+        const {fields, label, showsKey} = this.#model, key = this.#keyCell()
         if (this.#described === toJson(fields)) return
         this.#described = toJson(fields)
         this.#head.replaceChildren(...[this.#tickCell(this.#all), label ? this.#headCell(label) : key,
@@ -93,10 +93,21 @@ export class ObjectTable {
         return this.#options.ticked && el("td", {class: "tick"}, box)
     }
 
+    /** @param {string | undefined} name */
+    #directionOf(name) {
+        const {selection} = this.#options
+        return selection && selection.order === name && (selection.isDescending ? "descending" : "ascending")
+    }
+
+    #keyCell() {
+        const {selection} = this.#options, name = selection?.keyName
+        return el("th", {scope: "col", "aria-sort": this.#directionOf(name)},
+            name ? button("Key", () => selection.sortBy(name)) : "Key")
+    }
+
     /** @param {Field} field */
     #headCell(field) {
-        const {selection} = this.#options, {name} = field
-        const direction = selection?.order === name && (selection.isDescending ? "descending" : "ascending")
+        const {selection} = this.#options, {name} = field, direction = this.#directionOf(name)
         const title = typeText(field) + (this.#model.isIndexed(name) ? ", indexed" : "")
         const style = field !== this.#model.label && classOf(field)
         return el("th", {scope: "col", class: style, "aria-sort": direction, title},

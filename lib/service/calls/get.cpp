@@ -43,14 +43,17 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
 awaitable<pinned> get_only(query_builder of, std::string fields) {
     of.limit(1);
     of.wish.page.wants_total = false;
-    auto const page = co_await read_exactly(of.body());
+    auto const query = of.body();
+    auto const page = co_await read_exactly(query);
     auto const type = printable(of.type().name());
     if (page.has_more())
         throw_bad_call("several objects of '" + type + "' have these values of " + fields +
                        "; use a query with first()");
-    if (page.rows.empty())
-        throw boost::system::system_error(node_errc::not_found, type + " with these values of " + fields);
-    co_return co_await get(of.scope(), of.type(), page.rows.front().key);
+    pinned object;
+    if (!page.rows.empty()) object = co_await query.scope().place().find(query.scope(), of.type(), page.rows[0].key);
+    if (!object.is_empty() && query.selects(object_in(object))) co_return object; // it may have changed meanwhile
+    co_await require_first_data(space_beside(of.scope()));
+    throw boost::system::system_error(node_errc::not_found, type + " with these values of " + fields);
 }
 
 awaitable<pinned> unless_missing(awaitable<pinned> getting) {

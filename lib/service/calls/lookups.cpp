@@ -1,4 +1,6 @@
 #include "lookups.hpp"
+#include "../../../net/explain.hpp"
+#include "../../error.hpp"
 
 namespace dunlin::service {
 
@@ -69,6 +71,29 @@ query_expression lookup::expression() const {
     }
     for (auto const& [link, inner] : joins) all.push_back(through(*link, inner));
     return query_expression::combined(lookup_form::all, std::move(all));
+}
+
+query_expression test_of_days(indexed_field const& field, std::string_view lookup, std::vector<day_span> const& days) {
+    constexpr std::size_t days_max = 300; // each has three parts
+    auto const bound = [&](char const* how, std::int64_t seconds) {
+        return query_expression::number_test(field, how, 'i', std::to_string(seconds) + "e9");
+    };
+    auto const between = [&](day_span const& first, day_span const& last) {
+        return query_expression::combined(lookup_form::all, {bound("gte", first.first), bound("lt", last.second)});
+    };
+    if (lookup == "exact" || lookup == "range") return between(days.at(0), days.back());
+    if (lookup == "gte" || lookup == "gt") return bound("gte", lookup == "gte" ? days.at(0).first : days.at(0).second);
+    if (lookup == "lt" || lookup == "lte") return bound("lt", lookup == "lt" ? days.at(0).first : days.at(0).second);
+    if (lookup != "in")
+        throw_bad_call("a query does not know '__date__" + printable(lookup) +
+                       "'; after __date, it has gte, gt, lte, lt, range, in and isnull");
+    if (days.size() > days_max)
+        throw_bad_call("__date__in takes at most 300 dates, and got " + std::to_string(days.size()) +
+                       "; use __date__range, or several queries");
+    std::vector<query_expression> each;
+    each.reserve(days.size());
+    for (auto const& one : days) each.push_back(between(one, one));
+    return query_expression::combined(lookup_form::any, std::move(each));
 }
 
 } // namespace dunlin::service

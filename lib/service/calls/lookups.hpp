@@ -17,4 +17,9 @@ struct lookup {
     query_expression expression() const;
 };
 
+/// When a day begins, and when the next one does, in seconds since 1970. The caller chooses the time zone.
+using day_span = std::pair<std::int64_t, std::int64_t>;
+/// `field__date__LOOKUP`, for a field with times. "range" takes two days, "in" any number, and the others one.
+query_expression test_of_days(indexed_field const& field, std::string_view lookup, std::vector<day_span> const& days);
+
 } // namespace dunlin::service

@@ -5,6 +5,7 @@
 #include "../../../crdt/type/description.hpp"
 #include "../../../net/explain.hpp"
 #include "../../index/unicode.hpp"
+#include "../../space/core/index/integer_keys.hpp"
 #include "../../space/space_body.hpp"
 
 namespace dunlin::service {
@@ -36,10 +37,6 @@ std::string target_of(struct_ops const& type, std::string_view field) {
     return m == type.members().end() ? "" : target_of(*m);
 }
 
-bool is_name_of_key(struct_ops const& type, std::string_view name) {
-    return (name == "key" || name == "pk" || name == "id") && !find_field(type, name);
-}
-
 bool is_lookup_of_filter(std::string_view name) {
     return query_expression::is_lookup(name) || name == "isnull" || name == "range";
 }
@@ -50,6 +47,19 @@ bool is_true(boost::json::value const& v) {
     auto const word = folded_case(word_in(v));
     if (word != "true" && word != "false") throw_bad_call("isnull is true or false, and not " + short_json(v));
     return word == "true";
+}
+
+/// The day of a text such as 2026-12-24, in UTC.
+day_span day_in(boost::json::value const& v) {
+    using namespace std::chrono;
+    auto const text = word_in(v);
+    auto const number = [&](std::size_t at, std::size_t size) { return integer_in('1' + text.substr(at, size)); };
+    if (text.size() == 10 && text[4] == '-' && text[7] == '-')
+        if (auto const y = number(0, 4), m = number(5, 2), d = number(8, 2); y && m && d)
+            if (auto const date = year(int(*y - 10'000)) / int(*m - 100) / int(*d - 100); date.ok())
+                return {sys_seconds(sys_days(date)).time_since_epoch().count(),
+                        sys_seconds(sys_days(date) + days(1)).time_since_epoch().count()};
+    throw_bad_call("__date takes a date such as 2026-12-24, and not " + short_json(v));
 }
 
 std::string sortable_json(char kind, std::string const& sortable) {
@@ -69,6 +79,10 @@ std::optional<std::string_view> field_in_condition(std::string_view parameter) {
     auto const dot = parameter.find('.');
     if (dot == parameter.npos || number_of_condition(parameter) == condition_words.size()) return std::nullopt;
     return parameter.substr(dot + 1);
+}
+
+bool is_name_of_key(struct_ops const& type, std::string_view name) {
+    return (name == "key" || name == "pk" || name == "id") && !find_field(type, name);
 }
 
 indexed_field public_field(struct_ops const& type, std::string_view name) {
@@ -125,9 +139,7 @@ std::string read_sortable(struct_ops const& type, std::string_view field, std::s
 }
 
 indexed_field query_reader::field(struct_ops const& type, std::string_view name) const {
-    auto found = public_field(type, !is_name_of_key(type, name)                          ? name
-                                    : type.keys() && type.keys()->value.name == "digits" ? "$number"
-                                                                                         : "$key");
+    auto found = public_field(type, !is_name_of_key(type, name) ? name : has_integer_keys(type) ? "$number" : "$key");
     if (found.is_key()) return found;
     auto const* const rules = type.at_offset(found.offset).rules;
     found.is_searchable = rules && rules->is_searchable;
@@ -165,6 +177,12 @@ void query_reader::add_conditions(std::vector<query_word> words, std::vector<std
 query_expression query_reader::test(struct_ops const& type, std::string_view name, std::string_view lookup,
                                     boost::json::value const& value) const {
     auto const named = field(type, name);
+    bool const is_of_days = lookup == "date" || lookup.starts_with("date__");
+    if (is_of_days) {
+        if (named.is_key() || !(values_of(type, named).name == "time" || named.type->is_time()))
+            throw_bad_call("__date needs a field with times, and '" + printable(name) + "' is none");
+        lookup = lookup == "date" ? "exact" : lookup.substr(6);
+    }
     if (lookup == "isnull" || (lookup == "exact" && value.is_null()))
         return query_expression::null_test(named, lookup == "exact" || is_true(value), !target_of(type, name).empty());
     bool const takes_list = lookup == "in" || lookup == "range";
@@ -175,6 +193,12 @@ query_expression query_reader::test(struct_ops const& type, std::string_view nam
                         : takes_list   ? "a list of two values"
                                        : "one value") +
                        ", and not " + short_json(value));
+    if (is_of_days) {
+        std::vector<day_span> all;
+        for (auto const& one : takes_list ? value.get_array() : boost::json::array(1, value))
+            all.push_back(day_in(one));
+        return test_of_days(named, lookup, all);
+    }
     if (lookup == "range")
         return query_expression::combined(query_expression::form::all,
                                           {test(type, name, "gte", value.at(0)), test(type, name, "lte", value.at(1))});

@@ -17,6 +17,8 @@ using query_word = std::pair<std::string, std::string>;
 /// The field of a parameter such as `where.city`; nothing if that is no condition.
 std::optional<std::string_view> field_in_condition(std::string_view parameter);
 
+/// True for `key`, `pk` and `id`, unless the type has such a field.
+bool is_name_of_key(struct_ops const& type, std::string_view name);
 /// Like indexed_field_named(), but throws bad_call for a secret field.
 indexed_field public_field(struct_ops const& type, std::string_view name);
 std::string read_sortable(struct_ops const& type, std::string_view field, std::string_view text);

@@ -246,6 +246,10 @@ class shards_place final : public storage {
     std::vector<struct_ops const*> declared(query_scope const& in) const override {
         return declared_types(*in.shards());
     }
+    bool has_older_holders(query_scope const& in) const override {
+        auto const node = in.shards()->node.lock();
+        return node && !node->members.view().keeps_nothing.empty();
+    }
     text run(query_scope const& in, step const& what, std::string_view key, std::string arguments) const override {
         return read_shard(*in.shards(), shard_of(*in.shards(), key), what.name, std::move(arguments));
     }

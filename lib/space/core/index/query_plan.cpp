@@ -3,6 +3,7 @@
 #include "../../../../net/explain.hpp"
 #include "../../../error.hpp"
 #include "index_shape.hpp"
+#include "integer_keys.hpp"
 #include "narrowing.hpp"
 #include <algorithm>
 
@@ -27,7 +28,13 @@ bool fits_groups(index_range const& range, std::vector<std::string> const& value
 }
 } // namespace
 
+void query_plan::set_least(std::string value) {
+    if (numbered) value = numbered->in_index({{}, value}).value;
+    range.from = kind ? std::move(value) : "";
+}
+
 void query_plan::set_greatest(std::string value) {
+    if (numbered) value = numbered->in_index({{}, value}).value;
     if (kind == 'a' && value >= least_present_optional) narrow_bounds(range.bounds, {{}, least_present_optional});
     range.to = kind ? std::move(value) : "";
 }
@@ -53,7 +60,7 @@ bool conditions::add(query_expression const& e) {
     using form = query_expression::form;
     constexpr std::size_t conditions_max = 16;
     if (e.is == form::all) return std::ranges::all_of(e.parts, [this](auto const& part) { return add(part); });
-    if (e.is > form::one_of || e.field.term != term_kind::value ||
+    if (e.is > form::one_of || (e.field.term != term_kind::value && e.field.term != term_kind::number) ||
         !(e.field.is_indexed || origin == row_origin::scan) || (e.is_bound() && has_elements(*e.field.type)) ||
         e.values.size() > query_groups_max)
         return false;
@@ -82,7 +89,7 @@ void conditions::add_one_of(indexed_field const& field, std::vector<std::string>
 void conditions::add_bound(indexed_field const& field, comparison_with how, std::string value) {
     auto test = bound_test(field, how, std::move(value));
     // Two bounds of a field share one filter, and so one index.
-    auto const is_alike = [&](condition const& c) { return c.field.offset == field.offset && !c.test.one_of; };
+    auto const is_alike = [&](condition const& c) { return c.field.is_same_as(field) && !c.test.one_of; };
     if (auto const it = std::ranges::find_if(all_, is_alike); it != all_.end()) {
         narrow_bounds(test, it->test);
         all_.erase(it);
@@ -188,7 +195,7 @@ std::optional<query_plan> plan_one_index(query_wish const& wish) {
     auto made = !by                                      ? (wish.value_field() ? all->plan() : all->plan_by_keys())
                 : wish.page.result == index_result::rows ? all->plan_order(*by, false)
                                                          : all->plan_counts(*by);
-    if (made && wish.page.from) made->range.from = made->kind ? *wish.page.from : "";
+    if (made && wish.page.from) made->set_least(*wish.page.from);
     if (made && wish.page.to) made->set_greatest(*wish.page.to);
     return made;
 }

@@ -18,13 +18,18 @@ enum class row_origin : std::uint8_t {
     scan            // all objects are read
 };
 
+struct numbered_rows;
+
 struct query_plan {
     index_shape shape{};
     index_range range{};
     row_origin origin = row_origin::index;
     char kind = 0; // of the values of its rows; 0 if they have none, and 't' for a tuple
+    /// If set, the index has other values than the rows (integer_keys.hpp). `range.after` has that of a row.
+    std::shared_ptr<numbered_rows const> numbered{};
 
     /// These take sortable values (crdt/type/index_values.hpp). An upper bound leaves out missing optionals.
+    void set_least(std::string value);
     void set_greatest(std::string value);
     void set_after(std::string key, std::string value);
 };
