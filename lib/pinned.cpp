@@ -65,11 +65,15 @@ object_type* pinned::held_type() const { return held().type; }
 
 pinned pinned::tied(std::optional<std::uint64_t> to_life) && {
     auto const& o = held();
-    auto const has_value = [&](struct_ops::member const& m) {
-        return std::string_view("RXN").find(m.type->kind()[0]) != std::string_view::npos &&
-               m.type->live(static_cast<char const*>(o.value()) + m.offset);
+    auto const has_some = [&](std::string_view kinds) {
+        return std::ranges::any_of(o.made_by->members(), [&](struct_ops::member const& m) {
+            return kinds.find(m.type->kind()[0]) != std::string_view::npos &&
+                   m.type->live(static_cast<char const*>(o.value()) + m.offset);
+        });
     };
-    tie_ = {to_life.value_or(o.life()), true, std::ranges::any_of(o.made_by->members(), has_value)};
+    bool const has_values = has_some("RXN");
+    tie_ = {to_life.value_or(o.life()), true, has_values,
+            space_ && (has_values || o.type->has_lives || has_some("CB"))};
     return std::move(*this);
 }
 
@@ -83,11 +87,20 @@ bool pinned::is_replaced() const {
     return tie_.is_tied && space_ && !object_->made_by->find_life(object_->value(), tie_.life);
 }
 
-void pinned::require_tied_object() const {
-    if (!tie_.had_values || exists()) return;
+bool pinned::has_ended() const {
+    if (exists()) return false;
     // The program may empty an object, and fill it again in the same turn.
     bool const is_being_changed = object_->in_turn && !(object_->head().dirty & header::erased) && !is_replaced();
-    if (!is_being_changed) throw_not_found(object_->type->name, object_->key);
+    return !is_being_changed;
+}
+
+void pinned::require_tied_object() const {
+    if (tie_.had_values && has_ended()) throw_not_found(object_->type->name, object_->key);
+}
+
+/// With lives, the space itself refuses the change.
+void pinned::refuse_revival() const {
+    if (is_gone() && !object_->type->has_lives) throw_not_found(object_->type->name, object_->key);
 }
 
 /// An empty object without a life, so the space refuses each change of it.

@@ -22,7 +22,8 @@ protected:
     struct tie {
         std::uint64_t life = 0;
         bool is_tied = false;
-        bool had_values = false; // without any single value, it has shown its defaults all along
+        bool had_values = false;   // without any single value, it has shown its defaults all along
+        bool can_tell_end = false; // see is_gone()
     } tie_;
 
 public:
@@ -67,6 +68,13 @@ public:
     pinned tied(std::optional<std::uint64_t> to_life = {}) &&;
     /// The life (crdt/erase_wins.hpp) that a tied object or a snapshot stands for. Nothing for one from open().
     std::optional<std::uint64_t> life() const;
+    /// True if it is tied, and its object was erased or has expired since. An object that had only flags and
+    /// collections never counts as gone, because a program may empty these and fill them again.
+    bool is_gone() const { return tie_.can_tell_end && has_ended(); }
+    /// Throws not_found if a change would bring back a part of such an object.
+    void refuse_revival() const;
+    /// From now on is_gone() is false. For a program that empties the object itself, and so knows of that.
+    void allow_revival() { tie_.can_tell_end = false; }
 
 protected:
     /// Throws bad_call if this ref is empty.
@@ -80,6 +88,7 @@ protected:
     void* user_struct(bool has_expiry) const;
     /// The same, but it does not look for defaults.
     void* fields(bool has_expiry) const;
+    bool has_ended() const;
     /// Throws not_found if it is tied, and its object is gone.
     void require_tied_object() const;
     /// True if it is tied, and its key has a later object.

@@ -160,6 +160,7 @@ public:
         engine::change const locked(box_->of);
         if (engine::transaction_mark) [[unlikely]]
             engine::mark_transaction(is_in_transaction());
+        if constexpr (std::same_as<T, dynamic_field>) box_->value.refuse_revival();
         return f(box_->value);
     }
     /// For the engine's thread, for code under an access, and for what never changes.

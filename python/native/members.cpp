@@ -109,12 +109,36 @@ any_field const* as_field(nb::handle object) {
     return object.type().is(field_type()) && nb::inst_ready(object) ? nb::inst_ptr<any_field>(object) : nullptr;
 }
 
+/// Programs of release 0.5 may rely on the empty fields, so this does not raise.
+void warn_of_end(nb::handle instance) {
+    nb::module_::import_("dunlin._caller")
+        .attr("warn")(
+            nb::str("this {} was erased or has expired since it was fetched, so its fields read as empty; take a "
+                    "dunlin.snapshot() of it first, or test dunlin.exists()")
+                .format(instance.type().attr("__name__")));
+}
+
+void warn_if_gone(nb::handle instance) {
+    auto const object = field_slot.get(instance);
+    if (auto const* const f = as_field(object); f && f->read([](dynamic_field const& d) { return d.is_gone(); }))
+        warn_of_end(instance);
+}
+
+void allow_revival(nb::handle instance) {
+    auto const object = field_slot.get(instance);
+    if (auto const* const f = as_field(object)) f->read([](dynamic_field& d) { d.allow_revival(); });
+}
+
 PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
     if (!instance || instance == Py_None) return Py_NewRef(self);
     try {
         auto const object = field_slot.get(instance);
         auto const* const member = member_of<counter_member>(self);
-        if (auto const* const f = as_field(object)) return read_count(*f, member).release().ptr();
+        if (auto const* const f = as_field(object)) {
+            auto count = read_count(*f, member);
+            if (!PyObject_IsTrue(count.ptr())) warn_if_gone(instance);
+            return count.release().ptr();
+        }
         return object.attr("member")(member->name).attr("count")().release().ptr();
     } catch (...) { return raise_in_python(), nullptr; }
 }
@@ -126,6 +150,7 @@ int set_counter(PyObject* self, PyObject* instance, PyObject* value) {
         auto const* const f = as_field(object);
         if (!f) throw_foreign();
         auto const* const member = member_of<counter_member>(self);
+        if (!value) allow_revival(instance);
         value ? store_count(*f, member, value) : f->change([&](dynamic_field const& d) { d[*member].erase(); });
         return 0;
     } catch (...) { return raise_in_python(), -1; }
@@ -147,7 +172,9 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
         auto const* const f = field_with(object, member);
         if (!f) return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
         encoder bytes;
-        auto const kind = f->read([&](dynamic_field const& d) { return d.put_value_of(*member, bytes); });
+        auto const [kind, is_gone] =
+            f->read([&](dynamic_field const& d) { return std::pair(d.put_value_of(*member, bytes), d.is_gone()); });
+        if (is_gone) warn_of_end(instance);
         auto native = from_value(kind, bytes.view());
         auto const from_native = from_native_slot.get(self);
         return (from_native.is_none() ? native : from_native(native)).release().ptr();
@@ -161,6 +188,8 @@ template <class Descriptor> void make_descriptor(Descriptor* self, dynamic_type 
 
 void bind_members(nb::module_& m) {
     m.def("instances", instances_around);
+    m.def("warn_if_gone", warn_if_gone);
+    m.def("allow_revival", allow_revival);
     static PyType_Slot const of_counter[] = {{Py_tp_descr_get, reinterpret_cast<void*>(get_counter)},
                                              {Py_tp_descr_set, reinterpret_cast<void*>(set_counter)},
                                              {}};
