@@ -10,7 +10,7 @@ import threading
 import weakref
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from . import _native
 from ._board import USUAL_WAIT, Board, missing_after_wait, suffix_of
@@ -115,6 +115,7 @@ class Life:
     def __init__(self, texts: dict[str, str], numbers: dict[str, float], workers: int | None) -> None:
         self.node: _native.Node | None = None
         self.spaces = {"main"}
+        self.space_handles: dict[str, dict[int | None, Any]] = {}  # by name, and then by the number of copies
         self.sharded: dict[str, Part[_native.Sharded]] = {}
         self.shard_changes = ShardChanges()
         self.is_replicated = False  # a middleware waits for a second machine
@@ -126,7 +127,7 @@ class Life:
         self._folder = None if data == ":memory:" else Folder(Path(data).absolute(), texts, workers)
         self._outside_tests = texts, self._folder
         self._dispatcher: Dispatcher | None = None
-        self._setups: list[Setup] = []
+        self._setups: dict[Setup, str | None] = {}  # with the space that each belongs to
         self._shard_setups: list[Setup] = []
         self._stand_ins: StandIns | None = None
         self._shutdown: Shutdown | None = None
@@ -167,12 +168,21 @@ class Life:
         for space, board in self.boards():
             yield from missing_after_wait(space, board, set(), USUAL_WAIT)
 
-    def set_up(self, setup: Setup) -> None:
+    def set_up(self, setup: Setup, space: str | None = None) -> None:
         """Calls `setup` before each start, and now if the node runs."""
         with self._lock:
             if self.node and self._dispatcher:
                 setup(self.node, self._dispatcher)
-            self._setups.append(setup)
+            self._setups[setup] = space
+
+    def forget_space(self, name: str, handle: object) -> None:
+        """After its close or drop, so that nothing opens it again. A later space of that name has other handles."""
+        with self._lock:
+            if handle in self.space_handles.get(name, {}).values():
+                del self.space_handles[name]
+                self.spaces.discard(name)
+                self._boards.pop(name, None)
+                self._setups = {setup: space for setup, space in self._setups.items() if space != name}
 
     def set_up_shards(self, setup: Setup) -> None:
         """Like `set_up`, but also for the stand-ins, which take calls for their shards."""
@@ -310,7 +320,7 @@ class Life:
             return
         self._dispatcher = Dispatcher(running_loop())
         node = _native.make_node(texts, self._numbers | {"save_at_members": self._is_script and "join" in texts}, self._dispatcher.mailbox)
-        for setup in self._setups:
+        for setup in list(self._setups):
             setup(node, self._dispatcher)
         try:
             lender = fill_new_slot(node, self._folder) if self._folder else None
@@ -376,10 +386,11 @@ class Part(Generic[N]):
 
     native: N
 
-    def __init__(self, life: Life, make: Callable[[_native.Node], N]) -> None:
+    def __init__(self, life: Life, make: Callable[[_native.Node], N], space: str | None = None) -> None:
         self.life = life
         self.of = make
-        life.set_up(lambda node, _: setattr(self, "native", make(node)))
+        self.space = space
+        life.set_up(lambda node, _: setattr(self, "native", make(node)), space)
 
     def get(self) -> Steps[N]:
         yield from self.life.started()

@@ -165,7 +165,7 @@ class _Middleware:
         return [(self._header, token)] + ([] if _PUBLIC.search(cache_control()) else [self._set_cookie(token, TOKEN_LIFE)])
 
     def _is_another_of_node(self, space: Space) -> bool:
-        return space is not self._space and isinstance(space._of, Part) and space._of.life is self._life
+        return space is not self._space and isinstance(space._of, Part) and space._of.life is self._life and not space._has_ended()
 
     def _replicate(self, request: _Request, receipts: list[_native.Receipt]) -> Steps[None]:
         """A change in a shard is only on the disk of one holder when its call returns."""

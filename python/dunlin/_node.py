@@ -22,7 +22,7 @@ from ._jobs import Queue
 from ._life import Life, Part
 from ._sharded import Sharded
 from ._siblings import metrics_of_folder
-from ._space import Space
+from ._space import Space, named_space
 from ._transactions import USUAL_TIMEOUT, atransact, transact
 from ._waiting import Steps, await_, twins, wait
 
@@ -193,13 +193,7 @@ class Node(Space, Decisions):
         With `copies`, from 1 to 9, so many disks keep it, even if their programs do not open it. The cluster stores the number.
         """
         copies = None if copies is None else whole(copies, "copies", 1, 9)
-
-        def of(node: _native.Node) -> _native.Space:
-            space = node.space(name, copies or 0)
-            self._life.spaces.add(name)  # only a valid name, because the stop asks each of these spaces
-            return space
-
-        found = self._one(lambda: Space(Part(self._life, of)), "space", name, copies)
+        found = named_space(self._life, name, copies)
         if (named := spaces_of_request.get()) is not None:
             named.add(found)
         return found

@@ -155,6 +155,19 @@ void bind_objects(nb::module_& m) {
                      s, [&](auto& all, auto done) { all.open(type, key, std::move(done)); }, holding(s),
                      run_by::caller);
              })
+        .def("has_ended",
+             [](any_space const& s) {
+                 return s.read([](auto& all) { return all.space().body()->context().ended() == node_errc::closed; });
+             })
+        .def("close",
+             [](any_space const& s) {
+                 return operation(s, [](auto& all, auto done) { all.space().close(std::move(done)); });
+             })
+        .def("drop",
+             [](any_space const& s, std::size_t copies_left, double timeout) {
+                 auto const how = drop_options().copies_left(copies_left).deadline(from_seconds(timeout));
+                 return operation(s, [&](auto& all, auto done) { all.space().drop(how, std::move(done)); });
+             })
         .def("seal", [](any_space const& s) { return outside_atomic(s, std::mem_fn(&dynamic_objects::seal_all)); })
         .def("push", [](any_space const& s) { s.read([](auto& all) { all.space().body()->push(); }); })
         .def("reach",
