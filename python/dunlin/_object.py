@@ -3,6 +3,7 @@
 import dataclasses
 import dis
 import functools
+import importlib
 import inspect
 import itertools
 import typing
@@ -128,6 +129,7 @@ class _Member:
             value = self.form.read(instance._field.member(self.name))
         except Exception as problem:  # noqa: BLE001
             raise _unreadable(instance, self.name, problem) from None
+        _native.warn_if_gone(instance)
         return read_from(instance, value) if self.form.has_origin else value
 
     def __set__(self, instance: "Object", value: object) -> None:
@@ -137,6 +139,7 @@ class _Member:
             raise refusal_of(type(instance), self.name, value, problem) from None
 
     def __delete__(self, instance: "Object") -> None:
+        _native.allow_revival(instance)
         field = instance._field.member(self.name)
         field.erase()
         note_removal(field)
@@ -349,6 +352,7 @@ class Object(View, metaclass=_WithoutDict):
             except Exception as problem:  # noqa: BLE001
                 raise _unreadable(self, name, problem) from None
 
+        _native.warn_if_gone(self)
         own_key = [(self._dunlin_key, _own_key(self))] if self._dunlin_key else []
         fields = copied_fields(type(self)) if self._dunlin_has_secret else self._forms.items()
         return itertools.chain(own_key, ((name, read(name, form)) for name, form in fields))
@@ -551,6 +555,12 @@ def _is_field_type(value: object) -> bool:
 
 def hints_of(annotated: Any, cls: type) -> dict[str, Any]:
     """For a class, or one of its methods. An annotation may name the class itself, and a Ref a later one."""
+    for one in getattr(annotated, "__mro__", None) or (annotated, inspect.unwrap(annotated)):
+        try:
+            inspect.get_annotations(one)
+        except NameError:  # since Python 3.14, a later name needs no quotes; this gives it the form of one in quotes
+            lazy = importlib.import_module("annotationlib")
+            one.__annotations__ = lazy.get_annotations(one, format=lazy.Format.FORWARDREF)
     names: dict[str, Any] = {}
     while True:
         try:
@@ -742,5 +752,6 @@ def erase(of: Object) -> None:
         raise error("bad_call", "this is a snapshot of an object; erase the object with node.erase() or node.aerase()")
     if of._dunlin_followers and isinstance(space := origin(of)[0], _native.Space):
         declare_followers(type(of), space)
+    _native.allow_revival(of)
     of._field.erase()
     note_removal(of._field, only_parts=True)
