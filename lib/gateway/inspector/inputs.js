@@ -38,6 +38,13 @@ function numberOf(text) {
     return Number(text)
 }
 
+/** @param {string} text A comma may be meant as a point, or may separate thousands. So it is refused. */
+function decimalOf(text) {
+    if (!/^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(text.trim()))
+        throw new Error(`"${text}" is not a number such as 1234.50. Type a point before the fraction, and no comma.`)
+    return text.trim()
+}
+
 /** @param {string} text */
 function jsonOf(text) {
     try {
@@ -186,7 +193,7 @@ function controlFor(model, type, present, {isOneLine, isSecret}) {
     case "int": case "unsigned": return lineInput(present, wholeNumberOf)
     case "digits": return lineInput(present, (text) => String(wholeNumberOf(text)))
     case "double": case "float": return lineInput(present, numberOf)
-    case "decimal": return lineInput(shown((value) => scalarText(type, value)), (text) => text.trim())
+    case "decimal": return lineInput(shown((value) => scalarText(type, value)), decimalOf)
     case "uuid": return lineInput(present, uuidOf, {size: 38})
     case "json": return areaInput(present ?? "", checkedJson)
     case "string":
