@@ -1,10 +1,13 @@
 """Conditions: resolves the names and values of lookups such as `author__name="ada"`. lib/service/calls/lookups.hpp has their meaning."""
 
+import sys
 from collections.abc import Iterable
+from datetime import UTC, date, datetime, time, timedelta
 from typing import Any
 
 from . import _native
 from ._arguments import shown, text
+from ._caller import warn
 from ._declarations import SECRET
 from ._errors import Error, error
 from ._forms import TextForm
@@ -14,6 +17,7 @@ from ._values import Codec, Reference, as_number, codec_of, inside_optional
 BOUNDS = ("gte", "gt", "lte", "lt")
 _OF_TEXT = ("startswith", "endswith", "contains", "iexact", "istartswith", "iendswith", "icontains", "words", "search")
 _LOOKUPS = ("exact", "in", *BOUNDS, "range", "isnull", *_OF_TEXT)
+_DAY = 86_400
 _combined = _native.Lookup.combined
 
 
@@ -112,8 +116,10 @@ def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
 def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
     field, codec = field_of(cls, name)
     path, kind = name if how == "exact" else f"{name}__{how}", type_of(cls)
+    if how.partition("__")[0] == "date":
+        return _test_of_days(cls, name, how.partition("__")[2] or "exact", value, path)
     if how not in _LOOKUPS:
-        raise TypeError(f"where() does not know '__{how}'; it has __{', __'.join(_LOOKUPS[1:])}")
+        raise TypeError(f"where() does not know '__{how}'; it has __{', __'.join(_LOOKUPS[1:])}, __date")
     if how == "isnull":
         if not isinstance(value, bool):
             raise TypeError(f"{path} is True or False, and got {shown(value)}")
@@ -124,13 +130,8 @@ def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
         return _native.Lookup.test(kind, field, how, "s", [text(value, path)], False)
     if value is None and how in BOUNDS:
         raise TypeError(f"{path} is None, which cannot be compared; use where({name}=None), or leave it out")
-    takes_list = how in ("in", "range")
-    if takes_list and (isinstance(value, str | bytes) or not isinstance(value, Iterable)):
-        raise TypeError(f"{path} takes a list of values, and got {shown(value)}")
-    values = list(value) if takes_list else [value]
+    values = _values_for(how, path, value)
     if how == "range":
-        if len(values) != 2:
-            raise TypeError(f"{path} takes the least and the greatest value, and got {shown(value)}")
         return _combined("all", [test(cls, name, "gte", values[0]), test(cls, name, "lte", values[1])])
     if how in BOUNDS and (number := as_number(codec, value)):
         return _native.Lookup.number(kind, field, how, *number)
@@ -140,6 +141,45 @@ def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
         values = [cls._dunlin_key_type(Reference(cls).to_native(one)) for one in values]
     natives = [_native_of(codec, path, one) for one in values]
     return _native.Lookup.test(kind, field, how, codec.kind, natives, how == "exact" and value is None)
+
+
+def _values_for(how: str, path: str, value: Any) -> list[Any]:
+    if how not in ("in", "range"):
+        return [value]
+    if isinstance(value, str | bytes) or not isinstance(value, Iterable):
+        raise TypeError(f"{path} takes a list of values, and got {shown(value)}")
+    values = list(value)
+    if how == "range" and len(values) != 2:
+        raise TypeError(f"{path} takes the least and the greatest value, and got {shown(value)}")
+    return values
+
+
+def _test_of_days(cls: type[Object], name: str, how: str, value: Any, path: str) -> _native.Lookup:
+    field, codec = field_of(cls, name)
+    if (inside_optional(codec) or codec).name != "time":
+        raise TypeError(f"{path} needs a field with a datetime; for a date, leave out __date")
+    if how == "isnull":
+        return test(cls, name, how, value)
+    return _native.Lookup.days(type_of(cls), field, how, [_day_of(path, one) for one in _values_for(how, path, value)])
+
+
+def _day_of(path: str, value: object) -> tuple[int, int]:
+    """When it begins, and when the next day does, in seconds since 1970. A change of the clocks makes it shorter or longer."""
+    if not isinstance(value, date) or (isinstance(value, datetime) and value.utcoffset() is None):
+        raise TypeError(f"{path} takes a date, or a datetime with a time zone, and got {shown(value)}")
+    zone = value.tzinfo if isinstance(value, datetime) else UTC
+    day = date(value.year, value.month, value.day)
+    if not isinstance(value, datetime):
+        _warn_of_django_zone(day)
+    begin = int(datetime.combine(day, time(), zone).timestamp())
+    return begin, begin + _DAY if day == date.max else int(datetime.combine(day + timedelta(1), time(), zone).timestamp())
+
+
+def _warn_of_django_zone(day: date) -> None:
+    """The result must not depend on whether Django is loaded, but its users expect their own time zone."""
+    zones = sys.modules.get("django.utils.timezone")
+    if zones and zones.settings.configured and datetime.combine(day, time(), zones.get_current_timezone()).utcoffset():
+        warn("__date takes a date as a day in UTC; for a day in Django's time zone, pass a datetime, such as timezone.localtime()")
 
 
 def _native_of(codec: Codec, path: str, value: object) -> object:

@@ -38,7 +38,7 @@ class Place:
 
     def declare(self, at: Handle, kind: _native.Type) -> None:
         if isinstance(at, Part):
-            at.life.set_up(lambda *_: at.native.declare(kind))
+            at.life.set_up(lambda *_: at.native.declare(kind), at.space)
         else:
             at.declare(kind)
 

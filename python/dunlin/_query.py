@@ -1,9 +1,12 @@
 """Queries: lists, counts, selects and orders the objects of a type."""
 
 import dataclasses
+import inspect
 import json
+import operator
 import sys
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator
+from datetime import date
 from typing import (
     TYPE_CHECKING,
     Any,
@@ -27,7 +30,7 @@ from ._fields import BoundedCounter
 from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, type_of
-from ._references import AnyKey, key_text
+from ._references import AnyKey, key_text, typed_key
 from ._values import Codec, as_number, stored_native
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Watch
@@ -37,6 +40,9 @@ V = TypeVar("V")
 
 _PAGE = 1000  # of an iteration
 _COUNTS = 100
+_RANDOM_KEYS = range(10**15, 2**53)  # as in new_key_for(), lib/service/rules/write.cpp
+_HALVES = {"range": ("gte", "lte"), "date__range": ("date__gte", "date__lte")}
+_DAY_BOUNDS = tuple(f"date__{how}" for how in BOUNDS)
 
 _Make: TypeAlias = Callable[[], Steps[_native.Query]]
 _Change: TypeAlias = Callable[[_native.Query], _native.Query]
@@ -131,11 +137,23 @@ class Source(Generic[T]):
     scope: Callable[[], Steps[Scope]]
     scans: bool = False
     has_total: bool = True
+    skip: int = 0
     limit: int | None = None
     codecs: tuple[Codec, ...] = ()  # of the values of its rows
     is_sorted: bool = False  # by order_by
     after: tuple[str, Any] | None = None
     has_order: bool = False  # a change can move an object to a later row
+    expects_sequence: bool = False  # the program orders by integer keys, probably to get the newest or the oldest
+
+    def check_keys(self, keys: Iterable[str]) -> None:
+        """Keys that the program has chosen, such as years, may well have a meaningful order."""
+        if not self.expects_sequence or getattr(self.cls, "_dunlin_key_sequence", None):
+            return
+        if any(isinstance(number := typed_key(self.cls, key), int) and number in _RANDOM_KEYS for key in keys):
+            warn(
+                f"the keys that create() gives a {self.cls.__name__} are random, so their order says nothing about its age; "
+                f"declare `{self.cls._dunlin_key}: dunlin.Key[int] = dunlin.field(sequence=True)`, or order by a time"
+            )
 
     def changed(self, news: dict[str, Any]) -> "Source[T]":
         """Like dataclasses.replace, which takes several times as long."""
@@ -208,7 +226,8 @@ class _Selection(Generic[T]):
                 query = query.then_by(name, falls) if at else query.order_by(name, falls)
             return query
 
-        return self._then(change, codecs=tuple([one[1] for one in fields]), is_sorted=True, has_order=True)
+        codecs = tuple([one[1] for one in fields])
+        return self._then(change, codecs=codecs, is_sorted=True, has_order=True, expects_sequence=fields[0][0] == "$number")
 
     def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
         """For the next page. Pass the last row of the page before."""
@@ -222,12 +241,34 @@ class _Selection(Generic[T]):
     def skip(self, count: int) -> "Query[T]":
         """Leaves out the first `count` rows."""
         count = count_of(count, "skip")
-        return self._then(lambda query: query.skip(count))
+        return self._then(lambda query: query.skip(count), skip=count)
 
     def limit(self, count: int) -> "Query[T]":
         """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
         count = count_of(count, "limit")
         return self._then(lambda query: query.limit(count), limit=count)
+
+    @overload
+    def __getitem__(self, at: slice) -> Page[T]: ...
+    @overload
+    def __getitem__(self, at: int) -> T: ...
+    def __getitem__(self, at: slice | int) -> Page[T] | T:
+        """`query[20:30]` reads the `page` of these rows at once, and `query[3]` one object, as `first` does."""
+        if not (isinstance(at, slice) or hasattr(at, "__index__")):
+            raise TypeError(f"a query takes a slice or a position, and got {shown(at)}; for a key, use node.get()")
+        if isinstance(at, slice):
+            return self._part(at).page()
+        if (found := self._part(slice(at, operator.index(at) + 1)).first()) is None:
+            raise IndexError(f"this query has no row {at}")
+        return found
+
+    def _part(self, at: slice) -> "Query[T]":
+        start, stop = (usual if one is None else operator.index(one) for one, usual in ((at.start, 0), (at.stop, sys.maxsize)))
+        if start < 0 or stop < 0 or at.step not in (None, 1):
+            raise ValueError(f"a query takes no negative position and no step, and got {shown(at)}; reverse its order, or slice its page()")
+        source = self._source
+        stop = stop if source.limit is None else min(stop, source.limit)
+        return self.skip(source.skip + start).limit(max(stop - start, 0))
 
     def without_total(self) -> "Query[T]":
         """Does not count the rows outside of the page. They then have `has_more`, but not `first` and `total`."""
@@ -235,6 +276,7 @@ class _Selection(Generic[T]):
 
     def _converted(self, page: _Page) -> Rows:
         rows = _rows(self._source.codecs, page[0])
+        self._source.check_keys(row.key for row in rows)
         rows.has_more = page[1] + len(rows) < page[2]
         if self._source.has_total:
             rows.first, rows.total = page[1:3]
@@ -254,6 +296,7 @@ class _Selection(Generic[T]):
             page.rows = self._converted(found())
         else:
             page._read_rows = lambda: self._converted(found())
+            source.check_keys(one.key() for one in fields)
         return page
 
     def page(self) -> Page[T]:
@@ -283,9 +326,12 @@ class _Selection(Generic[T]):
         return await await_(self._first(is_reversed=True))
 
     def _first(self, *, is_reversed: bool = False) -> Steps[T | None]:
-        by_number = self._source.cls._dunlin_key_type is int and not (self._source.has_order or self._source.after)
-        fields = yield (yield from (self.order_by("pk") if by_number else self)._make()).first(is_reversed)
-        return _rules.object_of(self._source.cls, (yield from self._source.scope()), fields[0]) if fields else None
+        source = self._source
+        fields = yield (yield from self._make()).first(is_reversed)
+        if source.cls._dunlin_key_type is int and not source.has_order and (is_reversed or isinstance(self, Objects)):
+            source = source.changed({"expects_sequence": True})  # after a condition, first() often means "any"
+        source.check_keys(one.key() for one in fields)
+        return _rules.object_of(source.cls, (yield from source.scope()), fields[0]) if fields else None
 
     def _exists(self) -> Steps[bool]:
         """True if the query has a row."""
@@ -384,6 +430,7 @@ class _Selection(Generic[T]):
                 iteration = iteration or (yield from self._make()).objects()
                 scope = yield from source.scope()
                 fields: list[_native.Field] = yield iteration.next()
+                source.check_keys(field.key() for field in fields)
                 new = [field for field in fields if seen.is_new(field.key())] if seen else fields
                 return _rules.objects_of(source.cls, scope, new) if fields else None
 
@@ -393,8 +440,13 @@ class _Selection(Generic[T]):
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         cls = self._source.cls
-        if how == "range" and isinstance(value, tuple | list) and len(value) == 2:  # two bounds can be watched
-            return self._with_condition(field, "gte", value[0])._with_condition(field, "lte", value[1])
+        if how in ("date", "date__exact") and isinstance(value, date):
+            how, value = "date__range", (value, value)
+        if how in _HALVES and isinstance(value, tuple | list) and len(value) == 2:  # two bounds can be watched
+            return self._with_condition(field, _HALVES[how][0], value[0])._with_condition(field, _HALVES[how][1], value[1])
+        if how in _DAY_BOUNDS:
+            bound = _conditions.test(cls, field, how, value)
+            return self._narrowed(lambda query: query.where(bound), (field_of(cls, field)[1],), has_order=True)
         if how != "exact" and how not in BOUNDS:
             return self._with_expression(_conditions.test(cls, field, how, value))
         codec = field_of(cls, field)[1]
@@ -528,12 +580,12 @@ class Objects(_Selection[T]):
 
         return read
 
-    def _keys(self, *, prefix: str = "", after: str = "", limit: int | None = None) -> Steps[list[str]]:
+    def _keys(self, *, prefix: str = "", after: AnyKey = "", limit: int | None = None) -> Steps[list[str]]:
         """A page of keys, in order. For the next page, pass the last one as `after`.
 
         Without a limit it has 1,000 keys at most, and warns if more follow.
         """
-        keys: list[str] = yield (yield from self._make()).keys(prefix, after, to_ask(limit))
+        keys: list[str] = yield (yield from self._make()).keys(prefix, text(key_text(self._source.cls, after), "after"), to_ask(limit))
         return cut(keys, limit, "pass a limit to keys(), or loop over all(...)")
 
     def _count(self, *, prefix: str = "") -> Steps[int]:
@@ -543,6 +595,8 @@ class Objects(_Selection[T]):
 
     keys, akeys = twins(_keys)
     count, acount = twins(_count)
+    # Django's Paginator uses only a count() whose signature has no argument, not even an optional one.
+    vars(count)["__signature__"] = vars(acount)["__signature__"] = inspect.signature(lambda self: None)
 
 
 class _Cursor:
@@ -570,6 +624,7 @@ class _Cursor:
         rest = self._rest or (yield from self._make()).without_total()
         page: _Page = yield rest.limit(min(self._left, self._size)).read()
         rows, first, total, objects = page
+        self._source.check_keys(key for key, _ in rows)
         if rows:  # the native value is exact, while a datetime has lost its nanoseconds
             key, value = rows[-1]
             self._rest = rest.skip(0).after(key, value if isinstance(value, list) else [value])

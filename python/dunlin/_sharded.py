@@ -155,9 +155,9 @@ class _RemoteMethod:
     """Runs a method at a holder. Its answer comes when the changes are saved there, and the other holders have them."""
 
     def __init__(self, sharded: "Sharded", cls: type[Object], code: Callable[..., Any]) -> None:
+        hints = hints_of(code, cls)  # first, because it lets signature() pass names that are not defined yet
         parameters = list(inspect.signature(code).parameters.values())[1:]
         self._signature = inspect.Signature(parameters)
-        hints = hints_of(code, cls)
         try:
             if "return" not in hints or any(one.name not in hints or one.kind in _VARIADIC for one in parameters):
                 raise TypeError(

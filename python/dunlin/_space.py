@@ -9,18 +9,18 @@ from contextvars import ContextVar
 from typing import Any, TypeAlias, TypeVar, overload
 
 from . import _native, _rules
-from ._arguments import Duration, seconds, shown, typed
+from ._arguments import Duration, seconds, shown, typed, whole
 from ._attempt import Scope, origin_in, refuse_in_transaction, running
 from ._board import USUAL_WAIT
 from ._errors import Error, error
-from ._life import Part
+from ._life import Life, Part
 from ._object import Object, is_snapshot, place_of, require_object, type_of, warn_of_fragments
 from ._object import key as key_of
 from ._origins import name_of_space, origin, read_from
 from ._places import space_of
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
-from ._references import AnyKey, Ref, key_text
+from ._references import AnyKey, Ref, key_text, typed_key
 from ._values import require
 from ._waiting import (
     Lasting,
@@ -137,7 +137,10 @@ class Space:
         return await await_(self._create(cls, key, fields))
 
     def get(self, what: type[T] | Ref[T], key: AnyKey | None = None, /, **unique: object) -> T:
-        """The object with this key, or with this value of a Unique field or pair, or that a Ref names. Raises NotFound."""
+        """The object with this key, or with this value of a Unique field, or that a Ref names. Raises NotFound.
+
+        Several fields, or a key and fields, are conditions as in `where`. Raises BadCall if several objects meet them.
+        """
         found = self._existing(what, key, unique)
         return wait(self._find(what, key, unique)) if found is None else found
 
@@ -283,6 +286,41 @@ class Space:
         """Waits until the disk has caught up, after an Overloaded."""
         yield (yield from self._get()).ready()
 
+    def _close(self) -> Steps[None]:
+        """Saves the space, and frees its memory. Its replica stays in the file, and `node.space(name)` opens it again.
+
+        Afterwards, this handle and its objects raise Stopped. Without a data file, it does the same as `drop()`.
+        """
+        return self._end("close()", _native.Space.close)
+
+    def _drop(self, *, copies_left: int = 1, timeout: Duration = 10) -> Steps[None]:
+        """Like `close`, but deletes the replica of this process, when `copies_left` other nodes have confirmed theirs.
+
+        If too few do, it raises an Error with the code "last_copy", and the space stays usable. With 0, the last copy may go.
+        """
+        count, time = whole(copies_left, "copies_left", 0, 1 << 32), seconds(timeout)
+        return self._end("drop()", lambda space: space.drop(count, time))
+
+    def _end(self, call: str, begin: Callable[[_native.Space], _native.Operation]) -> Steps[None]:
+        refuse_in_transaction(call)
+        of = self._of
+        if not isinstance(of, Part) or of.space in (None, "main"):
+            raise error("bad_call", f"{call} is for a space from node.space(name), not for 'main' or a shard; to end a node, call stop()")
+        assert of.space
+        space = yield from of.get()
+        was_open, ending = not space.has_ended(), begin(space)
+        if was_open:
+            of.life.spaces.discard(of.space)  # the stop of the node would open it again, also if the caller gives up now
+        yield Lasting(ending, None)
+        if space.has_ended():
+            of.life.forget_space(of.space, self)
+        else:
+            of.life.spaces.add(of.space)
+        ending.result()
+
+    def _has_ended(self) -> bool:
+        return isinstance(self._of, Part) and bool(self._of.life.node) and self._of.native.has_ended()
+
     def _backfill(self, cls: type[Object], field: str) -> Steps[int]:
         """Calls the default_factory of a field for each object that has no value in it. Returns how many it has changed.
 
@@ -333,7 +371,9 @@ class Space:
         """Calls `erase` for each object. Returns their number."""
 
         def row_of(one: Object) -> Steps[_RowAt]:
-            return type(one), (yield from self._scope_of(one, "erase_many")), _rules.row_of(one, {})
+            scope = yield from self._scope_of(one, "erase_many")
+            _native.allow_revival(one)
+            return type(one), scope, _rules.row_of(one, {})
 
         _refuse_query(objects, "erase")
         return _write_each("erase", objects, row_of)
@@ -345,6 +385,8 @@ class Space:
     reach, areach = twins(_reach)
     catch_up, acatch_up = twins(_catch_up)
     ready, aready = twins(_ready)
+    close, aclose = twins(_close)
+    drop, adrop = twins(_drop)
 
     def _get(self) -> Steps[_native.Space]:
         return space_of(self._of)
@@ -388,8 +430,16 @@ class Space:
         cls: type[T] = what.target() if isinstance(what, Ref) else what
         name = str(what) if isinstance(what, Ref) else _given_key(cls, key, unique)
         scope = yield from self._scope(cls, name)
-        is_pair = name is None and len(unique) > 1 and any({n, *one.unique_with} == set(unique) for n, one in cls._dunlin_declared.items())
-        sought = (yield from self._query_for(cls, unique)) if is_pair else _rules.sought_by(cls, name, unique)
+        if name is None:
+            name = next((key_text(cls, unique.pop(one)) for one in ("key", "pk") if one in unique and one not in cls._forms), None)
+        if name is not None and unique:
+            require(name, str)
+            if not isinstance(typed_key(cls, name), cls._dunlin_key_type):  # a condition would refuse it
+                raise error("not_found", f"{cls._name} {name!r:.80}: there is no such object")
+            if {"key", "pk", cls._dunlin_key} & (unique.keys() - cls._forms.keys()):
+                raise TypeError("get() got the key twice; leave out one")
+            unique[cls._dunlin_key or ("key" if "pk" in cls._forms else "pk")] = name
+        sought = (yield from self._query_for(cls, unique)) if len(unique) > 1 else _rules.sought_by(cls, name, unique)
         found: T = yield from _rules.get(cls, scope, sought)
         return found
 
@@ -419,6 +469,7 @@ class Space:
 
     def _erase(self, of: Object) -> Steps[None]:
         yield from _rules.erase(of, (yield from self._scope_of(of, "erase")))
+        _native.allow_revival(of)
 
     def _load(self, what: Any, keys: Iterable[AnyKey] | None) -> Steps[dict[Any, Any]]:
         if keys is None:
@@ -506,3 +557,21 @@ class Space:
             field = yield load
             opened.append(read_from(space, cls._of(field)))
         return opened
+
+
+def named_space(life: Life, name: str, copies: int | None) -> Space:
+    """The same handle each time, until the space is closed or dropped."""
+
+    def of(node: _native.Node) -> _native.Space:
+        space = node.space(name, copies or 0)
+        life.spaces.add(name)  # only a valid name, because the stop asks each of these spaces
+        return space
+
+    for known in list(life.space_handles.get(name, {}).values()):
+        if known._has_ended():  # its caller has given up, or the cluster has deleted a kept copy
+            life.forget_space(name, known)
+    found: Space | None = life.space_handles.get(name, {}).get(copies)
+    if found is None:
+        made = Space(Part(life, of, name))
+        found = life.space_handles.setdefault(name, {}).setdefault(copies, made)
+    return found

@@ -20,11 +20,11 @@ PHRASES = {
     "two structs of this program": "two classes of this program",
     "or use DUNLIN_OBJECT_AS": "or give it another name, as in class Page(dunlin.Object, name=...)",
     "with dunlin::sharded_in": "with sharded=",
+    "drop_options().copies_left(0)": "copies_left=0",
     "this struct cannot be used": "this class cannot be used",
     "name FILE by options.key_file or": "pass it as key_file, or set",
     # Advice that Python cannot follow.
     ", or raise shard_options::visits": "",
-    ", or pass drop_options().copies_left(0) to drop() if the last copy may go": "",
     "; on_alarm receives all of them": "",
 }
 """Each is replaced in this order. tests/python/test_messages.py compares them with the texts of the library."""

@@ -120,6 +120,11 @@ class Docket(dunlin.Object):
     on: dunlin.Ref[Critique] = dunlin.field(cascade=True)
 
 
+class Pew(dunlin.Object):
+    id: dunlin.Key[int]
+    seats: int
+
+
 class Unwritten(dunlin.Object):
     text: str = "first"
 
@@ -158,6 +163,7 @@ def fill_for_browser():
         bench = node.create(Bench, name, hall=hall)
         node.create(Placard, name, hall=hall)
     node.create(Rental, bench=bench)
+    node.create_many(Pew, [{"id": key} for key in (10, 100, 9)])
     repeated = datetime(2030, 11, 3, 9, 30, tzinfo=UTC)  # the second 01:30 of that night in Los Angeles
     box = node.create(Strongbox, "a", notes="a\r\nb\nc\rd", opened=repeated, record=5, drawers={"top": {"code": "1"}})
     box.turns += 2**60 + 1

@@ -36,6 +36,7 @@ def at(request):
             age: dunlin.Indexed[int] = field(min=0)
             fee: dunlin.Indexed[Annotated[Decimal, dunlin.Places(2)]]
             since: dunlin.Indexed[date | None]
+            seen: dunlin.Indexed[datetime | None]
             falls: dunlin.Counter
             grips: dunlin.Set[str]
             routes: dunlin.List[str]
@@ -130,6 +131,17 @@ CALLS = {
     "get by an empty key": (lambda at: at.node.get(at.Climber, ""), dunlin.NotFound),
     "get by a long key": (lambda at: at.node.get(at.Climber, "x" * 600), dunlin.NotFound),
     "get by another field": (lambda at: at.node.get(at.Climber, age=1), dunlin.BadCall),
+    "get by several fields": (lambda at: [at.new(age=30, nick="one"), at.new(age=30, falls=2), at.node.get(at.Climber, age=30, falls=0).nick][2], "one"),
+    "get by several fields of none": (lambda at: at.node.get(at.Climber, age=1, nick="nobody"), dunlin.NotFound),
+    "get by several fields of two": (lambda at: [at.new(age=31), at.new(age=31), at.node.get(at.Climber, age=31, nick=None)], dunlin.BadCall),
+    "get by several fields without an index": (lambda at: at.node.get(at.Climber, falls=0, log=""), dunlin.BadCall),
+    "get by a value and a lookup": (lambda at: asyncio.run(at.node.aget(at.Climber, email="READY", age__lt=2)) == at.ready, True),
+    "get by a key and a field": (lambda at: {at.node.get(at.Climber, "ready", falls=0), at.node.get(at.Climber, pk="ready", age=1), at.node.get(dunlin.ref(at.ready), age=1)} == {at.ready}, True),
+    "get by a key and a wrong field": (lambda at: at.node.get(at.Climber, "ready", age=2), dunlin.NotFound),
+    "get by two keys": (lambda at: at.node.get(at.Climber, "ready", pk="other"), TypeError),
+    "a slice": (lambda at: [[at.new(age=n) for n in (103, 101, 102, 104)], [one.age for one in at.all.where(age__gt=100)[1:3]]][1], [102, 103]),
+    "a position": (lambda at: at.all.where(email="ready")[0] == at.ready, True),
+    "a date": (lambda at: [[at.new(seen=datetime(2026, 1, n, 23, tzinfo=UTC)) for n in (1, 2, 3)], at.all.where(seen__date=date(2026, 1, 2)).count()][1], 1),
     "get_or_create by a value": (lambda at: [at.node.get_or_create(at.Climber, email=one)[1] for one in "Gg"], [True, False]),
     "get_or_create by a key": (lambda at: [at.node.get_or_create(at.Climber, "g", defaults={"email": "gk"})[1] for _ in "ab"], [True, False]),
     "get_or_create by a query": (lambda at: [asyncio.run(at.node.aget_or_create(at.Climber, age=41, defaults={"email": "gq"}))[1] for _ in "ab"], [True, False]),

@@ -3,13 +3,16 @@
 The old workers are those of the last release. With DUNLIN_OLD_RELEASES=1, they are those of each release before it.
 """
 
+import contextlib
 import os
 import re
 import shutil
+import sqlite3
 import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 from conftest import PROGRAMS, TOP, eventually
@@ -161,6 +164,30 @@ def test_an_old_worker_agrees_on_objects_that_new_ones_create_at_once(start_work
         subprocess.run([PROGRAMS / "dunlin", "verify", "state"], check=True)
         assert old.ask("node.all(Basket).erase()") == "20"
         all_show(workers, "baskets()", [])
+
+
+@since("0.5")
+def test_an_index_of_words_is_built_anew_after_an_upgrade_and_a_rollback(start_worker):
+    for number, is_old in enumerate((True, False, True, False), 1):
+        worker = start_worker("0.5", is_old=is_old)
+        assert worker.ask(f"node.create(Cabin, id={number}, title='sea \\u2764\\ufe0fview').id") == str(number)
+        all_keys = list(range(1, number + 1))
+        assert (worker.ask("search('sea')"), worker.ask("search('view')")) == (str(all_keys), str([] if is_old else all_keys))
+        worker.stop()
+    with contextlib.closing(sqlite3.connect(next(Path("state").glob("*.db")))) as file:
+        words = [row[0] for row in file.execute("SELECT definition FROM index_def WHERE space != 0") if b"words(title)" in row[0]]
+    assert [b"WB4" in one for one in words] == [True]
+
+
+@since("0.5")
+def test_older_holders_answer_queries_with_integer_keys(start_worker):
+    workers = [start_worker("0.5", is_old=is_old) for is_old in (True, True, False)]
+    fields = "{'__annotations__': {'id': dunlin.Key[int], 'cabin': dunlin.Ref[Cabin], 'size': dunlin.Indexed[int]}}"
+    for worker in workers:
+        worker.ask(f"globals().update(Bed=node.declare(type(Cabin)('Bed', (dunlin.Object,), {fields}, sharded=tills)))")
+    assert workers[0].ask("node.create_many(Bed, [{'id': n, 'cabin': n} for n in range(20)])") == "20"
+    all_show(workers[2:], "[one.id for one in node.all(Bed).where(size=0).page()]", list(range(20)))
+    all_show(workers, "[one.id for one in node.all(Bed).order_by('cabin').page()]", sorted(range(20), key=str))
 
 
 @since("0.5")

@@ -305,6 +305,22 @@ for (const [name, field, typed, op, json] of [
         assert.deepEqual(await user.page.run("sent"), [`[{"op":"${op}","path":"/${field}","value":${json}}]`])
     })
 
+as("write", "a form says how to write a decimal", "change/main/Strongbox/a", async (user) => {
+    await user.recordChanges()
+    await user.fill({worth: "4,50"})
+    await user.press("Save")
+    await user.reads('"4,50" is not a number such as 1234.50.')
+    assert.deepEqual(await user.page.run("sent"), [])
+})
+
+as("read", "integer keys sort as numbers, in both directions", "objects/main/Pew", async (user) => {
+    await user.seesKeys("9", "10", "100")
+    await user.press("Key")
+    await user.sees("th[aria-sort=ascending]", "Key")
+    await user.press("Key")
+    await user.seesKeys("100", "10", "9")
+})
+
 as("write", "a form refuses what would not be stored as typed", "change/main/Strongbox/a", async (user) => {
     await user.recordChanges()
     await user.fill({opened: "2030-03-10T02:30", record: "4", login: "only the user"})
