@@ -1,5 +1,5 @@
-// Key query: lists the keys of a type in the order of their bytes, and counts them. If the program declares the type with
-// integer keys, a listing without a prefix has the order of these numbers.
+// Key query: lists the keys of a type in the order of their bytes, and counts them. If the program declares the type
+// with integer keys, a listing without a prefix has the order of these numbers.
 //
 //   auto of_ada = node.all<order>().keys().prefix("ada/").limit(50);
 //   dunlin::key_page first = co_await of_ada.read();

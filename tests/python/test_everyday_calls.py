@@ -115,7 +115,7 @@ def test_references_to_integer_keys_sort_as_numbers(at):
     keys = [0, *sorted(sisters, key=sisters.get)]
     assert at.all.order_by("sister").rows() == in_pages(at.all.order_by("sister")) == [(str(key), sisters.get(key)) for key in keys]
     assert numbers(at.all.order_by("-sister").objects()) == keys[::-1]
-    assert in_pages(at.all.order_by("deck", "-sister")) == [(str(key), (key % 2, sisters.get(key))) for key in sorted(keys[::-1], key=lambda key: key % 2)]
+    assert in_pages(at.all.order_by("deck", "-sister")) == [(str(key), (key % 2, sisters.get(key))) for key in sorted(keys, key=lambda key: (key % 2, -keys.index(key)))]
     between = [key for key in keys[1:] if 9 <= sisters[key] <= 100]
     assert numbers(in_pages(at.all.where(sister__range=(9, 100)))) == numbers(at.all.order_by("sister").at_least(9).at_most(100)) == between
     assert at.all.scan().exclude(sister__lt=9).count() == 1 + sum(one >= 9 for one in sisters.values())
@@ -210,7 +210,7 @@ def test_a_wrong_date_says_what_to_pass(at):
     for condition, text in (
         ({"left__date": "2026-03-29"}, "takes a date"),
         ({"left__date": None}, "takes a date"),
-        ({"left__date": datetime(2026, 3, 29)}, "with a time zone"),  # noqa: DTZ001
+        ({"left__date": datetime(2026, 3, 29)}, "with a time zone"),
         ({"left__date__range": [date.min]}, "the least and the greatest"),
         ({"left__date__in": [date.min] * 301}, "at most 300"),
         ({"left__date__contains": date.min}, "does not know '__date__contains'"),

@@ -40,7 +40,7 @@ export class Selection {
         const fits = (index) => index.length === named.size && index.every((field) => named.has(field)) &&
             (!this.order || index.at(-1) === this.order)
         /** The name by which the gateway sorts integer keys. It needs no index of the program for that. */
-        this.keyName = model.fields[0]?.key === "digits" ? ["id", "pk", "key"].find((one) => !model.field(one)) : undefined
+        this.keyName = ["id", "pk", "key"].find((one) => model.fields[0]?.key === "digits" && !model.field(one))
         const isByKey = this.order === this.keyName && !this.conditions.length
         /** Without an index, the node reads all objects for each page. */
         this.scans = !this.isEmpty && !isByKey && !model.setup.indexesOf(model.type).some(fits)
