@@ -59,6 +59,7 @@ describe("several nodes", {concurrency: true}, () => {
 
     test("a node that lacks an own write does not answer without it", async (t) => {
         const [behind, ahead] = await startNodes(t, 2), client = balancedClientOf([behind, ahead, behind])
+        await assert.rejects(clientOf(ahead).get(home), {status: 404}) // it has joined the cluster
         await behind.stop("SIGKILL")
         await client.change(home, ["add", "visits", 1])
         await ahead.stop("SIGKILL")
