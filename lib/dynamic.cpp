@@ -27,6 +27,11 @@ static std::string sortable_for(char kind, dynamic_value const& v) {
 
 indexed_field dynamic_query::field_of(dynamic_type type, std::string_view name) {
     if (name == "$key" || name == "$number") return indexed_field_named(type, name);
+    if (constexpr std::string_view head = "number("; name.starts_with(head) && name.ends_with(')')) {
+        auto field = field_of(type, name.substr(head.size(), name.size() - head.size() - 1));
+        field.term = term_kind::number;
+        return field;
+    }
     auto const& member = type.form().at(name);
     auto field = indexed_field_named(type, member.stored_name);
     field.is_indexed = member.is_indexed;

@@ -95,8 +95,9 @@ std::string query_builder::value_kinds() const {
 }
 
 query_plan query_builder::plan() const {
-    return plan_with_numbers(*type_, wish,
-                             compares_references(*type_, wish) && !scope_.storage().has_older_holders(scope_));
+    bool const compares = compares_references(*type_, wish);
+    if (!compares && !has_integer_keys(*type_)) return plan_query(*type_, wish);
+    return plan_with_numbers(*type_, wish, compares && !scope_.storage().has_older_holders(scope_));
 }
 
 query_body query_builder::body() const {

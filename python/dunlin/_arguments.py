@@ -15,6 +15,7 @@ from ._errors import BadValue
 
 P = ParamSpec("P")
 R = TypeVar("R")
+SECRET = "(secret)"
 
 Duration: TypeAlias = float | timedelta
 """Seconds, or a timedelta."""

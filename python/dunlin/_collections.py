@@ -34,7 +34,8 @@ from typing import (
 )
 
 from . import _native
-from ._arguments import shown
+from ._arguments import SECRET, shown
+from ._errors import Error
 from ._fields import position
 from ._keys import Keys
 from ._origins import note_removal, one_step, read_from
@@ -487,7 +488,7 @@ class List(_Collection, MutableSequence[T]):
 
         def __new__(cls, *arguments: Any) -> Any:
             """pydantic copies a Sequence by calling its type with the elements."""
-            return list(*arguments) if cls is List and len(arguments) == 1 else object.__new__(cls)
+            return list(*arguments) if cls in (List, SecretList) and len(arguments) == 1 else object.__new__(cls)
 
     def __init__(self, field: _native.Field, element: Watched | Access) -> None:
         self._field = field
@@ -685,6 +686,34 @@ class List(_Collection, MutableSequence[T]):
             order = sorted(range(len(keys)), key=keys.__getitem__, reverse=reverse)
             if self._field.arrange([names[at] for at in order], names if attempts_left else None):
                 return
+
+
+def _discreet(method: Callable[..., Any]) -> Callable[..., Any]:
+    @functools.wraps(method)
+    def call(*arguments: Any, **named: Any) -> Any:
+        try:
+            return method(*arguments, **named)
+        except Error:
+            raise
+        except KeyError:
+            problem: Exception = KeyError(SECRET)
+        except (ValueError, ArithmeticError) as refusal:
+            kind = OverflowError if isinstance(refusal, OverflowError) else ValueError
+            problem = kind(f"{method.__name__}({SECRET}): the field lacks this value, or does not take it")
+        raise problem  # here it has no context, which would show the value
+
+    return call
+
+
+def _with_discreet_errors(base: type, methods: str) -> Any:
+    """For a field with a secret: the errors of these methods do not repeat a key or a value."""
+    members = {name: _discreet(getattr(base, name)) for name in methods.split()}
+    return type(base.__name__, (base,), {"__slots__": (), "__module__": __name__, **members})
+
+
+SecretSet = _with_discreet_errors(Set, "add remove update symmetric_difference_update")
+SecretMap = _with_discreet_errors(Map, "__getitem__ __setitem__ __delitem__ pop setdefault update")
+SecretList = _with_discreet_errors(List, "__setitem__ append extend index insert remove")
 
 
 def _index(index: SupportsIndex) -> int:

@@ -6,12 +6,13 @@ from datetime import UTC, date, datetime, time, timedelta
 from typing import Any
 
 from . import _native
-from ._arguments import shown, text
+from ._arguments import SECRET, shown, text
 from ._caller import warn
-from ._declarations import SECRET
+from ._declarations import target_of
 from ._errors import Error, error
 from ._forms import TextForm
 from ._object import Object, classes, type_of
+from ._references import key_type
 from ._values import Codec, Reference, as_number, codec_of, inside_optional
 
 BOUNDS = ("gte", "gt", "lte", "lt")
@@ -75,6 +76,13 @@ def field_of(cls: type[Object], name: str) -> tuple[str, Codec]:
     raise error("not_indexed", f"'{cls.__name__}' has no field {shown(name)} that a query can use; it has {', '.join([*usable, 'key'])}")
 
 
+def compared_as(cls: type[Object], field: str) -> str:
+    """The name from `field_of` for an order or a bound. A declaration could not say that a later class has integer keys."""
+    form = cls._forms.get(field)
+    target = form and target_of(form)
+    return f"number({field})" if target and key_type(target) is int else field
+
+
 def _is_key(cls: type[Object], name: str) -> bool:
     return bool(name) and name in (cls._dunlin_key, "key", "pk")
 
@@ -106,7 +114,7 @@ def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
     try:
         return _test(cls, name, how, value)
     except (TypeError, ValueError, ArithmeticError) as problem:
-        if isinstance(problem, Error) or how not in _LOOKUPS or not (name in cls._forms and cls._forms[name].has_secret):
+        if isinstance(problem, Error) or how.partition("__")[0] not in (*_LOOKUPS, "date") or not (name in cls._forms and cls._forms[name].has_secret):
             raise
         kind = next((one for one in (TypeError, OverflowError) if isinstance(problem, one)), ValueError)
     path, needs = name if how == "exact" else f"{name}__{how}", "; it takes a list of values" * (how in ("in", "range"))
@@ -140,6 +148,7 @@ def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
     if field != name:  # the key may also come as text, or as its object
         values = [cls._dunlin_key_type(Reference(cls).to_native(one)) for one in values]
     natives = [_native_of(codec, path, one) for one in values]
+    field = compared_as(cls, field) if how in BOUNDS else field
     return _native.Lookup.test(kind, field, how, codec.kind, natives, how == "exact" and value is None)
 
 

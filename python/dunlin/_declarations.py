@@ -12,7 +12,6 @@ from ._references import Later
 from ._values import Codec, Reference, codec_of, inside_optional
 
 NO_DEFAULT: Any = object()
-SECRET = "(secret)"
 _LIMITS = {"ge": "min", "le": "max", "gt": "above", "lt": "below", "min_length": "min_length", "max_length": "max_length"}
 
 
@@ -164,7 +163,7 @@ def _cascade_target(form: Form, rule: str) -> str:
     if not form.is_value and rule != "set_none":
         raise TypeError(f"a Set cannot have {rule}=True; with set_none=True, an erased target leaves it")
     if issubclass(refs._of, Later):  # its definition checks it
-        return refs._of.name
+        return str(refs._of.name)
     check_target(refs._of, rule)
     name: str = refs._of._name
     return name

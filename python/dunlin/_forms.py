@@ -7,7 +7,7 @@ from typing import Any
 
 from . import _native
 from ._attempt import running
-from ._collections import List, Map, Set
+from ._collections import List, Map, SecretList, SecretMap, SecretSet, Set
 from ._fields import BoundedCounter, Expiry, Text
 from ._keys import keys_of
 from ._origins import note_removal, origin, read_from, was_removed
@@ -31,6 +31,7 @@ class Form:
     codec: Codec | None = None  # of the values that an index has
     has_secret = False  # in itself, or in its elements
     rules = ""  # the words behind its type
+    _child: "Form | None" = None  # of its elements
 
     def __init__(self, name: str, read: Callable[[_native.Field], Any], advice: str = "") -> None:
         self.name = name
@@ -40,6 +41,11 @@ class Form:
     def declaration(self) -> str:
         """As in docs/guides/dynamic.md."""
         return self.name + self.rules
+
+    def make_secret(self) -> None:
+        self.has_secret = True
+        if self._child:
+            self._child.make_secret()
 
     def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
         """Reads the field as it was when it had this state."""
@@ -87,7 +93,7 @@ class SetForm(Form):
     def __init__(self, codec: Codec) -> None:
         self.codec = codec
         self._keys = keys = keys_of(codec)
-        super().__init__(f"set<{codec.name}>", lambda field: Set(field, keys), "use add(), discard() or clear()")
+        super().__init__(f"set<{codec.name}>", lambda field: (SecretSet if self.has_secret else Set)(field, keys), "use add(), discard() or clear()")
 
     def _state_of(self, value: Any) -> Any:
         if isinstance(value, str | bytes):
@@ -96,12 +102,14 @@ class SetForm(Form):
 
 
 class MapForm(Form):
+    _child: Form
+
     def __init__(self, key: Codec, child: Form) -> None:
         self._keys = keys = keys_of(key, is_map=True)
         self._child = child
         self.has_secret = child.has_secret
         name = f"map<{key.name}, {child.name}>"
-        super().__init__(name, lambda field: Map(field, keys, child), "use update() or clear()")
+        super().__init__(name, lambda field: (SecretMap if self.has_secret else Map)(field, keys, child), "use update() or clear()")
 
     def plain_of(self, value: Any) -> Any:
         return {key: self._child.plain_of(part) for key, part in value.items()} if issubclass(type(value), dict) else plain(value)
@@ -112,12 +120,14 @@ class MapForm(Form):
 
 
 class ListForm(Form):
+    _child: Form
+
     def __init__(self, child: Form) -> None:
         element = child.watched if isinstance(child, ValueForm) and child.name == child.watched.name else child
         self._element = element
         self._child = child
         self.has_secret = child.has_secret
-        super().__init__(f"list<{child.name}>", lambda field: List(field, element), "use extend() or clear()")
+        super().__init__(f"list<{child.name}>", lambda field: (SecretList if self.has_secret else List)(field, element), "use extend() or clear()")
 
     def plain_of(self, value: Any) -> Any:
         return list(map(self._child.plain_of, value)) if issubclass(type(value), list) else plain(value)

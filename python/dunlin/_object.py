@@ -13,13 +13,12 @@ from typing import Annotated, Any, ClassVar, Protocol, Self, TypeAlias, TypeVar
 from uuid import UUID
 
 from . import _native
-from ._arguments import shown, text
+from ._arguments import SECRET, shown, text
 from ._attempt import running
 from ._caller import warn
 from ._collections import List, Map, Set
 from ._declarations import (
     NO_DEFAULT,
-    SECRET,
     Declared,
     check_target,
     pair_words,
@@ -596,7 +595,8 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
             limits = list(declared.limits)
             bare = take_limits(hint, limits) if cls._dunlin_validates else hint
             form = forms[name] = _form_of(bare, structs, declared.default, is_field=True)
-            form.has_secret = form.has_secret or declared.secret
+            if declared.secret:
+                form.make_secret()
             marks = getattr(hint, "__metadata__", ())
             is_unique = UNIQUE in marks or bool(declared.unique_with)
             form.rules = rules_of(form, dataclasses.replace(declared, limits=tuple(limits)), is_unique=is_unique)

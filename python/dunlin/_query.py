@@ -24,7 +24,7 @@ from ._arguments import count_of, shown, text, typed
 from ._attempt import Scope
 from ._caller import warn
 from ._collections import Set
-from ._conditions import BOUNDS, Q, field_of
+from ._conditions import BOUNDS, Q, compared_as, field_of
 from ._errors import error
 from ._fields import BoundedCounter
 from ._limits import cut, to_ask, warn_of_cut
@@ -222,7 +222,8 @@ class _Selection(Generic[T]):
             fields.append((*field_of(self._source.cls, bare), falls))
 
         def change(query: _native.Query) -> _native.Query:
-            for at, (name, _, falls) in enumerate(fields):
+            for at, (stored, _, falls) in enumerate(fields):
+                name = compared_as(self._source.cls, stored)
                 query = query.then_by(name, falls) if at else query.order_by(name, falls)
             return query
 
@@ -347,7 +348,7 @@ class _Selection(Generic[T]):
         name, codec = field_of(cls, self._name_of(field))
         groups = [field_of(cls, self._name_of(one)) for one in (by if isinstance(by, tuple | list) else [by] * (by is not None))]
         read = _reader_of(tuple(of for _, of in groups))
-        rows = yield (yield from self._make()).aggregate(name, [one for one, _ in groups])
+        rows = yield (yield from self._make()).aggregate(compared_as(cls, name), [one for one, _ in groups])
         found = {(read(group),) if is_tuple and len(groups) == 1 else read(group): aggregate_of(codec, sums) for group, *sums in rows}
         return found if groups else found[None]
 

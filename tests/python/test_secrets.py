@@ -5,6 +5,7 @@ import json
 import traceback
 import warnings
 from dataclasses import dataclass
+from datetime import datetime
 from decimal import Decimal
 from typing import Annotated, Any, Literal
 
@@ -167,3 +168,29 @@ def test_the_error_for_a_result_does_not_repeat_it(node):
     with pytest.raises(TypeError, match="type set") as refused:
         node.transact(lambda: {"code": CODE, "tags": {1}}, id="a")
     assert CODE not in str(refused.value)
+
+
+def test_the_errors_of_a_secret_collection_repeat_no_key_or_value(node):
+    class Vault(dunlin.Object):
+        codes: dunlin.Set[str] = field(secret=True)
+        sums: dunlin.Map[str, dunlin.Map[str, Annotated[Decimal, dunlin.Places(2)]]] = field(secret=True)
+        answers: dunlin.List[Literal["", "yes"]] = field(secret=True)
+        opened: datetime = field(secret=True)
+
+    vault, wrong = node.create(Vault), Decimal(f"0.{CODE}")
+    for kind, call in [
+        (KeyError, lambda: vault.codes.remove(CODE)),
+        (KeyError, lambda: vault.sums.pop(CODE)),
+        (KeyError, lambda: vault.sums["a"][CODE]),
+        (ValueError, lambda: vault.sums["a"].update(b=wrong)),
+        (ValueError, lambda: vault.sums["a"].setdefault("b", wrong)),
+        (ValueError, lambda: vault.answers.index(CODE)),
+        (ValueError, lambda: vault.answers.extend([CODE])),
+        (TypeError, lambda: node.all(Vault).where(opened__date=CODE).count()),
+    ]:
+        with pytest.raises(kind) as raised:
+            call()
+        assert CODE not in "".join(traceback.format_exception(raised.value))
+    vault.answers.append("yes")
+    assert vault.answers == ["yes"]
+    assert isinstance(vault.answers, dunlin.List)

@@ -117,6 +117,29 @@ def test_references_with_rules_form_a_cycle(node, options):
     eventually(lambda: not node.all(Athlete).count())
 
 
+def test_references_to_an_earlier_or_later_class_compare_as_numbers(node, options):
+    class Crew(dunlin.Object, erase_wins=True, **options):
+        id: Key[int]
+        pilot: Ref["Pilot"] | None = field(set_none=True)
+
+    class Pilot(dunlin.Object, **options):
+        id: Key[int]
+        crew: Ref[Crew] = field(cascade=True)
+
+    for key in (10, 9, 100, -1):
+        node.update(node.create(Crew, key), pilot=node.create(Pilot, key, crew=key))
+    node.create(Crew, 5)
+    for every, name in (node.all(Crew), "pilot"), (node.all(Pilot), "crew"):
+        above = every.where(**{f"{name}__gt": 2})
+        assert [one.id for one in above.objects()] == [9, 10, 100]
+        assert [one.id for one in above.after(above.rows()[0]).page()] == [10, 100]
+        assert [one.id for one in every.order_by(f"-{name}")[:4]] == [100, 10, 9, -1]
+        assert [one.id for one in every.order_by(name).at_least(9).at_most(99).page()] == [9, 10]
+        assert (every.min(name), every.max(name), above.min(name), every.where(id=5).max(name)) == (-1, 100, 9, None)
+    assert [one.id for one in node.all(Pilot).where(crew__pilot__range=(9, 10)).page()] == [9, 10]
+    assert [one.id for one in node.all(Crew).where(pilot__crew__range=(9, 10)).page()] == [9, 10]
+
+
 @pytest.mark.parametrize(("given", "advice"), [({}, "erase_wins=True"), ({"erase_wins": True, "name": "other"}, "move 'Late' up")])
 def test_a_later_target_is_checked_when_it_is_defined(given, advice):
     class Early(dunlin.Object):

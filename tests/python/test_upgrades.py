@@ -188,6 +188,7 @@ def test_older_holders_answer_queries_with_integer_keys(start_worker):
     assert workers[0].ask("node.create_many(Bed, [{'id': n, 'cabin': n} for n in range(20)])") == "20"
     all_show(workers[2:], "[one.id for one in node.all(Bed).where(size=0).page()]", list(range(20)))
     all_show(workers, "[one.id for one in node.all(Bed).order_by('cabin').page()]", sorted(range(20), key=str))
+    all_show(workers, "[one.id for one in node.all(Bed).where(cabin__gt=7).page()], int(node.all(Bed).max('cabin'))", ([8, 9], 9))
 
 
 @since("0.5")

@@ -174,6 +174,8 @@ query_expression query_expression::test(indexed_field field, std::string_view lo
     if (rule.is != form::one_of && values.size() != 1) throw_bad_call("'" + printable(lookup) + "' takes one value");
     if (rule.is <= form::below && has_elements(*field.type))
         throw_bad_call("a set has no order: select it by an element, or by a list of them");
+    if (rule.is <= form::below && field.term == term_kind::number)
+        values[0] = numbered_term(kind_of_terms(field), values[0]);
     if (rule.is < form::prefix && rule.term == term_kind::value) return {rule.is, field, std::move(values)};
 
     auto const kind = kind_of_terms(field);

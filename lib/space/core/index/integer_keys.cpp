@@ -1,22 +1,26 @@
 #include "integer_keys.hpp"
 #include "../../../../crdt/type/description.hpp"
+#include "../../../index/value_sums.hpp"
 #include <algorithm>
 
 namespace dunlin {
 
 namespace {
 bool is_integer_reference(struct_ops const& type, indexed_field const& field) {
-    if (field.term != term_kind::value) return false;
+    if (field.term != term_kind::value) return field.term == term_kind::number;
     auto const& said = type.at_offset(field.offset).description;
     if (!said || std::string_view("RXN").find(field.type->kind()[0]) == std::string_view::npos) return false;
     auto const& value = said->value.kind == 'a' && !said->value.inside.empty() ? said->value.inside[0] : said->value;
     return value.name == "digits" && !value.target.empty();
 }
 
+term_kind term_of_references(bool as_numbers) { return as_numbers ? term_kind::number : term_kind::value; }
+
 /// A bound with an empty text only asks whether the reference has a key.
 bool is_bound_of_reference(struct_ops const& type, query_expression const& e) {
     return e.is_bound() && is_integer_reference(type, e.field) &&
-           !text_in_term(kind_of_terms(e.field), e.values[0]).value_or("").empty();
+           (e.field.term == term_kind::number ||
+            !text_in_term(kind_of_terms(e.field), e.values[0]).value_or("").empty());
 }
 
 bool bounds_a_reference(struct_ops const& type, query_expression const& e) {
@@ -25,9 +29,9 @@ bool bounds_a_reference(struct_ops const& type, query_expression const& e) {
 }
 
 void number_bounds(struct_ops const& type, query_expression& e, bool with_references) {
-    if (with_references && is_bound_of_reference(type, e)) {
-        e.field.term = term_kind::number;
-        e.values[0] = numbered_term(kind_of_terms(e.field), e.values[0]);
+    if (is_bound_of_reference(type, e) && e.field.term != term_of_references(with_references)) {
+        e.field.term = term_of_references(with_references);
+        e.values[0] = (with_references ? numbered_term : unnumbered_term)(kind_of_terms(e.field), e.values[0]);
     }
     for (auto& part : e.parts) {
         auto const& of = e.other ? *e.other : type;
@@ -87,26 +91,40 @@ index_row numbered_rows::in_index(index_row const& shown) const {
 }
 
 void numbered_rows::show(index_page& page) const {
-    for (auto& row : page.rows)
-        row.value = orders.empty() ? constant : converted_value(orders, row.value, unnumbered_term);
+    for (auto& row : page.rows) {
+        if (!measured_kind) {
+            row.value = orders.empty() ? constant : converted_value(orders, row.value, unnumbered_term);
+            continue;
+        }
+        auto sums = value_sums::read(row.key);
+        for (auto* const extreme : {&sums.least, &sums.greatest}) *extreme = unnumbered_term(measured_kind, *extreme);
+        row.key = sums.bytes();
+    }
 }
 
 bool compares_references(struct_ops const& type, query_wish const& wish) {
-    return std::ranges::any_of(wish.orders, [&](auto const& by) { return is_integer_reference(type, by.field); }) ||
+    return (wish.measured && is_integer_reference(type, *wish.measured)) ||
+           std::ranges::any_of(wish.orders, [&](auto const& by) { return is_integer_reference(type, by.field); }) ||
            std::ranges::any_of(wish.where, std::bind_front(bounds_a_reference, std::cref(type)));
 }
 
 query_plan plan_with_numbers(struct_ops const& type, query_wish const& wish, bool with_references) {
-    if (!with_references && !has_integer_keys(type)) return plan_query(type, wish);
     auto numbered = wish;
     bool const is_by_keys = has_integer_keys(type) && is_ordered_by_keys(type, wish);
-    if (is_by_keys || with_references) numbered.settle_bounds();
+    if (is_by_keys || compares_references(type, wish)) numbered.settle_bounds();
     for (auto& e : numbered.where) number_bounds(type, e, with_references);
     if (is_by_keys) return plan_by_key_numbers(type, std::move(numbered));
+    if (wish.measured && is_integer_reference(type, *wish.measured)) {
+        numbered.measured->term = term_of_references(with_references);
+        auto made = plan_query(type, numbered);
+        if (with_references)
+            made.numbered = std::make_shared<numbered_rows>(numbered_rows{{}, {}, kind_of_terms(*wish.measured)});
+        return made;
+    }
     if (wish.page.result != index_result::rows) return plan_query(type, numbered);
 
     for (auto& by : numbered.orders)
-        if (with_references && is_integer_reference(type, by.field)) by.field.term = term_kind::number;
+        if (is_integer_reference(type, by.field)) by.field.term = term_of_references(with_references);
     auto made = plan_query(type, numbered);
     auto orders = numbered.orders;
     if (orders.empty() && numbered.value_field()) orders.push_back({*numbered.value_field()});

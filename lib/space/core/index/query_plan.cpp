@@ -180,8 +180,12 @@ void query_wish::settle_bounds() {
     if ((!least && !greatest) || !value_field()) return;
     auto const field = *value_field();
     auto const is_null = [&](std::string const& value) { return kind_of_terms(field) == 'a' && value.size() < 2; };
-    if (least && !is_null(*least)) where.insert(where.begin(), {form::at_least, field, {*least}});
-    if (greatest) where.insert(where.begin(), {is_null(*greatest) ? form::equal : form::at_most, field, {*greatest}});
+    auto const add = [&](form is, std::string const& value) {
+        bool const is_number = field.term == term_kind::number;
+        where.insert(where.begin(), {is, field, {is_number ? numbered_term(kind_of_terms(field), value) : value}});
+    };
+    if (least && !is_null(*least)) add(form::at_least, *least);
+    if (greatest) add(is_null(*greatest) ? form::equal : form::at_most, *greatest);
 }
 
 namespace {
