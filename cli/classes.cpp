@@ -15,10 +15,6 @@
 namespace cli {
 
 namespace {
-constexpr bool has_key_sequences = false;
-constexpr bool has_set_none_for_sets = false;
-constexpr bool has_rules_for_later_classes = false;
-
 struct class_draft;
 
 struct field_draft {
@@ -308,7 +304,7 @@ private:
     void add_erase_rules(class_draft& to) const {
         for (std::size_t k = 0; k < to.fields.size(); ++k) {
             auto& f = to.fields[k];
-            if (!f.target || (f.is_set && !has_set_none_for_sets)) continue;
+            if (!f.target) continue;
             auto const said = f.is_set ? "" : to.table->columns[k].on_delete;
             if (f.is_set || (said == "SET NULL" && f.is_optional)) {
                 f.on_erase = "set_none";
@@ -363,6 +359,15 @@ private:
         return annotation;
     }
 
+    bool has_long_keys(database_table const& t) {
+        bool found = false;
+        if (!t.key.empty())
+            file_.run("SELECT 1 FROM " + sql_name(t.name) + " WHERE CAST(" + t.key_in_sql(sql_name(t.name)) +
+                          " AS INTEGER) >= 1e15 LIMIT 1",
+                      {}, [&](database_row const&) { found = true; });
+        return found;
+    }
+
     std::string key_lines(class_draft const& of) {
         auto const& t = *of.table;
         std::vector<std::string> names, remarks;
@@ -376,7 +381,13 @@ private:
                               (names.empty() ? "the numbers of its rows" : "in " + names[0]) + ".");
         auto const type = t.key.empty() ? column_type{"int"} : of.fields[t.key[0]].type;
         if (type.nulls || type.blanks) remarks.emplace_back("Some rows have no key. Give them one before the import.");
-        bool const has_sequence = has_key_sequences && type.name == "int" && !key_needs_field(t);
+        bool const has_sequence = type.name == "int" && !key_needs_field(t);
+        if (has_sequence && has_long_keys(t))
+            remarks.emplace_back(
+                "Guess: A sequence. It ignores the keys of 16 or more digits, so new keys sort before them.");
+        if (key_needs_field(t) && of.fields[t.key[0]].target)
+            remarks.push_back("An imported object has the key of its " + of.fields[t.key[0]].name +
+                              ". Pass that key to create() too.");
         return comment_lines(remarks, "    ") + "    " + of.names.key + ": dunlin.Key[" +
                (type.name == "int" || type.name == "UUID" ? used(type.name) : "str") + "]" +
                (has_sequence ? " = dunlin.field(sequence=True)" : "") + "\n";
@@ -387,16 +398,13 @@ private:
                         ? used(f.type.name)
                         : "dunlin.Ref[" +
                               (f.target->is_written ? f.target->names.type : python_string(f.target->names.type)) + "]";
-        if (f.is_set) return f.target ? "dunlin.Indexed[dunlin.Set[" + text + "]]" : "dunlin.Set[" + text + "]";
+        if (f.is_set) return "dunlin.Set[" + text + "]";
         if (f.is_optional && text != "dunlin.Json" && text != "dunlin.Text") text += " | None";
         if (f.is_unique && f.partners.empty()) return "dunlin.Unique[" + text + "]";
         return f.is_indexed && !f.target && !f.is_unique ? "dunlin.Indexed[" + text + "]" : text;
     }
 
-    std::string field_lines(class_draft const& of, field_draft f) {
-        if (!f.on_erase.empty() && !has_rules_for_later_classes && !f.target->is_written && f.target != &of)
-            f.remarks.push_back("Left out: " + std::exchange(f.on_erase, "") +
-                                "=True, because the classes refer to each other.");
+    std::string field_lines(field_draft f) {
         if (!f.on_erase.empty()) f.arguments.push_back(f.on_erase + "=True");
         if (f.ignores_case) f.arguments.emplace_back("ignore_case=True");
         if (!f.partners.empty())
@@ -422,8 +430,10 @@ private:
             auto const column = k < t.columns.size() ? bare_name(t.columns[k].name) : bare_name(f.name);
             if (column != bare_name(f.name) && column != bare_name(f.name) + "id")
                 f.remarks.insert(f.remarks.begin(), "From the column " + python_string(t.columns[k].name) + ".");
-            if (one.has_field(k)) body_ += field_lines(one, std::move(f));
+            if (one.has_field(k)) body_ += field_lines(std::move(f));
         }
+        if (one.fields.size() == 1 && !one.has_field(0))
+            body_ += "    # A class needs a field.\n    " + one.names.key + "_note: str | None\n";
         one.is_written = true;
         written_.push_back(one.names.type);
     }

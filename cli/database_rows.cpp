@@ -186,6 +186,17 @@ row database_rows::row_of(table_plan const& plan, database_row const& cells, pla
     return made;
 }
 
+std::vector<row> database_rows::last_keys() {
+    std::vector<row> all;
+    if (!file_.has("sqlite_sequence")) return all;
+    for (auto const& plan : plans_)
+        file_.run("SELECT seq FROM sqlite_sequence WHERE name = ? AND typeof(seq) = 'integer'", {plan.table.name},
+                  [&](database_row const& r) {
+                      all.push_back({{}, 0, plan.space, plan.type, r[0].text, {}});
+                  });
+    return all;
+}
+
 void database_rows::read(std::function<void(row&&)> const& take) {
     std::uint64_t done = 0;
     for (auto const& plan : plans_) {

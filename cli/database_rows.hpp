@@ -15,6 +15,8 @@ public:
     /// The number of all rows. row::bytes_read counts up to it.
     virtual std::uint64_t size() const = 0;
     virtual void read(std::function<void(row&&)> const& take) = 0;
+    /// Rows without values, with the last key that each table has given out. That row may have been deleted.
+    virtual std::vector<row> last_keys() { return {}; }
 };
 
 /// It says on standard error where each table goes, and what it assumes of times.
@@ -24,6 +26,7 @@ public:
 
     std::uint64_t size() const override { return size_; }
     void read(std::function<void(row&&)> const& take) override;
+    std::vector<row> last_keys() override;
 
 private:
     database file_;

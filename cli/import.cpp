@@ -200,6 +200,8 @@ public:
         if (!database_) in.open(file, std::ios::binary); // closing it would end the locks of SQLite
         auto const size = double(database_ ? database_->size() : std::filesystem::file_size(file));
         firsts_.clear();
+        for (auto const& last : writes&& database_ ? database_->last_keys() : std::vector<row>())
+            node_.json({"import", last.space, last.type, "reserve", "[[\"" + last.key + "\",{}]]"});
         progress shown;
         auto const take = [&](row&& r) {
             shown.show(writes ? "importing" : "checking", double(r.bytes_read) / size);

@@ -150,7 +150,9 @@ std::string python_string(std::string_view text) {
 }
 
 bool key_needs_field(database_table const& t) {
-    return t.key.size() == 1 && (t.columns.size() == 1 || !t.columns[t.key[0]].parent.empty());
+    if (t.key.size() != 1) return false;
+    auto const& c = t.columns[t.key[0]];
+    return !c.parent.empty() || (t.columns.size() == 1 && lower_case(c.type).find("int") == std::string::npos);
 }
 
 std::map<std::string, python_names> python_names_of(std::vector<database_table> const& tables) {

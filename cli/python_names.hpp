@@ -16,7 +16,7 @@ struct python_names {
 
 /// By the name of the table.
 std::map<std::string, python_names> python_names_of(std::vector<database_table> const& tables);
-/// True if the key of the table needs a field besides its Key: it is a reference, or a class would have no field.
+/// True if the key of the table needs a field besides its Key: it is a reference, or a name that stands alone.
 bool key_needs_field(database_table const& t);
 /// "Unit Price" and "UnitPrice" are unit_price. It is empty for a name without letters and digits.
 std::string snake_case(std::string_view name);

@@ -188,6 +188,25 @@ def test_rentals_in_the_style_of_sakila(node, move_in):
     assert "8cb2" not in repr(node.get(moved.Staff, 1))
 
 
+def test_new_keys_follow_the_imported_ones_and_all_erase_rules_hold(node, move_in):
+    schema = """
+        CREATE TABLE team (id INTEGER PRIMARY KEY AUTOINCREMENT, captain_id INT REFERENCES athlete ON DELETE SET NULL);
+        CREATE TABLE athlete (id INTEGER PRIMARY KEY, team_id INT NOT NULL REFERENCES team ON DELETE CASCADE);
+        CREATE TABLE medal (id INTEGER PRIMARY KEY AUTOINCREMENT);
+        CREATE TABLE post (id INTEGER PRIMARY KEY);
+        CREATE TABLE athlete_team (athlete_id INT NOT NULL REFERENCES athlete, team_id INT NOT NULL REFERENCES team);
+        INSERT INTO team VALUES (1, 9), (2, 10), (50, NULL); DELETE FROM team WHERE id = 50;
+        INSERT INTO medal VALUES (7); DELETE FROM medal; INSERT INTO post VALUES (1541815603606036480);
+        INSERT INTO athlete VALUES (9, 1), (10, 1); INSERT INTO athlete_team VALUES (9, 1), (9, 2)"""
+    moved = move_in(database(schema))
+    assert [node.create(moved.Team).id, node.create(moved.Athlete, team=2).id, node.create(moved.Medal).id] == [51, 11, 8]
+    assert moved.text.count("Guess: A sequence") == 1
+    node.erase(node.get(moved.Athlete, 10))
+    eventually(lambda: node.get(moved.Team, 2).captain is None)
+    node.erase(node.get(moved.Team, 2))
+    eventually(lambda: list(node.all(moved.Athlete)) == ["9"] and node.get(moved.Athlete, 9).teams == {1})
+
+
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     folder = tmp_path_factory.mktemp("site")
@@ -457,11 +476,11 @@ def test_the_export_can_be_imported_again(node, is_sharded):
     node.create(trip, 1, **full, code="hush")
     node.create(trip, 2, km=0.5, code="hush")
     tool("export", "d", "report.db", "--format", "sqlite")
-    expected = {one.id: dunlin.plain(one) | {"code": ""} for one in node.all(trip).objects()}
+    expected = {one.id: dunlin.plain(one, secrets=True) | {"code": ""} for one in node.all(trip).objects()}
     with dunlin.Node(data="e") as other:
         trip = declare(other)
         said = tool("import", "e", "report.db")
         assert "Trip.code is secret" in said
         assert "Trip.stops.pin is secret" in said
-        assert {one.id: dunlin.plain(one) | {"code": one.code} for one in other.all(trip).objects()} == expected
+        assert {one.id: dunlin.plain(one, secrets=True) | {"code": one.code} for one in other.all(trip).objects()} == expected
     assert "is an export of dunlin" in tool("classes", "report.db", status=1)

@@ -8,6 +8,8 @@
 //   release   empties the unique fields that will get another value, so that objects can swap theirs
 //   replace   writes, and gives an object that exists the values of its row. It keeps its life, and so its children
 //
+// With `reserve`, it only raises the sequence of the type above the keys of the rows. Release 0.5 takes that for a check.
+//
 // If the rows begin with a space, they are copies of stored objects. Then the descriptions of their fields are not
 // checked. Releases up to 0.4 ignore the space, and check nothing.
 //
@@ -346,11 +348,14 @@ awaitable<std::string> import_rows(space in, import_request r) {
             "this node has not caught up with the cluster, so it does not know which objects exist");
     bool const writes = r.writes();
     auto rows = read_rows(r.rows);
-    if (writes && (rules::has_key_sequence(*to.type.ops) || to.type.schema->names(r.type, sequence_line))) {
+    bool const reserves = r.how == "reserve";
+    if ((writes || reserves) &&
+        (rules::has_key_sequence(*to.type.ops) || to.type.schema->names(r.type, sequence_line))) {
         std::uint64_t greatest = 0;
         for (auto const& row : rows) greatest = std::max(greatest, rules::number_in_key(row.at(0).get_string()));
         co_await rules::raise_key_sequence(in, r.type, greatest);
     }
+    if (reserves) rows.clear();
     auto opened = co_await open_rows(in, to.type, rows, writes);
     bool const has_rules = writes && (to.type.has_lives || to.type.is_transactional);
     if (has_rules) {
