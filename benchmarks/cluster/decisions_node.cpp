@@ -5,7 +5,7 @@
 //   claim NAME HOLDER               "won" or "lost"
 //   claims PREFIX CALLERS SECONDS   see timed_claims.hpp
 //   accounts COUNT                  creates them
-//   load                            brings them into memory
+//   load                            brings them into memory; the sum of their balances
 //   transfers COUNT PREFIX CALLERS SECONDS   like claims, among so many accounts; one alone gets deposits
 //   begin NAME                      begins a claim, and answers at once like `tally`
 //   tally                           how many of these claims have won, have failed, and are open
@@ -87,7 +87,8 @@ class commands {
 
     awaitable<void> keep_transferring(timed_claims& round, unsigned accounts) {
         do {
-            auto const from = std::to_string(chance_() % accounts), to = std::to_string(chance_() % accounts);
+            auto const first = chance_() % accounts, step = 1 + chance_() % std::max(accounts - 1, 1U);
+            auto const from = std::to_string(first), to = std::to_string((first + step) % accounts);
             auto const asked = timed_claims::clock::now();
             auto const function = [&](dunlin::transaction t) { return transfer(std::move(t), from, to); };
             co_await node_.transact(function);
@@ -120,9 +121,11 @@ class commands {
     }
 
     awaitable<std::string> load_accounts() {
+        std::int64_t sum = 0;
         for (auto all = node_.all<account>().objects();;) {
             auto const some = co_await all.next();
-            if (some.empty()) co_return "0";
+            if (some.empty()) co_return std::to_string(sum);
+            for (auto const& one : some) sum += one->balance.value();
         }
     }
 
