@@ -1,6 +1,5 @@
 """The callers of one process, on dunlin or on the PostgreSQL that the argument names. It speaks like decisions_node.cpp."""
 
-import asyncio
 import random
 import statistics
 import sys
@@ -11,6 +10,7 @@ from typing import Any
 import asyncpg
 import dunlin
 import uvloop
+from async_calls import Call, keep_calling
 
 node = dunlin.Node()
 Transfer = Callable[[int, int], Awaitable[None]]
@@ -44,14 +44,11 @@ def on_postgres(connection: Any) -> Transfer:
 
 
 async def timed(callers: list[Transfer], accounts: int, seconds: float) -> str:
-    latencies, began = [], time.monotonic()
+    def at_random(transfer: Transfer) -> Call:
+        return lambda: transfer(random.randrange(accounts), random.randrange(accounts))
 
-    async def keep_calling(transfer: Transfer) -> None:
-        while (asked := time.monotonic()) < began + seconds:
-            await transfer(random.randrange(accounts), random.randrange(accounts))
-            latencies.append(time.monotonic() - asked)
-
-    await asyncio.gather(*map(keep_calling, callers))
+    began = time.monotonic()
+    latencies = await keep_calling(map(at_random, callers), seconds)
     return f"{len(latencies) / (time.monotonic() - began)} {statistics.median(latencies) * 1e6}"
 
 

@@ -24,7 +24,7 @@ DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
 # The parts in the order of their measurement, and the limit of each. Only `peers` uses all of its time.
 PART_SECONDS = {"request": 600, "stack": 480, "cluster": 720, "decisions": 720, "peers": 270, "dunlin": 1200,
-                "python": 300, "calls": 900, "blog": 900, "workers": 600, "transactions": 900, "queries": 1800,
+                "python": 300, "calls": 900, "blog": 900, "workers": 600, "transactions": 1500, "queries": 1800,
                 "rankings": 300, "idle": 900}
 APPLICATION_PYTHON = TOP / "build/wheel/pip/bin/python"  # it has benchmarks/application/requirements.txt
 QUICK_SECONDS = 45  # for one run of a benchmark that is not long
@@ -160,8 +160,8 @@ class Run:
         return self.application("application", ["--only", "workers"], deadline)
 
     def transactions(self, deadline: float) -> str:
-        commits = 0 if self.is_short else 400_000
-        return self.application("transactions", [f"--program={self.programs / 'decisions_node'}", f"--commits={commits}"], deadline)
+        sizes = ["--warehouses=1", "--report=1", "--commits=0"] if self.is_short else ["--commits=400000"]
+        return self.application("transactions", [f"--program={self.programs / 'decisions_node'}", *sizes], deadline)
 
     def rankings(self, deadline: float) -> str:
         rounds = 1 if self.is_short else 5
