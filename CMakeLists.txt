@@ -163,7 +163,7 @@ dunlin_batches(dunlin_lib
   "calls=lib/(call/|[^/]+$)"
   "rules=lib/service/(rules/|[^/]+$)"
   "service=lib/service/(calls|in_space)/"
-  "transactions=lib/(transact/|decide/(commit|reservations))"
+  "transactions=lib/(transact/|decide/(commit|outline|reservations|safety))"
   "shards=lib/(shards|service)/"
   "node=lib/(node/[a-z]+|figures)/"
   "decisions=lib/(decide|jobs)/"

@@ -120,6 +120,7 @@ void add_members(std::vector<struct_ops::member>& to, std::string const& prefix,
         else if constexpr (field_type<member>)
             add_member(to, prefix, name, at, member::of(), sizeof(member));
         if constexpr (field_type<member> && !described<member>) describe_member(to.back(), field_words::of<member>());
+        if constexpr (requires { &member::put_value; }) to.back().is_indexed = true;
     });
 }
 

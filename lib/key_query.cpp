@@ -17,11 +17,12 @@ query_scope query_scope::within(std::shared_ptr<transaction_view> of) const {
         throw_bad_call("a transaction cannot use a space that has an executor of its own");
     auto other = *this;
     other.transaction_ = std::move(of);
+    other.aside_.reset();
     return other;
 }
 
 query_scope query_scope::for_type(struct_ops const& type) && {
-    if (transaction_ && !type.is_transactional()) transaction_.reset();
+    if (transaction_ && !type.is_transactional()) aside_ = std::move(transaction_);
     return std::move(*this);
 }
 

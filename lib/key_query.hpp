@@ -40,7 +40,11 @@ public:
     /// Null outside of a transaction.
     std::shared_ptr<transaction_view> const& transaction() const { return transaction_; }
     query_scope within(std::shared_ptr<transaction_view> of) const;
-    /// A transaction reads the objects of ordinary types as anybody does.
+    /// The same with the transaction of another scope, even if for_type() has set that aside.
+    query_scope within_that_of(query_scope const& other) const {
+        return within(other.transaction_ ? other.transaction_ : other.aside_);
+    }
+    /// A transaction reads the objects of ordinary types as anybody does. So it is set aside for these.
     query_scope for_type(struct_ops const& type) &&;
     /// For a type that names this sharded space. Inside a shard, nothing changes.
     query_scope at_home(std::string_view name) const;
@@ -56,7 +60,7 @@ public:
 private:
     space space_;
     std::shared_ptr<sharding::address const> shards_;
-    std::shared_ptr<transaction_view> transaction_;
+    std::shared_ptr<transaction_view> transaction_, aside_;
 };
 
 struct key_page {

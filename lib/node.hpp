@@ -188,6 +188,9 @@ public:
     /// The same, but a repeat with this id within a day gets the first result, at any node. That must be a value.
     template <class F> auto
     transact_once(std::string id, F f, time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
+    /// Like transact(), for a function that only reads. It sees one moment however long it takes, and delays nobody.
+    template <class F>
+    auto transact_read_only(F f, time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
     /// Makes this node the only voter, when most voters are gone for good. Decisions that it has not seen are lost.
     /// Fails with bad_call if the voters can still decide. It takes five seconds to find that out.
     template <class Token = default_token> auto force_decisions(Token&& token = Token()) const {

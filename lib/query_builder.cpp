@@ -179,17 +179,51 @@ selected_objects::selected_objects(query_builder of, char const* call) : of_(std
     of_.wish.page.wants_total = of_.with_json = false;
 }
 
-/// False if the caller's own changes could alter its result, or if each batch would need a scan.
-static bool can_join_again(query_expression const& e, struct_ops const& changed) {
-    if (e.is_join() &&
-        (e.other->name() == changed.name() || (e.is == query_expression::form::child && !e.field.is_indexed)))
-        return false;
-    return std::ranges::all_of(e.parts, [&](auto const& part) { return can_join_again(part, changed); });
+static bool always_gives(query_expression const& e, bool result) {
+    using enum query_expression::form;
+    auto const gives_it = [&](auto const& part) { return always_gives(part, result); };
+    return (e.is == all || e.is == any) &&
+           (e.parts.empty() ? (e.is == all) == result : std::ranges::all_of(e.parts, gives_it));
+}
+
+/// Of the joins with the changed class, only "has no children" stays true while the caller changes other objects.
+static bool can_join_again(query_expression const& e, struct_ops const& changed, bool is_negated = false) {
+    using enum query_expression::form;
+    if (e.is == child && !e.field.is_indexed) return false;
+    if (e.is_join() && e.other->name() == changed.name()) return e.is == child && always_gives(e.parts[0], is_negated);
+    return std::ranges::all_of(
+        e.parts, [&](auto const& part) { return can_join_again(part, changed, is_negated != (e.is == none)); });
+}
+
+bool is_tested_again(query_builder const& of) { return can_join_again({.parts = of.wish.where}, of.type()); }
+
+static awaitable<bool> is_still_selected(query_builder const& of, std::shared_ptr<query_body const> const& first,
+                                         query_scope in, pinned one) {
+    query_expression const all{.parts = of.wish.where};
+    if (!all.has_join() || !can_join_again(all, of.type())) co_return first->selects(object_in(one));
+    auto only_this = of;
+    only_this.move_to(std::move(in));
+    only_this.where(query_expression::among(key_for_query(), {one.key()}));
+    auto const again = co_await rules::resolve_joins(only_this.body());
+    co_return again.selects(object_in(one));
+}
+
+/// Each request has a copy of the function, so that is small.
+selection_test selected_objects::test() const {
+    return [of = std::make_shared<query_builder const>(of_), first = first_query_](query_scope in, pinned one) {
+        return is_still_selected(*of, first, std::move(in), std::move(one));
+    };
 }
 
 awaitable<std::vector<pinned>> selected_objects::next() {
     constexpr std::size_t objects_at_once = 128;
-    if (!query_) query_ = co_await rules::resolve_joins(of_.body());
+    if (!query_) {
+        auto present = co_await service::with_all_commits(of_.scope(), of_.type());
+        auto first = of_;
+        first.move_to(std::move(present));
+        query_ = co_await rules::resolve_joins(first.body());
+        first_query_ = std::make_shared<query_body>(*query_);
+    }
     auto& query = *query_;
     std::vector<pinned> found;
     while (found.empty() && (taken_ < ahead_.rows.size() || ahead_.has_more())) {

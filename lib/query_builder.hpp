@@ -26,6 +26,7 @@ public:
 
     query_builder(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(&type) {}
     query_scope const& scope() const { return scope_; }
+    void move_to(query_scope in) { scope_ = std::move(in); }
     struct_ops const& type() const { return *type_; }
 
     void where(query_expression condition);
@@ -77,6 +78,12 @@ awaitable<query_explanation> explain_query(query_builder of);
 awaitable<std::vector<group_sums>> read_sums(query_builder of);
 std::vector<group_sums> sums_in(query_builder const& of, index_page const& page);
 
+/// False if selected_objects tests a join only once, because the caller's own changes could alter its result, or
+/// because each test would need a scan.
+bool is_tested_again(query_builder const& of);
+/// True if the object, which the transaction of the scope has read, meets the conditions of a query.
+using selection_test = std::function<awaitable<bool>(query_scope, pinned)>;
+
 /// Gives each selected object once, also if the caller changes or erases those that it has got.
 class selected_objects {
 public:
@@ -84,10 +91,13 @@ public:
     selected_objects(query_builder of, char const* call);
     /// Snapshots of the next ones that still meet the conditions. There are none at the end.
     awaitable<std::vector<pinned>> next();
+    /// For the write requests of these objects. Call it after next().
+    selection_test test() const;
 
 private:
     query_builder of_;
     std::optional<query_body> query_;
+    std::shared_ptr<query_body const> first_query_;
     index_page ahead_{.rows = {}, .total = 1};
     std::size_t taken_ = 0;
 };

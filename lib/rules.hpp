@@ -90,6 +90,7 @@ struct transacted {
     std::vector<std::string> keys;
     std::function<void(target const&)> change; // it may run several times, on the executor of the node
     bool are_children = false;
+    std::function<void(std::string const& why)> on_protected{}; // if set, it leaves out what cannot be erased
 };
 awaitable<void> transact(space here, transacted what);
 /// For a purge: empties the kept results of transactions.
@@ -97,6 +98,8 @@ awaitable<void> forget_results(space main);
 
 /// Waits until the linked peers have all entries of the space, for at most a second. False if some lack them.
 awaitable<bool> spread(space in);
+/// The same for this entry of another writer.
+awaitable<bool> spread(space in, writer_id writer, std::uint64_t number);
 /// The node calls this when the space has notes (lib/space/features/cleanups.hpp).
 void begin_cleanup(space const& in);
 /// For a purge: waits until no note is left, for at most half a minute.
@@ -113,6 +116,14 @@ template <class T, class F> filler filler_of(F f) {
             (*kept)(*typed);
         }
     };
+}
+
+/// For the update of one object. It may be called again, so each call gets a copy of what it has captured.
+template <class T, class F> filler updater_of(F f) {
+    if constexpr (std::copy_constructible<F> && !std::invocable<F const&, T&>)
+        return filler_of<T>([f = std::move(f)](T& object) { return F(f)(object); });
+    else
+        return filler_of<T>(std::move(f));
 }
 
 template <class T> awaitable<ref<T>> as_ref(awaitable<pinned> finding) {
@@ -147,7 +158,7 @@ template <class H> template <class T, class F> awaitable<ref<T>> object_calls<H>
 template <class H> template <class T, class F>
 awaitable<ref<T>> object_calls<H>::update(ref<T> const& object, F change) const {
     return rules::as_ref<T>(rules::update(scope_for<T>(), struct_of<T>(), object.key(),
-                                          rules::filler_of<T>(std::move(change)), {.life = object.life()}));
+                                          rules::updater_of<T>(std::move(change)), {.life = object.life()}));
 }
 template <class H> template <class T> awaitable<bool> object_calls<H>::erase(ref<T> const& object) const {
     return rules::erase(scope_for<T>(), struct_of<T>(), object.key(), {.life = object.life()});
@@ -183,7 +194,7 @@ template <class T, class F> auto space::update(ref<T> const& object, F change) c
     } else {
         if (local<T>(object.key()) != object)
             throw_bad_call("update() takes an object of its own space, and no snapshot");
-        return rules::update_for_receipt(*this, struct_of<T>(), object.key(), rules::filler_of<T>(std::move(change)),
+        return rules::update_for_receipt(*this, struct_of<T>(), object.key(), rules::updater_of<T>(std::move(change)),
                                          {.life = object.life()});
     }
 }

@@ -116,6 +116,14 @@ struct decision_stats {
     std::vector<std::pair<std::string, std::uint64_t>>
         conflicts{};              // runs that were repeated, by the type that was the reason
     std::size_t commit_bytes = 0; // of the recent commits of all nodes
+
+    /// Older commits that the voters keep, because too few holders of their space have saved them.
+    struct backlog {
+        std::string space;
+        std::uint64_t bytes = 0;
+        std::string missing_holders; // their names; may be empty
+    };
+    std::vector<backlog> backlogs{};
 };
 
 struct shard_stats {

@@ -75,7 +75,7 @@ public:
     template <class T, class F> ref<T> update(std::string_view key, F f) const {
         return run([&](node& n) {
             return rules::as_ref<T>(
-                rules::update(n.scope_for<T>(), struct_of<T>(), std::string(key), rules::filler_of<T>(std::move(f))));
+                rules::update(n.scope_for<T>(), struct_of<T>(), std::string(key), rules::updater_of<T>(std::move(f))));
         });
     }
     /// Returns false if there was no such object.
@@ -87,6 +87,9 @@ public:
     /// As the functions of the node.
     template <class... A> auto transact(A&&... a) const {
         return run([&](node& n) { return n.transact(std::forward<A>(a)...); });
+    }
+    template <class... A> auto transact_read_only(A&&... a) const {
+        return run([&](node& n) { return n.transact_read_only(std::forward<A>(a)...); });
     }
     template <class... A> auto transact_once(A&&... a) const {
         return run([&](node& n) { return n.transact_once(std::forward<A>(a)...); });

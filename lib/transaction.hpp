@@ -48,11 +48,16 @@ namespace transacting {
 using body = std::function<awaitable<std::optional<std::string>>(transaction)>;
 /// Returns the result of the earlier call with this id, if there was one. `in` is any space of the node.
 awaitable<std::optional<std::string>> run(query_scope in, body f, std::optional<std::string> id,
-                                          std::chrono::nanoseconds deadline);
+                                          std::chrono::nanoseconds deadline, bool is_read_only = false);
+
+/// A function that may change what it has captured runs as a copy, so that a later run finds that as it was.
+template <class F> using function_of_run =
+    std::conditional_t<std::copy_constructible<F> && !std::invocable<F const&, transaction>, F, F&>;
 
 template <bool Keeps, class F, class Result>
 awaitable<std::optional<std::string>> run_once(F& f, transaction t, std::optional<Result>& result) {
-    auto running = f(t);
+    function_of_run<F> own = f;
+    auto running = own(t);
     if constexpr (std::same_as<Result, nothing>) {
         co_await std::move(running);
     } else {
@@ -66,11 +71,12 @@ awaitable<std::optional<std::string>> run_once(F& f, transaction t, std::optiona
 }
 
 template <bool Keeps, class F> std::invoke_result_t<F&, transaction>
-run_typed(space in, F f, std::optional<std::string> id, std::chrono::nanoseconds deadline) {
+run_typed(space in, F f, std::optional<std::string> id, std::chrono::nanoseconds deadline, bool is_read_only = false) {
     using value = typename std::invoke_result_t<F&, transaction>::value_type;
     std::optional<std::conditional_t<std::is_void_v<value>, nothing, value>> result;
     auto running = run(
-        in, [&](transaction t) { return run_once<Keeps>(f, std::move(t), result); }, std::move(id), deadline);
+        in, [&](transaction t) { return run_once<Keeps>(f, std::move(t), result); }, std::move(id), deadline,
+        is_read_only);
     auto const earlier = co_await std::move(running);
     if constexpr (!std::is_void_v<value>) {
         if constexpr (Keeps)
@@ -83,6 +89,9 @@ run_typed(space in, F f, std::optional<std::string> id, std::chrono::nanoseconds
 
 template <class F> auto node::transact(F f, time_span<std::chrono::nanoseconds> deadline) const {
     return transacting::run_typed<false>(main_, std::move(f), std::nullopt, deadline);
+}
+template <class F> auto node::transact_read_only(F f, time_span<std::chrono::nanoseconds> deadline) const {
+    return transacting::run_typed<false>(main_, std::move(f), std::nullopt, deadline, true);
 }
 template <class F> auto node::transact_once(std::string id, F f, time_span<std::chrono::nanoseconds> deadline) const {
     return transacting::run_typed<true>(main_, std::move(f), std::move(id), deadline);

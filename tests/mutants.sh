@@ -135,10 +135,10 @@ rules     write_ignores_its_revocation           sim_tests   rules.*
 rules     cascade_ignores_lives                  sim_tests   rules.*
 rules     cleanup_waits_for_nobody               sim_tests   rules.*
 rules     only_the_first_life_is_shared          sim_tests   get_or_create_at_once/1.*
-rules     get_or_create_takes_no_key             sim_tests   get_or_create_at_once/2.*
+rules     get_or_create_takes_no_key             sim_tests   get_or_create.with_different*
 rules     latest_origin_stays                    sim_tests   get_or_create_offline/*
 rules     retraction_leaves_the_sums             sim_tests   get_or_create_offline/*
-rules     shared_life_keeps_its_first_beginning  sim_tests   get_or_create_at_once/1.*
+rules     shared_life_keeps_its_first_beginning  sim_tests   get_or_create.agrees*
 rules     bars_of_shared_lives_pile_up           sim_tests   get_or_create.leaves*
 rules     set_none_erases_its_object             sim_tests   set_none.*
 rules     sequence_ignores_stored_keys           sim_tests   key_sequence/*
@@ -420,8 +420,21 @@ transact  commit_is_dropped_before_it_is_saved   sim_tests   a_transaction.outla
 transact  transaction_reads_at_a_holder_that_is_behind sim_tests   a_transaction.of_a_distant_node*
 transact  transaction_that_only_reads_is_not_checked sim_tests   a_transaction.that_only_reads*
 transact  transaction_with_a_used_id_runs_again  sim_tests   a_transaction.with_an_id*
-transact  transaction_forgets_its_query          sim_tests   transactions.that_each_found_no_object*
-transact  transaction_forgets_that_a_value_was_free sim_tests   transactions.give_a_unique_value*
+transact  outline_ends_before_the_next_row       sim_tests   serial_histories.*
+transact  outline_meets_only_new_rows            sim_tests   serial_histories.*
+transact  report_sees_new_objects                sim_tests   serial_histories.*
+transact  route_of_examinations_is_unchecked     sim_tests   serial_histories.*
+transact  route_of_indexes_is_unchecked          sim_tests   serial_histories.*
+transact  route_of_key_counts_is_unchecked       sim_tests   heavy_serial_histories.*
+transact  route_of_keys_is_unchecked             sim_tests   serial_histories.*
+transact  route_of_listings_is_unchecked         sim_tests   heavy_serial_histories.*
+transact  route_of_queries_ignores_expiry        sim_tests   heavy_serial_histories.*
+transact  route_of_unique_values_is_unchecked    sim_tests   serial_histories.*
+transact  route_through_a_reference_is_unchecked sim_tests   serial_histories.*
+transact  route_through_a_shard_has_its_own_name sim_tests   serial_histories.*
+transact  route_to_an_object_that_expires_is_unchecked sim_tests   heavy_serial_histories.*
+transact  commit_is_safe_at_its_only_holder      sim_tests   a_commit.in_a_new_space*
+transact  commit_overtakes_its_causes            sim_tests   a_commit.never_overtakes*
 LIST
 }
 

@@ -1,10 +1,18 @@
 #include "commit.hpp"
+#include "../../crdt/bytes/digits.hpp"
 #include <algorithm>
 
 namespace dunlin::deciding {
 
 namespace {
 constexpr std::size_t space_name_max = 500; // its record has a key of at most 512 bytes
+constexpr std::uint64_t switched_mark = 2;  // no id and no era is even and greater than 0
+
+/// Skips the mark if it is there.
+bool take_switched_mark(decoder& in) {
+    if (decoder ahead = in; ahead.u64() != switched_mark) return false;
+    return in.u64();
+}
 
 void put_names(encoder& out, std::vector<std::uint64_t> const& names) {
     out.u(names.size());
@@ -40,8 +48,20 @@ std::vector<common_entry> take_entries(decoder& in, bool are_numbered) {
 }
 } // namespace
 
+std::string page_key(std::string const& space, std::uint64_t page) {
+    return "backlog/" + to_hex(view_of(hash128(space))) + "/" + std::to_string(page);
+}
+
 std::string commit::bytes() const {
     encoder out;
+    if (is_switched) {
+        out.u64(switched_mark);
+        out.i(since_ms);
+        out.i(until_ms);
+        out.u(queries.size());
+        for (auto const& one : queries) out.u64(one.name), one.where.write(out);
+        out.bytes(rows);
+    }
     for (auto const number : {id, call, owner}) out.u64(number);
     out.u(position);
     out.u(reads.size());
@@ -53,11 +73,20 @@ std::string commit::bytes() const {
 
 std::optional<commit> commit::read(bytes_view bytes) {
     decoder in(bytes);
-    commit c{in.u64(), in.u64(), in.u64(), in.u()};
+    commit c{.is_switched = take_switched_mark(in)};
+    if (c.is_switched) {
+        c.since_ms = in.i();
+        c.until_ms = in.i();
+        for (auto n = in.count(); n && in.ok(); --n) c.queries.push_back({in.u64(), outline::read(in)});
+        c.rows = in.bytes();
+    }
+    for (auto* const number : {&c.id, &c.call, &c.owner}) *number = in.u64();
+    c.position = in.u();
     c.reads.resize(in.count());
     for (auto& one : c.reads) one = {in.u64(), in.u()};
     c.writes = take_names(in);
     c.entries = take_entries(in, false);
+    std::ranges::sort(c.writes);
     return in.ok() ? std::optional(std::move(c)) : std::nullopt;
 }
 
@@ -68,9 +97,14 @@ std::span<common_entry const> commit_batch::entries_of(std::string const& space)
 
 std::string commit_batch::bytes() const {
     encoder out;
+    if (is_switched) out.i(INT64_MIN);
     out.i(wall_ms);
     out.u(writes.size());
-    for (auto const& [id, names] : writes) out.u64(id), put_names(out, names);
+    for (auto const& one : writes) {
+        out.u64(one.id);
+        put_names(out, one.names);
+        if (is_switched) out.bytes(one.rows);
+    }
     put_entries(out, entries, true);
     return out.take();
 }
@@ -78,8 +112,10 @@ std::string commit_batch::bytes() const {
 std::optional<commit_batch> commit_batch::read(bytes_view bytes) {
     decoder in(bytes);
     commit_batch made{in.i()};
+    made.is_switched = made.wall_ms == INT64_MIN;
+    if (made.is_switched) made.wall_ms = in.i();
     made.writes.resize(in.count());
-    for (auto& [id, names] : made.writes) id = in.u64(), names = take_names(in);
+    for (auto& one : made.writes) one = {in.u64(), take_names(in), std::string(made.is_switched ? in.bytes() : "")};
     made.entries = take_entries(in, true);
     if (!in.ok() || !std::ranges::is_sorted(made.entries, {}, &common_entry::space)) return std::nullopt;
     return made;
@@ -100,6 +136,41 @@ common_stream common_stream::read(bytes_view bytes) {
     return in.ok() ? found : common_stream();
 }
 
+std::string bytes_of(backlogs const& all) {
+    encoder out;
+    for (auto const& [space, one] : all) {
+        out.bytes(space);
+        for (auto const number : {one.first, one.end, one.bytes, one.freed, one.last.position}) out.u(number);
+        write_writer(out, one.last.writer);
+        out.u(one.last.number);
+    }
+    return out.take();
+}
+
+backlogs read_backlogs(bytes_view bytes) {
+    backlogs all;
+    for (decoder in(bytes); !in.done();) {
+        std::string space(in.bytes(space_name_max));
+        backlog const one{in.u(), in.u(), in.u(), in.u(), {in.u(), read_writer(in), in.u()}};
+        if (!in.ok() || one.first >= one.end) return {};
+        all.emplace(std::move(space), one);
+    }
+    return all;
+}
+
+std::string backlog_page::bytes() const {
+    encoder out;
+    out.u(position);
+    put_entries(out, entries, true);
+    return out.take();
+}
+
+backlog_page backlog_page::read(bytes_view bytes) {
+    decoder in(bytes);
+    backlog_page found{in.u(), take_entries(in, true)};
+    return in.ok() ? found : backlog_page();
+}
+
 void window_head::add(std::uint64_t position) {
     if (ranges.empty() || ranges.back().second != position) ranges.emplace_back(position, position);
     ++ranges.back().second;
@@ -116,6 +187,7 @@ void window_head::remove(std::uint64_t position) {
 
 std::string window_head::bytes() const {
     encoder out;
+    if (is_switched) out.u64(switched_mark), out.i(time_ms);
     out.u64(era);
     out.u(last);
     for (auto const& [first, end] : ranges) out.u(first), out.u(end - first);
@@ -124,7 +196,10 @@ std::string window_head::bytes() const {
 
 window_head window_head::read(bytes_view bytes) {
     decoder in(bytes);
-    window_head found{in.u64(), in.u()};
+    window_head found{.is_switched = take_switched_mark(in)};
+    if (found.is_switched) found.time_ms = in.i();
+    found.era = in.u64();
+    found.last = in.u();
     for (std::uint64_t end = 1; !in.done();) {
         auto const first = in.u(), count = in.u();
         if (first < end || first > found.last || count - 1 > found.last - first) in.fail();

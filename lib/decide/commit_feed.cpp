@@ -20,44 +20,42 @@ template <class T> awaitable<T> on_executor_of(shared_space const& s, any_io_exe
 bool takes_commits(space_body& s) { return s.context().state.is(start_stage::done) && !s.context().ended(); }
 
 /// An entry that does not connect is passed over: gossip brings the earlier ones, or its writer has been replaced.
-awaitable<intake> absorb_batches(shared_space s, std::vector<shared_batch> all) {
-    thread_check::scope const inside(s->context().threads());
+intake absorb_entries(space_body& s, std::span<common_entry const> all) {
+    thread_check::scope const inside(s.context().threads());
     entry_body body;
     bool has_last = true;
-    if (!takes_commits(*s) || s->full()) co_return intake::busy;
-    for (auto const& batch : all)
-        for (auto const& one : batch->entries_of(s->name())) {
-            entry const e{one.writer, one.number, one.stamp, one.body};
-            has_last = s->known().covers(e.writer, e.number);
-            if (has_last || !body.read(e.body)) continue;
-            if (s->full()) co_return intake::busy;
-            has_last =
-                s->known().check(e, body, s->known().of(e.writer).prior()) == verdict::connects && s->absorb(e, body);
-        }
-    co_return has_last ? intake::done : intake::stuck;
+    if (!takes_commits(s) || s.full()) return intake::busy;
+    for (auto const& one : all) {
+        entry const e{one.writer, one.number, one.stamp, one.body};
+        has_last = s.known().covers(e.writer, e.number);
+        if (has_last || !body.read(e.body)) continue;
+        if (s.full()) return intake::busy;
+        has_last = s.known().check(e, body, s.known().of(e.writer).prior()) == verdict::connects && s.absorb(e, body);
+    }
+    return has_last ? intake::done : intake::stuck;
 }
 
-/// True if most disks of the holders have the entries. Half are enough while a holder is away, because otherwise one of
-/// two holders could fill the window.
-awaitable<bool> is_safely_saved(shared_space s, shared_batch batch) {
+awaitable<intake> absorb_batches(shared_space s, std::vector<shared_batch> all) {
+    auto taken = absorb_entries(*s, {});
+    for (auto it = all.begin(); it != all.end() && taken != intake::busy; ++it)
+        taken = absorb_entries(*s, (*it)->entries_of(s->name()));
+    co_return taken;
+}
+
+awaitable<intake> absorb_page(shared_space s, backlog_page page) { co_return absorb_entries(*s, page.entries); }
+
+awaitable<bool> has_entry(shared_space s, entry_place e) { co_return s->known().covers(e.writer, e.number); }
+
+awaitable<bool> is_safe_in(shared_space s, safety rule, entry_place e) {
     thread_check::scope const inside(s->context().threads());
-    auto const& e = batch->entries_of(s->name()).back();
-    auto const& cluster = s->context().cluster;
-    if (!takes_commits(*s) || !s->known().covers(e.writer, e.number)) co_return false;
-    if (!s->file().exists()) co_return !s->context().has_links;
-    if (!s->log().is_saved(dot(s->table().find(e.writer), e.number))) co_return false;
-    if (!s->context().has_links) co_return true;
-    auto have = s->machine().holders(e.writer, e.number);
-    auto all = cluster.members;
-    all.insert(have.emplace_back(s->context().setup.node));
-    if (cluster.is_known && 2 * cluster.disks_of(have) + !cluster.absent.empty() > cluster.disks_of(all))
-        co_return true;
-    s->gossip().run([](auto& machine, auto& out) { machine.offer_all(out); });
+    if (!takes_commits(*s)) co_return false;
+    if (rule.holds(*s, e.writer, e.number)) co_return true;
+    if (s->context().has_links) s->gossip().run([](auto& machine, auto& out) { machine.offer_all(out); });
     co_return false;
 }
 
-/// True if two common writers have made entries in the last week, and neither has known all of the other's.
-awaitable<bool> has_two_orders(shared_space s) {
+/// Its common writers of which no other has known all entries. Those that have made none for a week count as one.
+awaitable<std::size_t> count_orders(shared_space s) {
     auto const& known = s->known();
     std::vector<std::uint32_t> common;
     for (std::uint32_t slot = 0; slot < known.size(); ++slot)
@@ -66,22 +64,27 @@ awaitable<bool> has_two_orders(shared_space s) {
         auto const follows = [&](auto other) { return known[other].dependencies[slot] >= known[slot].number; };
         return known[slot].stamp > since && std::ranges::none_of(common, follows);
     };
-    co_return std::ranges::count_if(common, is_loose_end) > 1;
+    co_return std::max<std::size_t>(!common.empty(), std::size_t(std::ranges::count_if(common, is_loose_end)));
 }
 } // namespace
 
-commit_feed::commit_feed(std::shared_ptr<decisions_body> decisions, space_finder find)
-    : decisions_(std::move(decisions)), find_(std::move(find)), timer_(decisions_->context().make_timer()) {}
+commit_feed::commit_feed(std::shared_ptr<decisions_body> decisions, host node)
+    : decisions_(std::move(decisions)), node_(std::move(node)), timer_(decisions_->context().make_timer()) {}
 
 void commit_feed::drop() {
-    find_ = [](std::string const*) { return std::vector<shared_space>(); };
+    node_ = {[](std::string const*) { return std::vector<shared_space>(); },
+             [](std::string const&) { return kept_copies(); }};
     timer_->cancel();
     for (auto const& one : std::exchange(waiters_, {})) one.done(node_errc::stopped);
 }
 
-commit_window const& commit_feed::window() const {
+commit_log& commit_feed::log() const {
     if (auto const why = decisions_->refusal()) throw boost::system::system_error(why);
-    return decisions_->commits()->window();
+    return *decisions_->commits();
+}
+
+safety commit_feed::safety_of(std::string const& space) const {
+    return {decisions_->voters(), node_.keep(space), !log().head().is_switched, decisions_->context().has_links};
 }
 
 // ---- waits
@@ -167,13 +170,15 @@ awaitable<void> commit_feed::open(instant deadline) {
                      : "this node has not caught up with the recent commits; try again later"));
 }
 
+std::optional<common_stream> commit_feed::known_stream_at(std::string const& space, std::uint64_t position) const {
+    bool const has_position = !decisions_->refusal() && decisions_->commits() && window().last() >= position;
+    return has_position ? log().stream_of(space) : std::nullopt;
+}
+
 awaitable<common_stream> commit_feed::stream_at(std::string space, std::uint64_t position) {
     std::optional<common_stream> found;
-    auto const is_known = [&] {
-        if (decisions_->commits() && window().last() >= position) found = decisions_->commits()->stream_of(space);
-        return found.has_value();
-    };
-    if (decisions_->refusal() || !is_known()) co_await until(is_known, now() + 5s);
+    auto const is_known = [&] { return (found = known_stream_at(space, position)).has_value(); };
+    if (!is_known()) co_await until(is_known, now() + 5s);
     if (found) co_return *found;
     throw boost::system::system_error(
         reworded(node_errc::timed_out, "a holder of '" + printable(space) + "' lacks the recent commits; try again"));
@@ -184,13 +189,39 @@ awaitable<common_stream> commit_feed::stream_at(std::string space, std::uint64_t
 void commit_feed::log_changed(commit_batch const* added) {
     if (decisions_->refusal()) return;
     if (added && on_batch) on_batch(*added);
-    if (added)
-        for (auto const& e : added->entries) hungry_.insert(e.space);
+    for (std::size_t k = 0; added && k < added->entries.size(); k += added->entries_of(added->entries[k].space).size())
+        if (auto const& name = added->entries[k].space; !feed_at_once(name, *added)) hungry_.insert(name);
     notify();
-    if ((!window().batches().empty() || now() >= next_order_check_) && !std::exchange(is_serving_, true))
+    if ((has_work() || now() >= next_order_check_) && !std::exchange(is_serving_, true))
         boost::asio::co_spawn(
             decisions_->context().setup.executor, serve(shared_from_this()),
             while_alive(weak_from_this(), [this](std::exception_ptr const&) { is_serving_ = false; }));
+}
+
+/// Nobody else can get the entries before the proposal is on disk, because a new peer must be saved in the roster
+/// first. So they share its sync.
+void commit_feed::proposed_alone(commit_batch const& batch) {
+    auto const& main = decisions_->context();
+    auto const is_self = [&](node_id const& n) { return n == main.setup.node; };
+    if (main.has_links && !(main.cluster.is_known && std::ranges::all_of(main.cluster.members, is_self) &&
+                            std::ranges::all_of(main.cluster.others, is_self)))
+        return;
+    for (std::size_t k = 0; k < batch.entries.size(); k += batch.entries_of(batch.entries[k].space).size())
+        for (auto const& s : node_.find(&batch.entries[k].space))
+            if (s->executor() == main.setup.executor) absorb_entries(*s, batch.entries_of(s->name()));
+}
+
+/// Returns false if feed() must do it.
+bool commit_feed::feed_at_once(std::string const& name, commit_batch const& batch) {
+    auto const open = node_.find(&name);
+    if (open.empty()) return true;
+    if (!spaces_.contains(name)) node_.keep(name);
+    auto& own = spaces_[name];
+    if (open[0]->executor() != decisions_->context().setup.executor ||
+        absorb_entries(*open[0], batch.entries_of(name)) != intake::done)
+        return false;
+    own.fed = window().last();
+    return true;
 }
 
 awaitable<void> commit_feed::serve(std::shared_ptr<commit_feed> self) {
@@ -208,15 +239,42 @@ awaitable<void> commit_feed::serve(std::shared_ptr<commit_feed> self) {
             co_await self->review();
         }
         if (self->now() >= self->next_order_check_) co_await self->check_order();
-        if (self->window().batches().empty()) break;
+        if (!self->has_work()) break;
         auto const next = busy.empty() ? next_review : self->now() + 10ms;
         co_await self->until(has_news, next);
     }
 }
 
+/// Returns false if it must go on later, so that other spaces get their turn.
+awaitable<bool> commit_feed::feed_backlog(shared_space to) {
+    constexpr int pages_at_once = 16;
+    auto const& name = to->name();
+    auto const& own = decisions_->context().setup.executor;
+    for (int pages = 0; pages < pages_at_once && log().backlogs().contains(name); ++pages) {
+        auto const kept = log().backlogs().at(name);
+        auto const number = std::max(spaces_[name].page, kept.first);
+        bool const has_all = co_await on_executor_of(to, own, has_entry(to, kept.last));
+        if (has_all) co_return true;
+        std::optional<backlog_page> page;
+        auto const is_loaded = [&] { return (page = log().page_of(name, number)).has_value(); };
+        if (number < kept.end) co_await until(is_loaded, now() + 100ms);
+        if (number < kept.end && !page) co_return false;
+        log().unpin(page_key(name, number));
+        bool const may_be_replaced = page && (page->entries.empty() || page->entries.back().writer != kept.last.writer);
+        auto taken = intake::stuck;
+        if (page) taken = co_await on_executor_of(to, own, absorb_page(to, std::move(*page)));
+        if (taken == intake::busy) co_return false;
+        spaces_[name].page = taken == intake::done || may_be_replaced ? number + 1 : 0;
+        if (!spaces_[name].page) co_return true; // it lacks what only a peer has
+    }
+    co_return !log().backlogs().contains(name);
+}
+
 awaitable<bool> commit_feed::feed(std::string name) {
-    auto const open = find_(&name);
+    auto const open = node_.find(&name);
     if (open.empty()) co_return true;
+    bool const has_backlog = co_await feed_backlog(open[0]);
+    if (!has_backlog) co_return false;
     std::vector<shared_batch> due;
     auto const last = window().last();
     if (auto const own = window().spaces().find(name); own != window().spaces().end())
@@ -233,38 +291,52 @@ awaitable<bool> commit_feed::feed_again(std::string space) {
     return feed(std::move(space));
 }
 
+std::optional<entry_place> commit_feed::last_entry_of(std::string const& space) const {
+    if (auto const it = window().spaces().find(space); it != window().spaces().end()) {
+        auto const position = *it->second.rbegin();
+        auto const& e = window().batches().at(position).content->entries_of(space).back();
+        return entry_place{position, e.writer, e.number};
+    }
+    auto const it = log().backlogs().find(space);
+    return it == log().backlogs().end() ? std::nullopt : std::optional(it->second.last);
+}
+
 /// A space may have been opened, or replaced by the state of a peer, since it was fed.
 awaitable<void> commit_feed::review() {
-    std::erase_if(spaces_, [&](auto const& one) { return !window().spaces().contains(one.first); });
-    std::vector<std::string> names;
-    for (auto const& one : window().spaces()) names.push_back(one.first);
+    std::set<std::string> names;
+    for (auto const& one : window().spaces()) names.insert(one.first);
+    for (auto const& one : log().backlogs()) names.insert(one.first);
+    std::erase_if(spaces_, [&](auto const& one) { return !names.contains(one.first); });
+    if (std::exchange(era_, log().head().era) != era_) spaces_.clear(); // a position may stand for another batch
     encoder report;
     for (auto const& name : names) {
-        auto const open = find_(&name);
-        auto const positions = window().spaces().find(name);
-        if (open.empty() || positions == window().spaces().end()) continue;
-        auto const newest = *positions->second.rbegin();
-        auto const watched = positions->second.contains(spaces_[name].watched) ? spaces_[name].watched : newest;
-        auto asking = is_safely_saved(open[0], window().batches().at(watched).content);
-        bool const is_saved = co_await on_executor_of(open[0], decisions_->context().setup.executor, std::move(asking));
+        auto const open = node_.find(&name);
+        auto const newest = last_entry_of(name);
+        if (open.empty() || !newest) continue;
+        auto const watched = spaces_[name].watched.position ? spaces_[name].watched : *newest;
+        auto asking = is_safe_in(open[0], safety_of(name), watched);
+        bool const is_safe = co_await on_executor_of(open[0], decisions_->context().setup.executor, std::move(asking));
         auto& own = spaces_[name];
-        if (is_saved) own.saved = watched;
+        if (is_safe) own.safe = watched.position;
         // The entries of a writer that was replaced may never be saved, so it does not wait for one for ever.
-        bool const moves_on = is_saved || decisions_->context().setup.chance->below(8) == 0;
-        own.watched = moves_on ? newest : watched;
-        if (own.saved) report.bytes(name), report.u(own.saved);
-        if (!is_saved) co_await feed_again(name);
+        bool const moves_on = is_safe || decisions_->context().setup.chance->below(8) == 0;
+        own.watched = moves_on ? *newest : watched;
+        auto const kept = log().backlogs().find(name);
+        if (own.safe && (kept == log().backlogs().end() || own.safe > kept->second.freed))
+            report.bytes(name), report.u(own.safe);
+        if (!is_safe) own.fed = 0, hungry_.insert(name);
     }
-    if (window().batches().empty() || std::exchange(is_reporting_, true)) co_return;
+    if ((window().batches().empty() && !report.size()) || std::exchange(is_reporting_, true)) co_return;
     decisions_->ask_until_answered({.operation = operation::note_saved, .value = report.take()},
                                    while_alive(weak_from_this(), [this](result const&) { is_reporting_ = false; }));
 }
 
 awaitable<void> commit_feed::check_order() {
     next_order_check_ = now() + 15s;
-    for (auto const all = find_(nullptr); auto const& s : all) {
-        bool const is_broken = co_await on_executor_of(s, decisions_->context().setup.executor, has_two_orders(s));
-        if (!is_broken || decisions_->refusal() || !alarmed_.insert(s->name()).second) continue;
+    for (auto const all = node_.find(nullptr); auto const& s : all) {
+        auto const orders = co_await on_executor_of(s, decisions_->context().setup.executor, count_orders(s));
+        if (orders) node_.keep(s->name()); // its commits may be from release 0.5
+        if (orders < 2 || decisions_->refusal() || !alarmed_.insert(s->name()).second) continue;
         decisions_->context().setup.alarm(
             {alarm_kind::membership,
              "transactions in the space '" + printable(s->name()) +
@@ -287,8 +359,8 @@ awaitable<std::shared_ptr<void>> commit_feed::pause() {
     std::shared_ptr<void> held(this, release);
     try {
         co_await ask(reserving, now() + 3s);
-        for (auto const open = find_(nullptr); auto const& s : open)
-            for (auto const end = now() + 2s; window().spaces().contains(s->name());) {
+        for (auto const open = node_.find(nullptr); auto const& s : open)
+            for (auto const end = now() + 2s; last_entry_of(s->name());) {
                 if (now() >= end) co_return nullptr;
                 bool const has_taken = co_await feed_again(s->name());
                 if (has_taken) break;
@@ -303,7 +375,9 @@ awaitable<bool> commit_feed::drain() {
     auto const present = co_await ask(nothing_new, now() + 10s);
     auto const is_dropped = [&] {
         auto const& all = window().batches();
-        return window().last() >= present.number && (all.empty() || all.begin()->first > present.number);
+        auto const is_later = [&](auto const& kept) { return kept.second.freed >= present.number; };
+        return window().last() >= present.number && (all.empty() || all.begin()->first > present.number) &&
+               std::ranges::all_of(log().backlogs(), is_later);
     };
     co_return co_await until(is_dropped, now() + 20s);
 }
@@ -320,10 +394,13 @@ awaitable<void> commit_feed::forget(std::vector<std::string> spaces) {
     }
     for (auto const end = now() + 1min; now() < end;) {
         encoder report;
-        for (auto const& name : spaces)
-            if (auto const it = window().spaces().find(name);
-                it != window().spaces().end() && *it->second.begin() <= present.number)
+        for (auto const& name : spaces) {
+            auto const recent = window().spaces().find(name);
+            auto const kept = log().backlogs().find(name);
+            if ((recent != window().spaces().end() && *recent->second.begin() <= present.number) ||
+                (kept != log().backlogs().end() && kept->second.last.position <= present.number))
                 report.bytes(name), report.u(present.number);
+        }
         if (!report.size()) co_return;
         request const saved{.operation = operation::note_saved, .value = report.take()};
         co_await ask(saved, end);

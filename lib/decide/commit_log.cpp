@@ -32,21 +32,35 @@ std::optional<common_stream> commit_log::stream_of(std::string const& space) {
     return pin(key) ? std::optional(common_stream::read(values_.record(key))) : std::nullopt;
 }
 
+std::optional<backlog_page> commit_log::page_of(std::string const& space, std::uint64_t page) {
+    auto const key = page_key(space, page);
+    return pin(key) ? std::optional(backlog_page::read(values_.record(key))) : std::nullopt;
+}
+
+std::uint64_t commit_log::backlog_of(std::string const& space) const {
+    auto const it = backlogs_.find(space);
+    return it == backlogs_.end() ? 0 : it->second.bytes;
+}
+
 void commit_log::follow() {
-    if (!pin(window_key)) return;
+    if (bool const has_backlogs = pin(backlogs_key); !pin(window_key) || !has_backlogs) return;
+    if (auto const bytes = values_.record(backlogs_key); bytes != backlogs_bytes_) {
+        backlogs_bytes_ = bytes;
+        backlogs_ = read_backlogs(bytes);
+    }
     if (auto const bytes = values_.record(window_key); bytes != head_bytes_) {
         head_bytes_ = bytes;
         take_head(window_head::read(bytes));
     }
     is_current_ = is_current_ || read_batches();
     has_been_current_ = has_been_current_ || is_current_;
-    if (head_.era) tell_(nullptr);
+    if (head_.era) tell_.changed(nullptr);
 }
 
 /// After a `force`, a position may stand for another batch than before.
 void commit_log::take_head(window_head next) {
     if (next.era != head_.era || next.last < head_.last) {
-        std::erase_if(pins_->all, [](auto const& one) { return one.first != window_key; });
+        std::erase_if(pins_->all, [](auto const& one) { return one.first != window_key && one.first != backlogs_key; });
         window_ = {};
         has_been_current_ = false;
     }
@@ -83,7 +97,7 @@ bool commit_log::read_batches() {
             auto const content = std::make_shared<commit_batch const>(std::move(found).value_or(commit_batch()));
             window_.add(position, {content, bytes.size() + overhead, space_->context().now()});
             pins_->all.erase(key);
-            tell_(content.get());
+            tell_.changed(content.get());
         }
     window_.skip_to(head_.last);
     if (head_.era) pin(batch_key(head_.last + 1)); // so that the next batch need not be loaded

@@ -8,8 +8,14 @@ namespace dunlin::deciding {
 
 class commit_log {
 public:
-    /// It gets each new batch, and null after any other change.
-    using listener = std::function<void(commit_batch const*)>;
+    struct listener {
+        /// It gets each new batch, and null after any other change.
+        std::function<void(commit_batch const*)> changed;
+        /// This node is the only voter, and has proposed the batch.
+        std::function<void(commit_batch const&)> proposed_alone;
+        /// See commit.hpp.
+        std::function<bool()> may_switch;
+    };
 
     /// `wake` asks for a call of follow().
     commit_log(std::shared_ptr<space_body> space, space_values const& values, std::function<void()> wake,
@@ -19,6 +25,10 @@ public:
     void follow();
     commit_window const& window() const { return window_; }
     window_head const& head() const { return head_; }
+    deciding::backlogs const& backlogs() const { return backlogs_; }
+    /// The bytes in the backlog of this space.
+    std::uint64_t backlog_of(std::string const& space) const;
+    listener const& host() const { return tell_; }
     /// True if the window has all batches of the head.
     bool is_current() const { return is_current_; }
     std::uint64_t era() const;
@@ -27,6 +37,9 @@ public:
 
     /// Null while the record is being loaded. It stays in memory until its batch is read or dropped.
     ref<record_entry> const* pin(std::string const& key);
+    void unpin(std::string const& key) { pins_->all.erase(key); }
+    /// Nothing while the record is being loaded.
+    std::optional<backlog_page> page_of(std::string const& space, std::uint64_t page);
     std::optional<common_stream> stream_of(std::string const& space);
 
 private:
@@ -38,8 +51,9 @@ private:
     space_values const& values_;
     std::shared_ptr<pinned_records> pins_;
     listener tell_;
-    std::string head_bytes_;
+    std::string head_bytes_, backlogs_bytes_;
     window_head head_;
+    deciding::backlogs backlogs_;
     commit_window window_;
     bool is_current_ = false, has_been_current_ = false;
 

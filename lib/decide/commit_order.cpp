@@ -10,17 +10,20 @@ bool commit_order::begin(std::uint64_t index) {
     if (!log_.is_current()) return false;
     head_ = log_.head();
     if (std::exchange(head_.era, log_.era()) != log_.era()) head_.last = std::max(head_.last + 1, index);
-    made_ = {context_.now_ms()};
+    head_.is_switched = head_.is_switched || log_.host().may_switch();
+    made_ = {.wall_ms = context_.now_ms(), .is_switched = head_.is_switched};
     marks_ = {};
     streams_.clear();
     bytes_ = 0;
+    first_until_ms_ = INT64_MAX;
     reserved_.begin_pass(context_.now());
-    return head_.era != log_.head().era || log_.pin(batch_key(head_.last + 1));
+    return begins_anew() || log_.pin(batch_key(head_.last + 1));
 }
 
 std::optional<result> commit_order::decide(request const& r) {
     constexpr std::uint64_t reserved_us_max = 8'000'000;
-    if (head_.era != log_.head().era) return std::nullopt; // this proposal only begins the era
+    if (begins_anew()) return std::nullopt;
+    if (r.operation == operation::cut) return cut(r.value);
     if (decoder in(r.value);
         r.operation == operation::renew_writer && r.amount) { // the space was dropped, and gets none
         auto const old = read_writer(in);
@@ -31,10 +34,10 @@ std::optional<result> commit_order::decide(request const& r) {
     if (r.operation == operation::renew_writer) return renew_writer(r.value);
     if (r.operation == operation::note_saved) {
         for (decoder in(r.value); !in.done();) {
-            auto& saved = saved_[std::string(in.bytes())];
-            if (auto const up_to = in.u(); up_to <= head_.last) saved = std::max(saved, up_to);
+            std::string const space(in.bytes());
+            if (auto const up_to = in.u(); up_to <= head_.last) trim_.note_safe(space, up_to);
         }
-        may_trim_ = true;
+        trim_.make_due();
         return result{outcome::yes, position()};
     }
     auto c = commit::read(r.value);
@@ -60,12 +63,23 @@ std::optional<result> commit_order::decide_commit(commit& c) {
     auto const& window = log_.window();
     if (rare_path<"commit: it is repeated">(window.has(c.id) || marks_.ids.contains(c.id)))
         return result{outcome::yes, position()};
-    if (auto const found = window.check(c.reads, c.position, marks_); found.is != standing_of_reads::current)
-        return refusal(found);
-    if (c.entries.empty()) return result{outcome::yes, position()};
+    auto found = window.check(c.reads, c.position, marks_);
+    if (found.is == standing_of_reads::current) found = window.check(c.queries, c.position, made_);
+    if (found.is != standing_of_reads::current) return refusal(found);
+    // A request from before the switch may have read names that nobody writes any more.
+    if ((head_.is_switched && !c.is_switched) || std::max(head_.time_ms, c.since_ms) >= c.until_ms)
+        return refusal({standing_of_reads::conflict});
+    if (is_too_early(c.since_ms)) return std::nullopt;
+    if (c.since_ms > head_.time_ms && !reserved_.lets_time_pass(c.owner)) return std::nullopt;
+    if (c.entries.empty()) {
+        head_.time_ms = std::max(head_.time_ms, c.since_ms);
+        return result{outcome::yes, position()};
+    }
     if (rare_path<"commit: it waits for a reservation">(!reserved_.lets_pass(c))) return std::nullopt;
-    auto const is_loading = [&](common_entry const& e) { return !stream_of(e.space); };
-    if (std::ranges::count_if(c.entries, is_loading) || window.bytes() > 2 * commit_window::bytes_max)
+    auto const must_wait = [&](common_entry const& e) {
+        return !stream_of(e.space) || log_.backlog_of(e.space) >= context_.setup.thresholds.backlog_bytes;
+    };
+    if (std::ranges::count_if(c.entries, must_wait) || window.bytes() > 2 * commit_window::bytes_max)
         return std::nullopt;
     bool suits_writers = true;
     for (auto const& e : c.entries) {
@@ -79,8 +93,38 @@ std::optional<result> commit_order::decide_commit(commit& c) {
         append(std::move(e), stream);
     }
     marks_.add(position(), c.id, c.writes);
-    made_.writes.emplace_back(c.id, std::move(c.writes));
+    made_.writes.push_back({c.id, std::move(c.writes), std::move(c.rows)});
+    head_.time_ms = std::max(head_.time_ms, c.since_ms);
+    first_until_ms_ = std::min(first_until_ms_, c.until_ms);
     return result{outcome::yes, position()};
+}
+
+/// One clock that is far ahead would let all objects expire.
+bool commit_order::is_too_early(std::int64_t time_ms) const {
+    constexpr std::int64_t ahead_ms_max = 60'000;
+    return time_ms > head_.time_ms && time_ms > made_.wall_ms + ahead_ms_max;
+}
+
+/// The cut lies before the commits of this proposal, because none of these has returned yet. So it waits if one of them
+/// needs an earlier time.
+std::optional<result> commit_order::cut(bytes_view value) {
+    decoder in(value);
+    auto time_ms = in.i();
+    if (is_too_early(time_ms)) time_ms = made_.wall_ms;
+    time_ms = std::max(log_.head().time_ms, time_ms);
+    encoder out;
+    out.i(time_ms);
+    bool is_loaded = true;
+    while (in.ok() && !in.done()) {
+        auto const stream = log_.stream_of(std::string(in.bytes(key_bytes_max / 2 + 16)));
+        is_loaded = is_loaded && stream;
+        if (stream) out.u32(short_hash(stream->writer)), out.u(stream->number);
+    }
+    if (!in.ok() || out.size() > value_bytes_most) return result{outcome::invalid};
+    if (!is_loaded || time_ms >= first_until_ms_ || !reserved_.lets_time_pass(0)) return std::nullopt;
+    head_.time_ms = std::max(head_.time_ms, time_ms);
+    bytes_ += out.size();
+    return result{outcome::yes, head_.last, out.take()};
 }
 
 // ---- common writers
@@ -128,35 +172,12 @@ void commit_order::append(common_entry e, common_stream& stream) {
 
 void commit_order::put(batch& next, std::string const& key, std::string value) {
     pins_.push_back(*log_.pin(key));
+    if (key.starts_with("backlog/")) log_.unpin(key);
     next.put(key, std::move(value));
 }
 
-/// A batch stays for repeated requests and for slow functions, and until its holders have saved it.
-void commit_order::trim(batch& next) {
-    using namespace std::chrono_literals;
-    constexpr std::size_t batches_at_once = 4096, ranges_max = 512;
-    auto const& window = log_.window();
-    auto const age =
-        context_.setup.thresholds.commit_retention / (window.bytes() > commit_window::bytes_max / 4 ? 5 : 1);
-    std::erase_if(saved_, [&](auto const& one) { return !window.spaces().contains(one.first); });
-    std::size_t count = 0;
-    for (auto const& kept : window.batches()) {
-        auto const& [content, bytes, since] = kept.second;
-        if ((context_.now() < since + age && made_.wall_ms - age / 1ms < content->wall_ms) || count == batches_at_once)
-            break;
-        auto const is_saved = [&](common_entry const& e) { return saved_[e.space] >= kept.first; };
-        if (!std::ranges::all_of(content->entries, is_saved)) continue;
-        auto const begins_here = [&](auto const& range) { return range.first == kept.first; };
-        if (head_.ranges.size() >= ranges_max && std::ranges::none_of(head_.ranges, begins_here)) continue;
-        ++count;
-        if (!log_.pin(batch_key(kept.first))) continue;
-        head_.remove(kept.first);
-        put(next, batch_key(kept.first), {});
-    }
-}
-
 void commit_order::finish(batch& next) {
-    if (std::exchange(may_trim_, false)) trim(next);
+    if (!begins_anew()) trim_.run(head_, std::bind_front(&commit_order::put, this, std::ref(next)));
     if (!made_.entries.empty()) {
         std::ranges::stable_sort(made_.entries, {}, &common_entry::space);
         head_.add(position());
@@ -166,7 +187,7 @@ void commit_order::finish(batch& next) {
     }
     for (auto const& [space, stream] : streams_)
         if (!stream.number && log_.stream_of(space).value_or(stream).number) put(next, stream_key(space), {});
-    if (!pins_.empty() || head_.era != log_.head().era) put(next, window_key, head_.bytes());
+    if (!pins_.empty() || begins_anew() || head_.time_ms != log_.head().time_ms) put(next, window_key, head_.bytes());
 }
 
 } // namespace dunlin::deciding

@@ -50,8 +50,14 @@ public:
 
     /// `undecided` has the commits of the batch that is being made.
     finding check(std::span<read_name const> reads, std::uint64_t position, write_marks const& undecided = {}) const;
+    /// The same for queries. `undecided` is that batch.
+    finding check(std::span<read_query const> queries, std::uint64_t position,
+                  commit_batch const& undecided = {}) const;
     bool has(std::uint64_t id) const { return marks_.ids.contains(id); }
     bool has_seen_all_after(std::uint64_t position) const { return skipped_ <= position && position <= last_; }
+
+    /// True if it knows that no batch after the position has an entry of the space.
+    bool is_unchanged(std::string const& space, std::uint64_t position) const;
 
     std::uint64_t last() const { return last_; }
     std::size_t bytes() const { return bytes_; }
@@ -65,6 +71,8 @@ private:
     write_marks marks_;
     std::uint64_t last_ = 0, skipped_ = 0, dropped_ = 0; // the greatest position of each kind
     std::size_t bytes_ = 0;
+
+    bool knows_all_after(std::uint64_t position) const { return position >= dropped_ && has_seen_all_after(position); }
 };
 
 } // namespace dunlin::deciding

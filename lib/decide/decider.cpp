@@ -62,9 +62,11 @@ void decider::step(instant now) {
     add_commits(next, decided, now);
     votes_.propose(next.writes(), !decided.empty(), now);
     proposed_ = std::move(decided);
+    auto const commits = order_.take_batch();
     auto const& made = values_.latest();
     if (made.voters.size() != 1 || !made.next_voters.empty() || made.index == applied_ || !made.names(term_.run.node))
         return;
+    if (!commits.entries.empty()) commits_.host().proposed_alone(commits);
     for (auto& t : proposed_)
         t.result.is_early =
             rare_path<"alone: a voter answers early">(t.request.timing == timing::early && t.result.is_yes());

@@ -92,6 +92,7 @@ public:
     owned_names& owned() { return owned_; }
     std::vector<std::shared_ptr<duty>> const& duties() const { return duties_; }
     node_set voters() const { return group_ ? group_->values().latest().voters : node_set(); }
+    bool has_one_voter() const { return group_ && group_->values().latest().voters.size() == 1; }
     /// `then` is not called if the node ends first.
     void ask_until_answered(request r, std::function<void(result&&)> then);
     error_code refusal() const;

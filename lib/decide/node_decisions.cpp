@@ -16,7 +16,13 @@ std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     });
     decisions_ =
         std::make_shared<deciding::decisions_body>(node_.spaces.open("main", node_.context.executor), start_node);
-    decisions_->on_commits = [this](deciding::commit_batch const* added) { feed()->log_changed(added); };
+    auto const log_changed = [this](deciding::commit_batch const* added) {
+        if (decisions_->commits()->head().is_switched) node_.file.note_switch();
+        feed()->log_changed(added);
+    };
+    decisions_->on_commits = {log_changed,
+                              [this](deciding::commit_batch const& batch) { feed()->proposed_alone(batch); },
+                              [this] { return may_switch(); }};
     decisions_->leave(is_leaving_);
     if (node_.context.state.has_ended()) decisions_->refuse(node_errc::stopped);
     // The program may be inside an atomic, where no space can be opened.
@@ -32,8 +38,25 @@ std::shared_ptr<deciding::commit_feed> const& node_decisions::feed() {
             found.push_back(it->second);
         return found;
     };
-    if (!feed_) feed_ = std::make_shared<deciding::commit_feed>(body(), find);
+    auto const keep = [this](std::string const& space) {
+        deciding::kept_copies found{keep_space(space)};
+        if (auto const* const directory = found.disks_due ? &node_.members.links()->lines.directory() : nullptr)
+            for (auto const& [n, stay] : directory->holders(space))
+                if (!directory->is_filled(n, space)) found.unfilled.insert(n);
+        return found;
+    };
+    if (!feed_) feed_ = std::make_shared<deciding::commit_feed>(body(), deciding::commit_feed::host{find, keep});
     return feed_;
+}
+
+/// Until the switch, a release that fails can be rolled back. A new machine cannot know who has left before it came.
+bool node_decisions::may_switch() const {
+    constexpr std::chrono::minutes patience{10};
+    auto const& view = node_.members.view();
+    bool const may_have_missed = node_.file.began_empty() && decisions_->commits()->head().era &&
+                                 node_.context.now() - node_.context.started_at < patience;
+    return view.is_known && view.keeps_nothing.empty() && !may_have_missed &&
+           !node_.file.has_known_older_within(patience);
 }
 
 void node_decisions::foresee() {
@@ -43,6 +66,8 @@ void node_decisions::foresee() {
 void node_decisions::wake() {
     if (!node_.context.state.is(node_stage::running)) return;
     auto* const links = node_.members.links();
+    if (auto const& view = node_.members.view(); view.is_known || !view.keeps_nothing.empty())
+        node_.file.note_older_members(!view.keeps_nothing.empty());
     // A lone node waits for its first call, because it may be about to meet its cluster.
     bool const begins = are_foreseen_ && node_.members.is_founded() && node_.members.view().members.size() > 1;
     // Every member with a file takes part once any node has begun, because it may have to vote.
@@ -153,7 +178,23 @@ std::optional<decision_stats> node_decisions::figures() const {
     auto figures = decisions_->stats();
     // Another space may have found the file outdated. The restart then begins empty, so nobody may rely on this disk.
     figures.is_ready = figures.is_ready && node_.readiness() != readiness::needs_restart;
+    if (auto const* const commits = decisions_->commits())
+        for (auto const& [space, one] : commits->backlogs())
+            figures.backlogs.push_back({space, one.bytes, missing_holders(space)});
     return figures;
+}
+
+std::string node_decisions::missing_holders(std::string const& space) const {
+    auto* const links = node_.members.links();
+    if (!links) return {};
+    auto missing = node_.members.view().absent;
+    for (auto const& one : links->mesh.links())
+        if (one.suspected) missing.insert(one.node);
+    std::string names;
+    for (auto const& n : missing)
+        if (!space_directory::lists(space) || links->lines.directory().holders(space).contains(n))
+            names += (names.empty() ? "" : ", ") + node_.members.name_of(n);
+    return names;
 }
 
 std::uint64_t node_decisions::next_job_stamp() {

@@ -15,6 +15,9 @@ public:
     node_decisions(node_parts node, std::function<void(done_handler)> start_node)
         : node_(node), start_node_(std::move(start_node)) {}
 
+    /// See space_keeper::keep_commits().
+    std::function<std::size_t(std::string const& space)> keep_space;
+
     /// Made by the first call.
     std::shared_ptr<deciding::decisions_body> const& body();
     std::shared_ptr<deciding::commit_feed> const& feed();
@@ -23,6 +26,8 @@ public:
     /// The program will need decisions, so the members choose the first voters while all of them are there.
     void foresee();
     std::optional<decision_stats> figures() const;
+    /// The holders of the space that do not answer, as text. Empty if there is none.
+    std::string missing_holders(std::string const& space) const;
     /// Grows with each call, and follows the wall clock.
     std::uint64_t next_job_stamp();
     /// No job begins any more. Returns true if some still run.
@@ -54,6 +59,7 @@ private:
     std::uint64_t last_job_stamp_ = 0;
     bool is_leaving_ = false, are_foreseen_ = false;
 
+    bool may_switch() const;
     void set_leaving(bool is);
     void decide_alone();
     void begin();

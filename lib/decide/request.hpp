@@ -47,7 +47,8 @@ enum class operation : std::uint8_t {
     commit,
     reserve,
     note_saved,
-    renew_writer
+    renew_writer,
+    cut
 };
 
 /// For a node that is the only voter, and decides its own requests. It does not travel.
@@ -71,7 +72,7 @@ struct request {
 
     bool operator==(request const&) const = default;
     bool is_urgent() const { return operation == operation::begin_lease || operation == operation::renew_lease; }
-    bool is_about_commits() const { return operation >= operation::commit && operation <= operation::renew_writer; }
+    bool is_about_commits() const { return operation >= operation::commit && operation <= operation::cut; }
     std::size_t bytes() const { return key.size() + mark.size() + value.size() + 32; }
 };
 

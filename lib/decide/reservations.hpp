@@ -13,12 +13,17 @@ public:
     using time = std::chrono::nanoseconds;
     /// Every commit counts as writing it, so a backup reserves it.
     static constexpr std::uint64_t all_names = 0;
+    /// A request that would raise the time of the commits counts as writing it.
+    static constexpr std::uint64_t time_name = 4;
 
     /// Call it before the waiting requests are offered again, in their order.
     void begin_pass(time now);
     /// Returns false if it must wait for an earlier request.
     bool reserve(commit const& c, time until);
     bool lets_pass(commit const& c);
+    bool lets_time_pass(std::uint64_t owner) const {
+        return !held_.contains(time_name) || held_.at(time_name).owner == owner;
+    }
     void release(std::uint64_t call);
 
 private:

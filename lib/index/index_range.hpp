@@ -5,6 +5,7 @@
 //
 // Folder lib/index/: queries on sorted terms, wherever these are kept. Read next: term_source.hpp.
 #pragma once
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -66,6 +67,13 @@ struct index_page {
     std::size_t examined = 0;           // objects
     std::vector<std::string> indexes{}; // that have given these
 
+    /// If the type expires: the time of the holder, and the first deadline of the objects that it has selected.
+    std::int64_t since_ms = 0, until_ms = INT64_MAX;
+
+    void note_times_of(index_page const& part) {
+        since_ms = std::max(since_ms, part.since_ms);
+        until_ms = std::min(until_ms, part.until_ms);
+    }
     void note_index(std::string const& title);
     bool has_more() const { return first + rows.size() < total; }
 };

@@ -39,6 +39,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     members.on_change = [this] { members_changed(); };
     spaces.on_unique_field = [this] { decisions.foresee(); };
     context.commits = [this] { return spaces.has_transactions() ? decisions.feed() : nullptr; };
+    decisions.keep_space = [this](std::string const& space) { return keeper.keep_commits(space); };
     members.on_shards = [this] { shards_changed(); };
     members.voters = [this] { return decisions.figures().value_or(decision_stats()).voters; };
 }

@@ -57,6 +57,7 @@ index_shape index_name::shape_in(struct_ops const& declared) const {
 }
 
 std::string index_query::bytes() const {
+    if (moment) return encoded(moment->time_ms, moment->pin, index_query{index, range}.bytes());
     auto const after_key = range.after ? std::optional(range.after->key) : std::nullopt;
     auto first = encoded(index.type, index.fields, range.group, range.from, range.to, range.descending, after_key,
                          range.after ? range.after->value : std::string(), std::uint64_t(range.limit));
@@ -70,7 +71,13 @@ std::string index_query::bytes() const {
 index_query index_query::read(bytes_view bytes) {
     using text = std::string;
     using maybe_text = std::optional<text>;
-    text first, additions, examined;
+    text first, additions, examined, inner;
+    std::optional<query_moment> at;
+    if (bytes.starts_with(value_codec<std::int64_t>::kind)) {
+        at.emplace();
+        std::tie(at->time_ms, at->pin, inner) = decoded<std::int64_t, std::uint64_t, text>(bytes);
+        bytes = inner;
+    }
     if (bytes.starts_with(value_codec<bool>::kind))
         std::tie(std::ignore, first, additions) = decoded<bool, text, text>(bytes);
     if (bytes.starts_with(value_codec<std::uint64_t>::kind))
@@ -80,6 +87,7 @@ index_query index_query::read(bytes_view bytes) {
         decoded<text, std::vector<text>, text, maybe_text, maybe_text, bool, maybe_text, text, std::uint64_t>(bytes);
     index_query found{{type, fields}, {from, to, descending, 0, limit, {}, group}};
     if (after_key) found.range.after = index_row{*after_key, after_value};
+    found.moment = at;
     if (!first.empty()) read_additions(additions, found);
     found.index.examined_bytes = std::move(examined);
     return found;

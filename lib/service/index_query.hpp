@@ -17,10 +17,16 @@ struct index_name {
     /// The reverse.
     index_shape shape_in(struct_ops const& declared) const;
 };
+/// For a transaction. Without a pin, the answer has the present objects, and says for which time it holds.
+struct query_moment {
+    std::uint64_t pin = 0;    // see lib/space/features/past_states.hpp
+    std::int64_t time_ms = 0; // 0: that of the holder
+};
 struct index_query {
     static constexpr auto name = "dunlin.rows";
     index_name index;
     index_range range; // `skip` is not sent
+    std::optional<query_moment> moment{};
 
     /// A holder of release 0.3 can read them, unless the query needs more than that release has.
     std::string bytes() const;

@@ -102,6 +102,8 @@ awaitable<write_result> with_failure(awaitable<write_result> writing);
 awaitable<write_result> write_by_transaction(query_scope in, write_request r);
 awaitable<write_results> write_by_transaction(query_scope in, std::span<write_request> rows);
 ///@}
+/// If a write of the type would begin a transaction: a scope whose reads show all commits that have returned so far.
+awaitable<query_scope> with_all_commits(query_scope in, struct_ops const& type);
 /// Starts the node, and waits for the cluster.
 awaitable<void> ready(space const& in);
 

@@ -93,9 +93,11 @@ struct write_request {
     struct_ops const* declared = nullptr;          // the type in the caller's program; the result then has the object
     bool is_of_program = false;                    // see rules::write_options
     std::chrono::milliseconds patience{30'000};    // for a holder; a unique value may take ten seconds
+    bool has_new_key = false;                      // dunlin has chosen it
     bool translates = true;                        // for a holder of an older release
     bool may_share_entry = false;                  // a single operation may stay in the running turn, unconfirmed
     std::function<bool()> may_begin{};             // asked after the waits
+    selection_test is_selected{};                  // asked by the transaction that makes the change
     std::shared_ptr<rules::first_run> first_run{}; // of its function, if a batch has tried it and left it out
 
     template <class Form> Form const* as() const { return std::get_if<Form>(&change); }
@@ -150,6 +152,11 @@ awaitable<write_result> write(query_scope const& in, write_request r);
 /// Has the result of a loop of write() over requests with one declared type and one action, but works in batches. An
 /// update of an object that is gone, and a function that declines, give no_match. The last result may be a failure.
 awaitable<write_results> write_many(query_scope in, std::vector<write_request> rows);
+/// Makes the update or the erase for each object that the query selects, and returns their number.
+awaitable<std::size_t> write_selected(query_builder of, write_request model);
+/// The same in one transaction, for a transactional type whose objects could not be tested one by one. Otherwise, or if
+/// they are too many, it does nothing.
+awaitable<std::optional<std::size_t>> write_selected_at_once(query_builder of, write_request model);
 /// Marks the `create` of a get_or_create(), if it has a key.
 void share_life(write_request& r);
 /// Makes the `create` unless `getting` finds an object. That gives has_match.

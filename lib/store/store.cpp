@@ -52,6 +52,8 @@ void store::load(object_name object, std::function<void(error_code, object_state
     });
 }
 
+bool store::is_absent(object_name const& object) const { return core_->is_absent(object); }
+
 void store::list(list_query query, std::function<void(error_code, list_page)> done) {
     core_->submit([query, done = std::move(done)](store_file* file, error_code error) mutable -> core::completion {
         list_page page;

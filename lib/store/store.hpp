@@ -88,6 +88,8 @@ public:
     void hurry();
     /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.
     void load(object_name object, std::function<void(error_code, object_state)> done, bool look = false);
+    /// True if the store knows that the object has no row.
+    bool is_absent(object_name const& object) const;
     /// Like load(), but it blocks. With `after_writes`, it first waits for the writes that are queued. Returns nothing
     /// after an error, or if the disk takes more than two seconds for one of the two.
     std::optional<object_state> load_now(object_name object, bool after_writes);

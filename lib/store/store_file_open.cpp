@@ -185,7 +185,7 @@ boost::system::error_code store_file::check_file() {
     if (fresh_ && options_.only_existing) return store_errc::not_a_database;
     if (fresh_) return sqlite3_db_readonly(c.db, "main") ? store_errc::unwritable : boost::system::error_code();
     if (id != our_application_id) return store_errc::foreign_file;
-    if (version > format_3) return store_errc::newer_file;
+    if (version > format_4) return store_errc::newer_file;
     if (version < 1) return store_errc::foreign_file;
     if (sqlite3_db_readonly(c.db, "main")) return store_errc::unwritable;
     return {};

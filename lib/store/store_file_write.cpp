@@ -398,7 +398,8 @@ write_result store_file::apply(name_write const& w) {
 
 write_result store_file::apply(meta_write const& w) {
     write_result result;
-    BOOST_ASSERT(w.key >= 16 || w.key == meta_writers_kept || w.key == meta_reserve);
+    BOOST_ASSERT(w.key >= 16 || w.key == meta_writers_kept || w.key == meta_reserve || w.key == meta_switched);
+    if (w.key == meta_switched) raise_format(format_4);
     if (w.value.size() > log_write_bytes_max) return result.error = store_errc::too_large, result;
     auto sum = sum_of_meta(w.key, w.value);
     step(use(connection_->meta_put).bind(1, w.key).bind(2, view_of(sum)).bind(3, w.value));

@@ -29,6 +29,8 @@ namespace dunlin {
 constexpr std::int64_t format_2 = 2;
 /// The file has commits. An older release would change their objects without transactions.
 constexpr std::int64_t format_3 = 3;
+/// Its commits have switched (lib/decide/commit.hpp). An older release would lose those in a backlog.
+constexpr std::int64_t format_4 = 4;
 
 using row_sum = octets<16>;
 
@@ -87,6 +89,7 @@ row_sum sum_of_meta(std::uint64_t k, bytes_view value);
 constexpr std::uint64_t meta_checkpoint = 1;   // the checkpoint row
 constexpr std::uint32_t meta_writers_kept = 2; // how many writers were left when the unused ones were last deleted
 constexpr std::uint32_t meta_reserve = 3;      // the size of the reserve (disk_reserve.hpp)
+constexpr std::uint32_t meta_switched = 4;     // the node writes it, and the file then has format 4
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 
 /// A copy of a damaged row, for the quarantine.

@@ -106,6 +106,12 @@ void add_decision_problems(problem_list& out, decision_stats const& d, bool are_
                                   : d.trouble);
     else if (!d.trouble.empty())
         out.add("cluster", "decisions go on, but may not survive another failure", d.trouble);
+    for (auto const& one : d.backlogs)
+        out.add("cluster", "commits in the space '" + printable(one.space) + "' wait for the disks of its holders",
+                "the voters keep " + std::to_string(one.bytes / 1024 + 1) +
+                    " KiB, and its transactions stop at 64 MiB; " +
+                    (one.missing_holders.empty() ? "open the space at a node, and check the disks of its holders"
+                                                 : "start or remove " + one.missing_holders));
 }
 
 void add_shard_problems(problem_list& out, sharded_stats const& one, std::size_t nodes) {

@@ -6,8 +6,8 @@
 #include "../decide/node_decisions.hpp"
 #include "../node/node_body.hpp"
 #include "../service/in_shards/shard_survey.hpp"
-#include "../space/core/object/object_state.hpp"
 #include "../space/core/schema/schema.hpp"
+#include "../space/features/past_states.hpp"
 #include "../space/features/space_waits.hpp"
 #include "kept_result.hpp"
 
@@ -81,30 +81,48 @@ void publish_type(space_body& here, object_type& type) {
     here.seal();
 }
 
-awaitable<std::string> send_state(space here, std::string arguments) {
-    std::uint64_t position = 0, known_lines = 0;
-    std::string type, key;
-    std::tie(position, type, key, known_lines) =
-        sharding::decoded<std::uint64_t, std::string, std::string, std::uint64_t>(arguments);
-    auto const common = co_await reach_position(here, position);
-    auto& body = *here.body();
-    admit_type(body, type);
-    auto const o = co_await rules::held_object::open(here, type, key);
-    encoder writer, lines;
-    write_writer(writer, common);
-    if (auto const& all = static_cast<schema_object const*>(body.types().schema.get()->value())->lines;
-        all.size() != known_lines)
+fetched_object fetched(space_body& here, writer_id const& common, object const& o, fetch_request const& r) {
+    auto& past = here.features().past;
+    auto const* const old = r.pin ? past.state_of(r.pin, r.type, r.key) : nullptr;
+    encoder lines;
+    if (auto const& all = static_cast<schema_object const*>(here.types().schema.get()->value())->lines;
+        all.size() != r.known_lines)
         for (auto const line : all) lines.bytes(line);
-    auto const state =
-        o->fields().vacant(o->value()) ? std::string() : encode_object(*o, body.table(), full_names(body.table()));
-    co_return sharding::encoded(writer.take(), state, lines.take());
+    return {common, old ? *old : past.encoded(o), lines.take()};
+}
+
+/// position, type, key, the lines that the caller has, and for a report its pin -> the parts of a fetched_object
+template <class... Pin> awaitable<std::string> send_state(space here, std::string arguments) {
+    auto const r =
+        std::apply([](auto... part) { return fetch_request{std::move(part)...}; },
+                   sharding::decoded<std::uint64_t, std::string, std::string, std::uint64_t, Pin...>(arguments));
+    auto const common = co_await reach_position(here, r.position);
+    admit_type(*here.body(), r.type);
+    auto const o = co_await rules::held_object::open(here, r.type, r.key);
+    auto const found = fetched(*here.body(), common, *o, r);
+    encoder writer;
+    write_writer(writer, common);
+    co_return sharding::encoded(writer.take(), found.state, found.lines);
+}
+
+awaitable<std::string> change_pin(space here, std::string arguments) {
+    auto const asked = sharding::decoded<std::uint64_t, std::uint64_t, std::uint64_t, std::uint64_t>(arguments);
+    auto const what = pin_action(std::get<0>(asked));
+    if (what == pin_action::pin && !rules::serves_at_once(here)) co_await service::ready(here);
+    auto& past = here.body()->features().past;
+    if (what == pin_action::pin) past.pin(std::get<1>(asked));
+    if (what == pin_action::cut) past.cut(std::get<1>(asked), std::uint32_t(std::get<2>(asked)), std::get<3>(asked));
+    if (what == pin_action::unpin) past.unpin(std::get<1>(asked));
+    co_return std::string();
 }
 
 awaitable<std::string> show_commits(space here, std::string arguments) {
     auto const asked = sharding::decoded<std::uint64_t, bool>(arguments);
-    co_await reach_position(here, std::get<0>(asked));
+    auto const common = co_await reach_position(here, std::get<0>(asked));
     here.body()->turns().note_commit();
     if (std::get<1>(asked)) co_await rules::save_all(here);
+    if (here.body()->context().setup.is_shard)
+        co_await rules::spread(here, common, here.body()->known().of(common).number);
     co_return std::string();
 }
 
@@ -153,9 +171,39 @@ awaitable<std::string> end_direct_changes(space here, std::string type) {
 }
 
 constexpr char const* ending_function = "dunlin.transactional#2";
+constexpr rules::step fetch_step{"dunlin.fetch#2", send_state<>}, past_step{"dunlin.past#2", send_state<std::uint64_t>};
 } // namespace
 
-rules::step const fetch_step{"dunlin.fetch#2", send_state}, show_step{"dunlin.show#2", show_commits};
+rules::step const show_step{"dunlin.show#2", show_commits}, pin_step{"dunlin.pin#2", change_pin};
+
+awaitable<fetched_object> fetch_object(space main, query_scope in, fetch_request r) {
+    auto arguments = sharding::encoded(r.position, r.type, r.key, r.known_lines);
+    if (r.pin) arguments += sharding::encoded(r.pin);
+    auto const& step = r.pin ? past_step : fetch_step;
+    auto const answer = co_await rules::run_step(main, in, step, r.key, std::move(arguments));
+    auto [writer, state, lines] = sharding::decoded<std::string, std::string, std::string>(answer);
+    decoder common(writer);
+    co_return fetched_object{read_writer(common), std::move(state), std::move(lines)};
+}
+
+bool is_at_position(space const& here, commit_feed& feed, std::uint64_t position) {
+    auto const last = rules::serves_at_once(here) ? feed.known_stream_at(here.name(), position) : std::nullopt;
+    return last && has_reached(*here.body(), *last);
+}
+
+std::optional<fetched_object> fetch_at_once(space const& here, commit_feed& feed, fetch_request const& r) {
+    auto& body = *here.body();
+    auto const last = rules::serves_at_once(here) ? feed.known_stream_at(here.name(), r.position) : std::nullopt;
+    if (!last || !has_reached(body, *last) || r.pin) return std::nullopt;
+    admit_type(body, r.type);
+    auto& type = body.types().registry.named(r.type);
+    auto* o = body.objects().open_at_once(type, r.key);
+    if (!o) o = body.objects().open_without_row(type, r.key);
+    if (!o) return std::nullopt;
+    auto found = fetched(body, last->writer, *o, r);
+    body.unpin(*o);
+    return found;
+}
 
 awaitable<writer_id> reach_position(space here, std::uint64_t position) {
     constexpr int seconds_max = 5;
@@ -215,7 +263,8 @@ void offer_steps(sharding::offers& to) {
     to.functions.emplace(sharding::terms_function,
                          std::bind_front(run_at_position, std::make_shared<sharding::offers const>(to)));
     to.functions.emplace(ending_function, end_direct_changes);
-    for (auto const* const one : {&fetch_step, &show_step}) to.functions.emplace(one->name, one->run);
+    for (auto const* const one : {&fetch_step, &past_step, &show_step, &pin_step})
+        to.functions.emplace(one->name, one->run);
 }
 
 awaitable<void> make_transactional(space main, query_scope in, std::string type) {

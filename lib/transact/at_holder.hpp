@@ -12,9 +12,28 @@ awaitable<writer_id> reach_position(space here, std::uint64_t position);
 void admit_type(space_body& here, std::string const& type);
 void require_no_older_node(space_context const& main);
 
-/// position, type, key, the lines that the caller has -> writer, state, all lines if there are more
-extern rules::step const fetch_step;
-/// position, whether it waits for the disk -> nothing. The next receipt of the space then covers these commits
+struct fetched_object {
+    writer_id common;
+    std::string state;
+    std::string lines; // all of the schema, if the caller lacks some
+};
+struct fetch_request {
+    std::uint64_t position = 0;
+    std::string type, key;
+    std::uint64_t known_lines = 0;
+    std::uint64_t pin = 0; // of a report
+};
+awaitable<fetched_object> fetch_object(space main, query_scope in, fetch_request r);
+/// The same for a space on the executor of the node, if nothing must wait.
+std::optional<fetched_object> fetch_at_once(space const& here, deciding::commit_feed& feed, fetch_request const& r);
+/// True if such a space has all commits up to the position.
+bool is_at_position(space const& here, deciding::commit_feed& feed, std::uint64_t position);
+
+enum class pin_action : std::uint8_t { pin, cut, unpin };
+/// action, id, and for a cut: the hash of the writer, and the number -> nothing. See past_states.hpp
+extern rules::step const pin_step;
+/// position, whether it waits for the disk -> nothing. The next receipt of the space then covers these commits.
+/// The other holders of a shard get a second to apply them, because the next read may go to any
 extern rules::step const show_step;
 
 /// Makes the queries of the scope wait for the position. Await it on the executor of `in`.

@@ -8,33 +8,88 @@ namespace dunlin::transacting {
 
 using deciding::standing_of_reads;
 
+/// No run may see a deadline as open that an earlier one has seen as passed.
 attempt::attempt(std::shared_ptr<flights> shared, space main, terms given)
-    : shared_(std::move(shared)), main_(std::move(main)), terms_(std::move(given)), now_ms_(main_.body()->now_ms()),
-      position_(shared_->feed->window().last()) {}
+    : shared_(std::move(shared)), main_(std::move(main)), terms_(std::move(given)),
+      now_ms_(std::max(main_.body()->now_ms(), shared_->feed->log().head().time_ms)),
+      seen_{.position = shared_->feed->window().last(), .is_switched = shared_->feed->log().head().is_switched} {}
 
 void attempt::close() {
     if (std::exchange(is_closed_, true)) return;
     for (auto const& [name, one] : copies_) one->close();
+    for (auto const& [name, one] : spaces_) one->listener = nullptr;
     terms_.turn.reset();
+    if (terms_.report) places_ = terms_.report->places();
+    terms_.report.reset();
+}
+
+void attempt::will_change(private_copy& one) {
+    if (terms_.is_read_only)
+        throw_bad_call("this transaction is read-only, so it cannot change " + printable(one.type.name) + " '" +
+                       printable(one.get().key) + "'");
+    has_changed_ = true;
+    if (terms_.report) lose({loss::cause::change});
+    if (one.class_name) changes_[one.class_name].note(one);
 }
 
 // ---- what was read
 
-std::uint64_t attempt::name_of(query_scope const& in, std::string_view type, char what, bytes_view more) {
-    return hash64(rules::name_of(in).append(1, '\0').append(type).append({'\0', what}).append(more)) | 1;
+std::uint64_t attempt::name_in(std::string_view place, std::string_view type, char what, bytes_view more) {
+    std::string text;
+    text.reserve(place.size() + type.size() + more.size() + 3);
+    return hash64(text.append(place).append(1, '\0').append(type).append({'\0', what}).append(more)) | 1;
+}
+
+std::string attempt::place_of(query_scope const& in) {
+    auto name = rules::name_of(in);
+    if (!in.shards() && in.in().body()->context().setup.is_shard) name.resize(name.rfind('#'));
+    return name;
 }
 
 std::string attempt::type_of(std::uint64_t name) const {
-    auto const it = read_types_.find(name);
-    return it == read_types_.end() ? std::string() : it->second;
+    for (auto const* const all : {&read_types_, &queried_types_})
+        if (auto const it = all->find(name); it != all->end()) return it->second;
+    return {};
 }
 
-void attempt::note_read(std::uint64_t name, std::string const& type, std::uint64_t after) {
-    constexpr std::size_t reads_max = 10'000;
-    if (reads_.size() == reads_max && !read_types_.contains(name))
-        throw boost::system::system_error(reworded(
-            node_errc::turn_too_large, "a transaction reads at most 10,000 objects and values; divide the work"));
-    if (read_types_.emplace(name, type).second) reads_.push_back({name, after});
+bool attempt::note_read(std::uint64_t name, std::string const& type, std::uint64_t after) {
+    if (terms_.report || !read_types_.emplace(name, type).second) return false;
+    seen_.reads.push_back({name, after});
+    return true;
+}
+
+void attempt::count_read() {
+    if (terms_.report || ++counted_reads_ <= reads_max) return;
+    if (terms_.may_become_report && !has_changed_) lose({loss::cause::many_reads});
+    throw boost::system::system_error(
+        reworded(node_errc::turn_too_large,
+                 "a transaction that changes something reads at most 10,000 objects; divide the work"));
+}
+
+void attempt::note_deadline(object const& o) {
+    if (terms_.report || !(o.made_by->may_end() || o.undeclared) || !o.live()) return;
+    auto const deadline = o.made_by->deadline_ms(o.value());
+    if (deadline <= now_ms_)
+        seen_.since_ms = std::max(seen_.since_ms, deadline);
+    else
+        seen_.until_ms = std::min(seen_.until_ms, deadline);
+}
+
+void attempt::note_place(query_scope const& in) {
+    if (!std::ranges::count(places_, rules::name_of(in), rules::name_of)) places_.push_back(in.within(nullptr));
+}
+
+awaitable<void> attempt::cover(query_scope in) {
+    auto const report = terms_.report;
+    bool const is_covered = co_await report->cover(in);
+    if (!rare_path<"report: it has a place">(is_covered)) lose({loss::cause::further_place});
+    seen_.position = report->position();
+    now_ms_ = report->moment().time_ms;
+    advance();
+}
+
+void attempt::lose_if_unpinned(boost::system::system_error const& e) {
+    if (terms_.report && e.code() == node_errc::conflict) lose({loss::cause::lost_pin});
 }
 
 void attempt::lose(loss why) {
@@ -45,16 +100,24 @@ void attempt::lose(loss why) {
 void attempt::advance() {
     if (is_closed_) throw_bad_call("this transaction has ended; await all its calls before its function returns");
     if (lost_) lose(*lost_);
-    auto const& window = shared_->feed->window();
+    if (terms_.report) return;
+    auto const& log = shared_->feed->log();
+    auto const& window = log.window();
     for (auto const& one : followed_)
         if (one->at > flight::stage::committed)
-            lose({loss::cause::commit, std::ranges::find(reads_, one->id, &deciding::read_name::after)->name});
-    if (window.last() == position_) return;
-    auto const found = window.check(reads_, position_);
-    if (!reads_.empty() && (found.is == standing_of_reads::conflict || found.is == standing_of_reads::too_old))
+            lose({loss::cause::commit, std::ranges::find(seen_.reads, one->id, &deciding::read_name::after)->name});
+    auto const time_ms = seen_.is_switched ? log.head().time_ms : main_.body()->now_ms();
+    if (rare_path<"commit: an object has expired meanwhile">(std::max(time_ms, seen_.since_ms) >= seen_.until_ms))
+        lose({loss::cause::commit});
+    if (window.last() == seen_.position) return;
+    auto found = window.check(seen_.reads, seen_.position);
+    if (found.is != standing_of_reads::conflict && !seen_.queries.empty())
+        found = window.check(seen_.queries, seen_.position);
+    bool const has_read = !seen_.reads.empty() || !seen_.queries.empty();
+    if (has_read && (found.is == standing_of_reads::conflict || found.is == standing_of_reads::too_old))
         lose({loss::cause::commit, found.name});
-    position_ = window.last();
-    for (auto& one : reads_)
+    seen_.position = window.last();
+    for (auto& one : seen_.reads)
         if (one.after && window.has(one.after)) one.after = 0;
     std::erase_if(followed_, [&](auto const& one) { return window.has(one->id); });
 }
@@ -64,71 +127,104 @@ void attempt::advance() {
 std::shared_ptr<copied_space> const& attempt::space_of(query_scope const& in, std::string const& key) {
     auto const name = in.storage().space_of(in, key);
     auto& found = spaces_[name];
-    if (!found) found = std::make_shared<copied_space>(copied_space{name, shared_->spaces[name].schema});
-    return found;
+    if (found) return found;
+    note_place(in);
+    return found = std::make_shared<copied_space>(
+               copied_space{name, shared_->spaces[name].schema, is_closed_ ? nullptr : this});
+}
+
+pinned attempt::copy_from(std::shared_ptr<copied_space> const& from, struct_ops const& type, std::string const& key,
+                          std::string const& state) {
+    auto& known = shared_->spaces[from->name];
+    if (known.declared.insert(&type).second) {
+        for (auto const& line : schema_lines(type)) known.schema->add_line(line);
+        if (type.members().empty() || type.has_lives()) known.schema->kinds().add(type.name(), erase_wins::name(), "I");
+    }
+    auto made = private_copy::make(from, type, key, state, now_ms_);
+    if (!made.is_empty()) return made;
+    known.lines = 0; // another holder had as many lines, but not the same
+    lose({loss::cause::commit});
 }
 
 attempt::copy& attempt::adopt(query_scope const& in, std::string const& type, struct_ops const* declared,
                               std::string const& key, std::string const& state) {
     auto const& from = space_of(in, key);
-    auto& known = shared_->spaces[from->name];
-    auto const& ops = declared ? *declared : *known.schema->named(type).ops;
-    if (known.declared.insert(&ops).second) {
-        for (auto const& line : schema_lines(ops)) known.schema->add_line(line);
-        if (!declared || declared->has_lives()) known.schema->kinds().add(type, erase_wins::name(), "I");
-    }
-    auto made = private_copy::make(from, ops, key, state, now_ms_);
-    if (made.is_empty()) {
-        known.lines = 0; // another holder had as many lines, but not the same
-        lose({loss::cause::commit});
-    }
-    copy one{std::move(made), in.within(nullptr)};
+    auto const& ops = declared ? *declared : *from->schema->named(type).ops;
+    auto const place = place_of(in);
+    copy one{copy_from(from, ops, key, state), in.within(nullptr)};
+    one->name = name_in(place, type, 'o', key);
+    if (one->type.is_transactional) one->class_name = name_in(place, type, 't');
+    note_deadline(one->get());
     // A value that may expire is checked with each change, because it may have expired on another clock.
     for (auto const& m : ops.members())
         if (m.is_guarded() && one.object.exists() && !(m.rules->is_unique && ops.may_end()))
             one.checked[m.id] = rules::guarded_state(one->get(), m);
-    return copies_.insert_or_assign(name_of(in, type, 'o', key), std::move(one)).first->second;
+    auto const name = one->name;
+    return copies_.insert_or_assign(name, std::move(one)).first->second;
 }
 
-awaitable<flight::version> attempt::fetch(query_scope in, std::string type, std::string key) {
-    auto& known = shared_->spaces[space_of(in, key)->name];
-    auto const answer =
-        co_await rules::run_step(main_, in, fetch_step, key, sharding::encoded(position_, type, key, known.lines));
-    auto [writer, state, lines] = sharding::decoded<std::string, std::string, std::string>(answer);
-    if (!lines.empty()) {
+flight::version attempt::take(copied_space const& from, fetched_object found) {
+    auto& known = shared_->spaces[from.name];
+    if (!found.lines.empty()) {
         known.lines = 0;
         known.committed.clear();
     }
-    for (decoder each(lines); !each.done(); ++known.lines) known.schema->add_line(each.bytes());
-    decoder common(writer);
-    co_return flight::version{read_writer(common), std::move(state)};
+    for (decoder each(found.lines); !each.done(); ++known.lines) known.schema->add_line(each.bytes());
+    return {found.common, std::move(found.state)};
+}
+
+awaitable<flight::version> attempt::fetch(query_scope in, std::string type, std::string key) {
+    auto const from = space_of(in, key);
+    fetch_request r{seen_.position, std::move(type), std::move(key), shared_->spaces[from->name].lines};
+    if (terms_.report) r.pin = terms_.report->moment().pin;
+    auto found = in.shards() || in.executor() != executor() ? std::nullopt : fetch_at_once(in.in(), *shared_->feed, r);
+    try {
+        if (!found) found = co_await fetch_object(main_, std::move(in), std::move(r));
+    } catch (boost::system::system_error const& e) {
+        lose_if_unpinned(e);
+        throw;
+    }
+    co_return take(*from, std::move(*found));
 }
 
 awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, struct_ops const* declared,
                                            std::string key) {
     constexpr int fetches_max = 3;
     auto const kept = shared_from_this();
-    auto const name = name_of(in, type, 'o', key);
     if (rules::insider::node_of(rules::space_beside(in)).lock() != rules::living_node(main_))
         throw_bad_call("this space belongs to a different node than the transaction");
+    if (!in.shards() && in.in().body()->context().setup.is_shard) in = co_await rules::scope_of(in.in());
+    auto const name = name_in(place_of(in), type, 'o', key);
     if (declared == &struct_of<kept_result>()) main_.body()->type_of(*declared, true);
     if (declared && in.executor() == main_.executor()) in.storage().declare(in, *declared);
-    if (reads_.empty() && !terms_.turn && terms_.with_flights != manner::ignores && shared_->has_line(name))
+    if (terms_.report) {
+        co_await cover(in);
+        auto const old = co_await fetch(in, type, key);
+        advance();
+        co_return &adopt(in, type, declared, key, old.state);
+    }
+    if (seen_.reads.empty() && !terms_.turn && terms_.with_flights != manner::ignores && shared_->has_line(name)) {
+        if (terms_.shares_thread) lose({loss::cause::line, name});
         terms_.turn = co_await shared_->take_turn(name, terms_.deadline);
+    }
 
     std::optional<flight::version> found;
     std::array<deciding::read_name, 1> const own{{{name}}};
     for (std::uint64_t fetches = 0, fetched_at = 0;;) {
         advance();
         if (auto const it = copies_.find(name); it != copies_.end()) {
-            if (!declared || it->second->type.ops == declared || it->second->type.ops->has_layout_of(*declared))
+            auto const& one = it->second;
+            if (!declared || one->type.ops == declared || one->type.ops->has_layout_of(*declared))
                 co_return &it->second;
-            if (it->second->is_changed())
+            if (auto const all = changes_.find(one->class_name);
+                all != changes_.end() && std::ranges::count(all->second.all(), one.operator->()))
                 throw_bad_struct("two structs of this program have the public name '" + type + "'");
-            co_return &adopt(in, type, declared, key, it->second->state());
+            auto const state = one->state();
+            one->close();
+            co_return &adopt(in, type, declared, key, state);
         }
         auto const sent = terms_.with_flights == manner::ignores ? nullptr : shared_->writing(name);
-        if (sent && (terms_.with_flights == manner::waits || !sent->objects.at(name).state)) {
+        if (sent && (terms_.with_flights == manner::waits || sent->objects.at(name).copy.is_empty())) {
             auto const has_ended = [&] { return sent->at != flight::stage::sent; };
             bool const is_decided = co_await shared_->feed->until(has_ended, terms_.deadline);
             if (is_decided) continue;
@@ -138,24 +234,29 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
         bool const is_current =
             found && shared_->feed->window().check(own, fetched_at).is == standing_of_reads::current;
         if (!sent && !is_current && ++fetches <= fetches_max) {
-            fetched_at = position_;
+            fetched_at = seen_.position;
             found = co_await fetch(in, type, key);
             continue;
         }
+        count_read();
+        auto& from = *space_of(in, key);
         note_read(name, type, sent ? sent->id : 0);
+        if (!seen_.is_switched && in.shards()) note_read(name_in(from.name, type, 'o', key), type, sent ? sent->id : 0);
         if (rare_path<"commit: it follows an undecided one">(sent != nullptr))
             found = followed_.emplace_back(sent)->objects.at(name);
-        auto& common = space_of(in, key)->common;
-        if ((!sent && !is_current) || (common && *common != found->common)) lose({loss::cause::commit, name});
-        common = found->common;
-        co_return &adopt(in, type, declared, key, *found->state);
+        if ((!sent && !is_current) || (from.common && *from.common != found->common)) lose({loss::cause::commit, name});
+        from.common = found->common;
+        co_return &adopt(in, type, declared, key, sent ? private_copy::of(found->copy).state() : found->state);
     }
 }
 
+/// A report may read more than fits into memory, and has no changes to remember.
 awaitable<pinned> attempt::open_copy(query_scope in, struct_ops const& type, std::string key) {
-    co_await cascade();
-    auto const* const found = co_await copy_of(in, type.name(), &type, key);
-    co_return found->object;
+    if (!erased_.empty()) co_await cascade();
+    auto const* const found = co_await copy_of(std::move(in), type.name(), &type, std::move(key));
+    auto object = found->object;
+    if (terms_.report) copies_.erase((*found)->name);
+    co_return object;
 }
 
 /// It does not check an object of an ordinary type.

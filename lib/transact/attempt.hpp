@@ -1,23 +1,29 @@
 // Attempt: one run of the function of a transaction. It has the private copies, and the names of all that was read.
 //
 //   what is read                               its name                  who writes that name
-//   an object, also a missing one              space, type, key          each change of the object
-//   the objects with a unique value, or        space, type, field,       each change that gives or takes the value
+//   an object, also a missing one              place, type, key          each change of the object
+//   the objects with a unique value, or        place, type, field,       each change that gives or takes the value
 //   with a reference that has a cascade        value
-//   any other query                            space, type               each change of an object of the type
+//   any other query                            place, type               each change of an object of the type that may
+//                                              and an outline            meet the outline (outlines.hpp)
+//
+// The place of a shard is its sharded space. Release 0.5 may use the name of the shard, so until the switch
+// (lib/decide/commit.hpp) both names count.
 //
 // Before each read, it checks the earlier ones against the window of this node, and moves its position on. So most
-// conflicts end the run early, with the error `conflict`. Only the check of the decider counts for the result.
+// conflicts end the run early, with the error `conflict`. Only the check of the decider counts for the result. A run
+// with a report (report.hpp) records nothing.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../service/rules/guards.hpp"
+#include "../service/rules/names.hpp"
 #include "at_holder.hpp"
-#include "flights.hpp"
-#include "private_copy.hpp"
+#include "own_changes.hpp"
+#include "report.hpp"
 
 namespace dunlin::transacting {
 
-class attempt final : public transaction_view, public std::enable_shared_from_this<attempt> {
+class attempt final : public transaction_view, copy_listener, public std::enable_shared_from_this<attempt> {
 public:
     /// What it does about an object that an undecided commit of this node writes.
     enum class manner : std::uint8_t { follows, waits, ignores };
@@ -25,9 +31,22 @@ public:
         manner with_flights = manner::follows;
         instant deadline{};
         std::shared_ptr<void> turn{}; // see flights::take_turn()
+        std::shared_ptr<transacting::report> report{};
+        bool is_read_only = false, may_become_report = false;
+        bool shares_thread = false; // with other transactions, so a run ends rather than stand in a line
     };
     struct loss {
-        enum class cause : std::uint8_t { commit, own_flight, unknown_number } by;
+        enum class cause : std::uint8_t {
+            commit,
+            own_flight,
+            unknown_number,
+            line,
+            many_reads,
+            // Of a report:
+            change,
+            further_place,
+            lost_pin
+        } by;
         std::uint64_t name = 0;
     };
     struct copy {
@@ -35,6 +54,7 @@ public:
         query_scope in;
         std::map<std::uint32_t, std::string> checked{}; // the values of guarded fields that keep their rules, by id
         bool is_import = false, is_child = false;
+        bool is_unprotected = false; // that was checked for its next erase
 
         private_copy* operator->() const { return &private_copy::of(object); }
     };
@@ -60,6 +80,8 @@ public:
     /// Checks the reads so far. Throws `conflict` if this run is lost.
     void advance();
     [[noreturn]] void lose(loss why);
+    /// Ends the run, because its thread must not wait any longer. The next one begins without a delay.
+    void give_way() { lost_ = lost_.value_or(loss{loss::cause::line}); }
     /// The transaction cannot commit any more, because a part of it has failed halfway.
     void spoil(std::exception_ptr why) { spoiled_by_ = std::move(why); }
     void close();
@@ -68,14 +90,18 @@ public:
     std::optional<loss> const& lost() const { return lost_; }
     /// That of the name, or empty.
     std::string type_of(std::uint64_t name) const;
-    std::vector<deciding::read_name> const& reads() const { return reads_; }
-    std::uint64_t position() const { return position_; }
+    /// What it has read, as the decider wants it.
+    deciding::commit const& seen() const { return seen_; }
+    std::vector<query_scope> const& places() const { return places_; }
+    bool has_changed() const { return has_changed_; }
     /// The undecided commits whose results it has read.
     std::vector<std::shared_ptr<flight>> const& followed() const { return followed_; }
 
     // ---- queries (queries.cpp)
     awaitable<std::vector<std::string>> keys_with(rules::scoped_field where, std::string value,
-                                                  std::size_t limit) override;
+                                                  std::size_t limit) override {
+        return keys_with_any(std::move(where), {std::move(value)}, limit);
+    }
     awaitable<index_page> ask(query_scope in, sharding::index_query r) override;
     awaitable<key_page> ask(query_scope in, service::keys_request r) override;
     awaitable<std::size_t> ask(query_scope in, service::count_request r) override;
@@ -90,9 +116,15 @@ public:
     /// Call it when the function has returned. Throws `taken` or not_found.
     awaitable<void> keep_rules();
 
+    // ---- protected objects (protection.cpp)
+    /// Throws is_protected if the erase of the object, with its cascades, would take the target of such a reference.
+    awaitable<void> require_unprotected(copy& one);
+
     // ---- the commit (entries.cpp)
+    /// Waits for the ordinary changes that the commit must follow (causes.hpp).
+    awaitable<void> await_causes();
     /// Adds the changes to `to`, and their results to `sent`. Returns one copy from each space that they concern.
-    std::vector<copy> write_to(deciding::commit& to, flight& sent);
+    std::vector<copy const*> write_to(deciding::commit& to, flight& sent);
     /// Call it when that commit has succeeded.
     void note_committed_types();
     /// For each shard that the commit has changed: one of its keys, and a token for a wait for copies.
@@ -102,42 +134,83 @@ public:
     std::vector<shard_change> shard_changes;
 
 private:
+    /// Written by a commit that leaves children for later, which must not become protected meanwhile.
+    static constexpr std::uint64_t late_children_name = 2;
+    static constexpr std::size_t reads_max = 10'000;
+
     std::shared_ptr<flights> const shared_;
     space const main_;
     terms terms_;
-    std::int64_t const now_ms_;
-    std::uint64_t position_;
-    std::map<std::uint64_t, copy> copies_; // by name
+    std::int64_t now_ms_;
+    deciding::commit seen_;
+    std::map<std::uint64_t, copy> copies_;         // by name
+    std::map<std::uint64_t, own_changes> changes_; // by the name of the class
+    std::deque<std::uint64_t> erased_;             // their cascades are still to be done
     std::map<std::string, std::shared_ptr<copied_space>> spaces_;
-    std::vector<deciding::read_name> reads_;
-    std::map<std::uint64_t, std::string> read_types_; // by name
+    std::vector<query_scope> places_;
+    boost::unordered_flat_map<std::uint64_t, std::string> read_types_, queried_types_; // by name
     std::vector<std::shared_ptr<flight>> followed_;
     std::vector<std::pair<copied_space const*, struct_ops const*>> described_;
     std::optional<loss> lost_;
     std::exception_ptr spoiled_by_;
-    std::size_t erased_children_ = 0;
-    bool is_closed_ = false, is_cascading_ = false;
+    std::size_t erased_children_ = 0, counted_reads_ = 0, outline_bytes_ = 0;
+    bool is_closed_ = false, is_cascading_ = false, has_changed_ = false, leaves_children_ = false;
 
-    static std::uint64_t name_of(query_scope const& in, std::string_view type, char what, bytes_view more = {});
-    static std::vector<std::uint64_t> names_of_value(query_scope const& in, struct_ops const& type,
+    void will_change(private_copy& one) override;
+    void has_erased(private_copy& one) override { erased_.push_back(one.name); }
+
+    static std::uint64_t name_in(std::string_view place, std::string_view type, char what, bytes_view more = {});
+    static std::string place_of(query_scope const& in);
+    static std::vector<std::uint64_t> names_of_value(std::string_view place, struct_ops const& type,
                                                      struct_ops::member const& field, bytes_view value);
-    void note_read(std::uint64_t name, std::string const& type, std::uint64_t after = 0);
+    /// Returns false if it has read that before.
+    bool note_read(std::uint64_t name, std::string const& type, std::uint64_t after = 0);
+    void count_read();
+    void note_deadline(object const& o);
+    void note_place(query_scope const& in);
+    awaitable<void> cover(query_scope in);
+    /// For an error of a holder.
+    void lose_if_unpinned(boost::system::system_error const& e);
     std::shared_ptr<copied_space> const& space_of(query_scope const& in, std::string const& key);
+    pinned copy_from(std::shared_ptr<copied_space> const& from, struct_ops const& type, std::string const& key,
+                     std::string const& state);
     copy& adopt(query_scope const& in, std::string const& type, struct_ops const* declared, std::string const& key,
                 std::string const& state);
+    flight::version take(copied_space const& from, fetched_object found);
     awaitable<flight::version> fetch(query_scope in, std::string type, std::string key);
 
-    std::vector<private_copy*> changed(query_scope const& in, std::string const& type) const;
+    class_terms const& terms_in(query_scope const& in, std::string const& type) const;
+    std::vector<private_copy*> changed(query_scope const& in, class_terms const& terms, outline const& where);
     template <class Result, class Request> awaitable<Result> ask_storage(query_scope in, std::string type, Request r);
-    awaitable<void> read_type(query_scope in, std::string type);
+    awaitable<index_page> ask_rows(query_scope in, sharding::index_query r, struct_ops const& type);
+    awaitable<std::uint64_t> begin_query(query_scope in);
+    void note_query(query_scope const& in, std::string const& type, outline where, std::uint64_t position);
+    bool needs_moment(struct_ops const& type) const { return terms_.report || (seen_.is_switched && type.may_end()); }
+    awaitable<std::vector<std::string>> keys_with_any(rules::scoped_field where, std::vector<std::string> values,
+                                                      std::size_t limit);
+
+    copy& add_ordinary(query_scope const& in, service::write_request const& r);
 
     awaitable<void> cascade();
     awaitable<void> erase_children(copy& parent, std::vector<std::uint64_t> lives);
+    struct binding {
+        struct_ops::member const* field;
+        std::string place;
+        std::optional<rules::holding> life;
+    };
+    static bool is_checked(copy const& one, struct_ops::member const& m);
+    /// It also fills the guarded fields that have no value.
+    static bool needs_guards(copy const& one);
     awaitable<void> check_guards(copy& one);
-    awaitable<void> bind_to_parent(copy& child, rules::guard wanted);
+    awaitable<binding> find_parent(copy& child, rules::guard wanted);
+    awaitable<bool> is_left_for_later(query_scope in, pinned one, unsigned levels_left);
 
-    void add_written_names(std::uint64_t name, copy const& one, std::vector<std::uint64_t>& to) const;
+    void add_written_names(copy const& one, std::string_view place, std::vector<std::uint64_t>& to) const;
+    std::string rows() const;
     pinned schema_for(std::shared_ptr<copied_space> const& in, std::vector<private_copy*> const& all);
 };
+
+/// Null if the program does not declare it there. Await it on the executor of `in`.
+awaitable<struct_ops const*> struct_in(query_scope in, std::string type);
 
 } // namespace dunlin::transacting

@@ -4,6 +4,8 @@
 #include "../call/awaited.hpp"
 #include "../call/change_token.hpp"
 #include "../decide/names.hpp"
+#include "../decide/node_decisions.hpp"
+#include "../decide/reservations.hpp"
 #include "../node/node_body.hpp"
 #include "../transaction.hpp"
 #include "kept_result.hpp"
@@ -42,31 +44,60 @@ std::string reason_in(boost::system::error_code const& ec) {
 }
 } // namespace
 
-call::call(query_scope const& any, std::optional<std::string> const& id, std::chrono::nanoseconds deadline)
+call::call(query_scope const& any, std::optional<std::string> const& id, std::chrono::nanoseconds deadline, options how)
     : main_(main_space_for(any)), shared_(flights::of(*rules::living_node(main_))),
       key_(id ? deciding::hashed_key("", "", *id) : ""), number_(shared_->random()),
-      deadline_(feed().decisions().deadline_after(deadline)) {
+      deadline_(feed().decisions().deadline_after(deadline)), how_(how) {
     if (id) deciding::require_name("the id of a transaction", *id);
+    if (id && how.is_read_only)
+        throw_bad_call("a read-only transaction is safe to repeat, and keeps no result; leave out its id");
+}
+
+void call::name(deciding::commit& c) const {
+    c.id = shared_->random();
+    c.call = number_;
+    c.owner = goes_alone() ? number_ : shared_->owner;
 }
 
 // ---- before an attempt
 
+/// A call that has changed nothing need not delay the writers. It becomes a report if it is slow, or has lost before.
+bool call::becomes_report(cause lost_by) {
+    constexpr unsigned lost_pins_max = 3;
+    constexpr auto slow = 50ms;
+    has_changed_ = has_changed_ || attempt_->has_changed();
+    if (!may_report() || lost_by == cause::line) return may_report() && is_report_;
+    if (lost_by != cause::further_place && is_report_) return ++lost_pins_ <= lost_pins_max || feed().now() < deadline_;
+    return is_report_ || lost_by == cause::many_reads || feed().now() - began_ > slow ||
+           (lost_by == cause::commit && ++lost_runs_ > 1);
+}
+
 /// Each loss takes a stronger remedy: a line on this node, a reservation for this node, and one for this call alone.
 awaitable<attempt::terms> call::recover() {
     constexpr unsigned own_losses_max = 8;
-    auto const lost = attempt_->lost().value();
+    auto lost = attempt_->lost().value();
     auto const type = attempt_->type_of(lost.name);
+    bool const has_tried_report = lost.by == cause::change;
     if (!type.empty()) feed().decisions().count_conflict(type);
-    if (feed().now() >= deadline_)
+    if (!is_report_ || !usual_.lost) usual_ = {attempt_, feed().now() - began_};
+    is_report_ = becomes_report(lost.by);
+    if (is_report_) co_return attempt::terms{.deadline = deadline_};
+    if (has_tried_report) lost = usual_.lost->lost().value(); // that loss has had no remedy yet
+    if (feed().now() >= deadline_ && !has_tried_report)
         throw system_error(reworded(
             node_errc::conflict,
             "other transactions have changed " + (type.empty() ? "its data" : "objects of '" + printable(type) + "'") +
                 " each time until the deadline, so this one has changed nothing; make it shorter, or try again"));
     needs_numbers_ = needs_numbers_ || lost.by == cause::unknown_number;
-    if (lost.by == cause::commit || ++own_losses_ > own_losses_max) {
-        auto const time = std::min<instant>((feed().now() - began_ + 20ms) * (2 << std::min(losses_++, 6U)), 3s);
-        auto names = header();
-        names.reads = attempt_->reads();
+    if (lost.by == cause::commit || (lost.by != cause::line && ++own_losses_ > own_losses_max)) {
+        auto const time = std::min<instant>((usual_.time + 20ms) * (2 << std::min(losses_++, 6U)), 3s);
+        deciding::commit names{.reads = usual_.lost->seen().reads};
+        name(names);
+        std::set<std::uint64_t> classes; // to reserve one stops all its writers, so the first loss does not
+        for (auto const& one : usual_.lost->seen().queries)
+            if (losses_ > 1 && classes.insert(one.name).second) names.reads.push_back({one.name});
+        if (losses_ > 1 && usual_.lost->seen().until_ms != INT64_MAX)
+            names.reads.push_back({deciding::reservations::time_name});
         deciding::request const reserving{
             .operation = deciding::operation::reserve, .value = names.bytes(), .amount = deciding::clock_number(time)};
         co_await feed().ask(reserving, std::max<instant>(deadline_, feed().now() + 2s));
@@ -74,27 +105,48 @@ awaitable<attempt::terms> call::recover() {
     attempt::terms next{needs_numbers_ ? attempt::manner::waits : attempt::manner::follows, deadline_};
     if (rare_path<"commit: a call goes alone">(goes_alone()))
         next.with_flights = attempt::manner::ignores;
-    else if (lost.by == cause::own_flight)
+    else if (lost.by == cause::own_flight || (lost.by == cause::line && lost.name))
         next.turn = co_await shared_->take_turn(lost.name, deadline_);
     co_return next;
+}
+
+awaitable<void> call::open_feed() {
+    if (!rules::serves_at_once(main_)) co_await service::ready(main_);
+    require_no_older_node(main_.body()->context());
+    if (!feed().is_open()) co_await feed().open(std::max<instant>(deadline_, feed().now() + 2s));
+}
+
+awaitable<std::uint64_t> call::present_position() {
+    deciding::request const nothing_new{deciding::operation::note_saved};
+    try {
+        co_await open_feed();
+        auto const answer = co_await feed().ask(nothing_new, deadline_);
+        co_return answer.number;
+    } catch (system_error const& e) { rethrow_without_effect(e); }
 }
 
 awaitable<std::optional<std::string>> call::begin() {
     auto const& kept_type = struct_of<kept_result>();
     do try {
-            if (!rules::serves_at_once(main_)) co_await service::ready(main_);
-            require_no_older_node(main_.body()->context());
             attempt::terms next{.deadline = deadline_};
             if (attempt_) next = co_await recover();
-            attempt_.reset();
-            if (!feed().is_open()) co_await feed().open(std::max<instant>(deadline_, feed().now() + 2s));
+            auto const last = std::exchange(attempt_, nullptr);
+            if (!rules::serves_at_once(main_) || !feed().is_open()) co_await open_feed();
+            require_no_older_node(main_.body()->context());
+            next.is_read_only = how_.is_read_only;
+            next.shares_thread = how_.shares_thread;
+            next.may_become_report = may_report();
+            is_report_ = next.may_become_report && (is_report_ || how_.is_read_only);
+            if (is_report_)
+                next.report =
+                    std::make_shared<report>(shared_, main_, last ? last->places() : std::vector<query_scope>());
             admit_type(*main_.body(), kept_type.name());
             began_ = feed().now();
             attempt_ = std::make_shared<attempt>(shared_, main_, std::move(next));
             query_scope const in(main_);
             if (!key_.empty()) kept_ = co_await attempt_->copy_of(in, kept_type.name(), &kept_type, key_);
         } catch (system_error const& e) {
-            if (e.code() != node_errc::conflict || feed().now() >= deadline_) rethrow_without_effect(e);
+            if (e.code() != node_errc::conflict || !attempt_ || feed().now() >= deadline_) rethrow_without_effect(e);
             attempt_->close();
         }
     while (attempt_->lost());
@@ -134,17 +186,24 @@ awaitable<bool> call::end(std::optional<std::string> result) {
 
 awaitable<void> call::submit(bool with_changes) {
     attempt_->advance();
-    auto made = header();
-    made.position = attempt_->position();
-    made.reads = attempt_->reads();
+    if (with_changes && attempt_->has_changed()) co_await attempt_->await_causes();
+    attempt_->advance();
+    auto made = attempt_->seen();
+    name(made);
     for (auto const& one : made.reads)
         if (auto const other = goes_alone() ? nullptr : shared_->writing(one.name); other && other->id != one.after)
             attempt_->lose({cause::own_flight, one.name});
     auto const sent = std::make_shared<flight>(flight{made.id});
-    auto const written = with_changes ? attempt_->write_to(made, *sent) : std::vector<attempt::copy>();
+    auto const written = with_changes ? attempt_->write_to(made, *sent) : std::vector<attempt::copy const*>();
     attempt_->close();
-    if (made.reads.empty() && made.entries.empty()) co_return;
-    deciding::request const what{.operation = deciding::operation::commit, .value = made.bytes()};
+    if (made.reads.empty() && made.queries.empty() && made.entries.empty()) co_return;
+    require_room(made);
+    deciding::request what{.operation = deciding::operation::commit, .value = made.bytes()};
+    if (what.value.size() > deciding::commit_bytes_max) { // rows and outlines only save conflicts
+        made.rows.clear();
+        for (auto const& one : std::exchange(made.queries, {})) made.reads.push_back({one.name});
+        what.value = made.bytes();
+    }
     if (what.value.size() > deciding::commit_bytes_max)
         throw system_error(reworded(node_errc::turn_too_large, "the changes of this transaction have " +
                                                                    std::to_string(what.value.size() >> 10) +
@@ -152,7 +211,7 @@ awaitable<void> call::submit(bool with_changes) {
     shared_->add(sent);
     std::uint64_t position = 0;
     try {
-        position = co_await decide(what, *sent);
+        position = co_await decide(std::move(what), *sent);
     } catch (system_error const& e) {
         shared_->end(*sent, attempt_->lost() ? flight::stage::refused : flight::stage::unknown);
         bool const is_cancelled = e.code() == boost::asio::error::operation_aborted;
@@ -164,6 +223,17 @@ awaitable<void> call::submit(bool with_changes) {
     attempt_->note_committed_types();
     feed().decisions().count_commit();
     co_await show(written, position);
+}
+
+void call::require_room(deciding::commit const& made) const {
+    for (auto const& e : made.entries) {
+        if (feed().log().backlog_of(e.space) < main_.body()->context().setup.thresholds.backlog_bytes) continue;
+        auto const missing = rules::living_node(main_)->decisions.missing_holders(e.space);
+        throw system_error(reworded(node_errc::overloaded,
+                                    "64 MiB of commits wait for the disks of the holders of the space '" +
+                                        printable(e.space) + "'; " +
+                                        (missing.empty() ? "see `dunlin health`" : "start or remove " + missing)));
+    }
 }
 
 /// Returns a position that has the commit. It lets the attempt lose only if no copy of the request can ever commit.
@@ -184,7 +254,8 @@ awaitable<std::uint64_t> call::decide(deciding::request what, flight& sent) {
         if (found == standing_of_reads::conflict) attempt_->lose(lost);
         if (rare_path<"commit: it is too old">(found == standing_of_reads::too_old)) {
             auto const& window = feed().window();
-            if (window.last() >= answer.number && window.has_seen_all_after(attempt_->position())) attempt_->lose(lost);
+            if (window.last() >= answer.number && window.has_seen_all_after(attempt_->seen().position))
+                attempt_->lose(lost);
             throw system_error(
                 reworded(node_errc::timed_out, "this node did not learn whether the commit was accepted"));
         }
@@ -197,27 +268,38 @@ awaitable<std::uint64_t> call::decide(deciding::request what, flight& sent) {
 }
 
 /// The file of a lone voter may be read without its decisions, as by an export. So it waits for that disk too.
-awaitable<void> call::show(std::vector<attempt::copy> written, std::uint64_t position) {
+awaitable<void> call::show(std::vector<attempt::copy const*> written, std::uint64_t position) {
     try {
-        for (auto const& one : written) {
+        bool const is_alone = feed().decisions().has_one_voter();
+        std::erase_if(written, [&](attempt::copy const* one) {
+            auto const& in = one->in;
+            if (is_alone || in.shards() || in.executor() != main_.executor() ||
+                !is_at_position(in.in(), feed(), position))
+                return false;
+            in.in().body()->turns().note_commit();
+            return true;
+        });
+        if (written.empty()) co_return;
+        for (auto const* const each : written) {
+            auto const& one = *each;
             if (!one.in.shards()) continue;
             auto const& shard = one->from().name;
             auto const last = co_await feed().stream_at(shard, position);
             attempt_->shard_changes.push_back(
                 {rules::name_of(one.in), one.object.key(), change_token{last.writer, last.number}.text(shard)});
         }
-        auto const arguments = sharding::encoded(position, feed().decisions().voters().size() == 1);
+        auto const arguments = sharding::encoded(position, is_alone);
         std::vector<awaitable<void>> all;
         all.reserve(written.size());
-        for (auto const& one : written)
-            all.push_back(ignoring(rules::run_step(main_, one.in, show_step, one.object.key(), arguments)));
+        for (auto const* const one : written)
+            all.push_back(ignoring(rules::run_step(main_, one->in, show_step, one->object.key(), arguments)));
         co_await run_together(main_.executor(), std::move(all));
     } catch (system_error const&) {} // the commit holds all the same
 }
 
 awaitable<std::optional<std::string>> run(query_scope in, body f, std::optional<std::string> id,
-                                          std::chrono::nanoseconds deadline) {
-    for (call one(in, id, deadline);;) {
+                                          std::chrono::nanoseconds deadline, bool is_read_only) {
+    for (call one(in, id, deadline, {is_read_only});;) {
         auto kept = co_await one.begin();
         if (kept) co_return kept;
         std::optional<std::string> result;

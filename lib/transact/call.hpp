@@ -15,7 +15,10 @@ namespace dunlin::transacting {
 
 class call {
 public:
-    call(query_scope const& any, std::optional<std::string> const& id, std::chrono::nanoseconds deadline);
+    struct options {
+        bool is_read_only = false, shares_thread = false; // see attempt::terms
+    };
+    call(query_scope const& any, std::optional<std::string> const& id, std::chrono::nanoseconds deadline, options how);
 
     /// Returns the result of the earlier call with this id, if there was one.
     awaitable<std::optional<std::string>> begin();
@@ -23,6 +26,8 @@ public:
     query_scope scope() const { return query_scope(main_).within(attempt_); }
     /// Without a result, the changes are undone. Returns false if the function must run again.
     awaitable<bool> end(std::optional<std::string> result);
+    /// In place of all the above: a position that has each commit which has returned by now.
+    awaitable<std::uint64_t> present_position();
 
 private:
     space main_;
@@ -31,18 +36,28 @@ private:
     std::uint64_t number_;
     instant deadline_, began_{};
     std::shared_ptr<attempt> attempt_;
+    struct {
+        std::shared_ptr<attempt> lost;
+        instant time{};
+    } usual_; // the last lost run that was no report, and how long it took
     attempt::copy* kept_ = nullptr;
     unsigned losses_ = 0, own_losses_ = 0; // against decided commits, and against undecided ones of this node
-    bool needs_numbers_ = false;
+    unsigned lost_runs_ = 0, lost_pins_ = 0;
+    options how_;
+    bool needs_numbers_ = false, has_changed_ = false, is_report_ = false;
 
     deciding::commit_feed& feed() const { return *shared_->feed; }
     /// Then the other transactions of this node wait too.
     bool goes_alone() const { return losses_ >= 3; }
-    deciding::commit header() const { return {shared_->random(), number_, goes_alone() ? number_ : shared_->owner}; }
+    void name(deciding::commit& c) const;
+    bool may_report() const { return !has_changed_ && key_.empty() && feed().log().head().is_switched; }
+    bool becomes_report(attempt::loss::cause lost_by);
+    awaitable<void> open_feed();
+    void require_room(deciding::commit const& made) const;
     awaitable<attempt::terms> recover();
     awaitable<void> submit(bool with_changes);
     awaitable<std::uint64_t> decide(deciding::request what, flight& sent);
-    awaitable<void> show(std::vector<attempt::copy> written, std::uint64_t position);
+    awaitable<void> show(std::vector<attempt::copy const*> written, std::uint64_t position);
 };
 
 } // namespace dunlin::transacting

@@ -4,6 +4,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../space/core/schema/schema.hpp"
 #include "attempt.hpp"
+#include "causes.hpp"
 #include "kept_result.hpp"
 
 namespace dunlin::transacting {
@@ -40,11 +41,18 @@ public:
         out.bytes(delta);
     }
 
-    /// It depends only on what its deltas name, because later entries of those writers may still get lost.
+    /// It depends only on what its deltas name, and on the causes, because other entries may still get lost.
     deciding::common_entry finish() {
-        for (std::size_t k = 1; k < greatest_.size(); ++k)
-            require(builder_.depend(named.slots()[k], greatest_[k], in_.table),
-                    "a commit has no room for a dependency");
+        std::map<std::uint32_t, std::uint64_t> others;
+        for (auto const& one : std::exchange(in_.causes, {})) others[in_.table.intern(one.writer)] = one.number;
+        auto const depend = [this](std::uint32_t slot, std::uint64_t number) {
+            require(builder_.depend(slot, number, in_.table), "a commit has no room for a dependency");
+        };
+        for (std::size_t k = 1; k < greatest_.size(); ++k) {
+            auto const cause = others.extract(named.slots()[k]);
+            depend(named.slots()[k], std::max(greatest_[k], cause ? cause.mapped() : 0));
+        }
+        for (auto const& [slot, number] : others) depend(slot, number);
         encoder body;
         builder_.finish(0, body);
         return {in_.name, in_.table.id(in_.self()), 0, 0, body.take()};
@@ -58,10 +66,42 @@ private:
 };
 } // namespace
 
-void attempt::add_written_names(std::uint64_t name, copy const& one, std::vector<std::uint64_t>& to) const {
+awaitable<void> attempt::await_causes() {
+    constexpr std::size_t causes_max = 1000; // further commits depend on the others
+    auto const all = places_;
+    for (auto const& in : all) {
+        auto const from = in.shards() || in.executor() != executor() ? spaces_.end() : spaces_.find(in.in().name());
+        if (from == spaces_.end() || !from->second->has_changes || in.in().body()->context().setup.is_shard) continue;
+        auto const last = shared_->feed->known_stream_at(from->first, 0);
+        auto causes = new_causes(*in.in().body(), last ? last->writer : writer_id());
+        if (causes.empty()) continue;
+        causes.resize(std::min(causes.size(), causes_max));
+        from->second->causes =
+            co_await make_safe(in.in().body(), shared_->feed->safety_of(from->first), std::move(causes));
+    }
+}
+
+std::string attempt::rows() const {
+    constexpr std::size_t objects_max = 256;
+    encoder all;
+    for (auto const& [name, changed] : changes_) {
+        if (changed.all().size() > objects_max) continue;
+        encoder rows;
+        for (auto* const one : changed.all()) {
+            auto const& terms = shared_->terms_of(*one->type.ops);
+            terms.add_rows(terms.has_only_keys() && one->get().live() ? one->get() : one->before(), one->get(), rows);
+        }
+        all.u64(name);
+        all.bytes(rows.view());
+    }
+    return all.take();
+}
+
+void attempt::add_written_names(copy const& one, std::string_view place, std::vector<std::uint64_t>& to) const {
     auto const& type = *one->type.ops;
-    to.push_back(name);
-    to.push_back(name_of(one.in, type.name(), 't'));
+    bool const is_usual = !one.in.shards() || place != one->from().name;
+    to.push_back(is_usual ? one->name : name_in(place, type.name(), 'o', one->get().key));
+    to.push_back(is_usual ? one->class_name : name_in(place, type.name(), 't'));
     for (auto const& m : type.members())
         for (bool const is_name : {false, true}) {
             if (!m.is_guarded() || (is_name && !m.rules->has_computed_name())) continue;
@@ -72,7 +112,7 @@ void attempt::add_written_names(std::uint64_t name, copy const& one, std::vector
             auto const old = value_in(one->before()), now = value_in(one->get());
             for (auto const& value : {old, now})
                 if (value && (old != now || type.may_end()))
-                    std::ranges::copy(names_of_value(one.in, type, m, *value), std::back_inserter(to));
+                    std::ranges::copy(names_of_value(place, type, m, *value), std::back_inserter(to));
         }
 }
 
@@ -101,17 +141,20 @@ void attempt::note_committed_types() {
         shared_->spaces[in->name].committed.emplace(in->common.value_or(writer_id()), type);
 }
 
-std::vector<attempt::copy> attempt::write_to(deciding::commit& to, flight& sent) {
+std::vector<attempt::copy const*> attempt::write_to(deciding::commit& to, flight& sent) {
     std::map<std::string, std::vector<private_copy*>> changes;
-    std::map<std::string, copy> examples;
+    std::map<std::string, copy const*> examples;
     for (auto const& [name, one] : copies_) {
         if (!one->is_changed()) continue;
         changes[one->from().name].push_back(one.operator->());
-        if (one->type.is_transactional || !one.in.shards()) examples.emplace(one->from().name, one);
+        if (one->type.is_transactional || !one.in.shards()) examples.emplace(one->from().name, &one);
         if (!one->type.is_transactional) continue;
-        add_written_names(name, one, to.writes);
+        add_written_names(one, rules::name_of(one.in), to.writes);
+        if (!seen_.is_switched && one.in.shards()) add_written_names(one, one->from().name, to.writes);
         sent.objects[name].common = one->from().common.value();
     }
+    if (leaves_children_) to.writes.push_back(late_children_name);
+    if (seen_.is_switched) to.rows = rows();
     std::ranges::sort(to.writes);
     to.writes.erase(std::unique(to.writes.begin(), to.writes.end()), to.writes.end());
 
@@ -136,10 +179,10 @@ std::vector<attempt::copy> attempt::write_to(deciding::commit& to, flight& sent)
     for (auto& [name, version] : sent.objects)
         if (auto const& one = copies_.at(name);
             !one->type.ops->holds_sequence(one->get().value()) && one->type.ops != &struct_of<kept_result>())
-            version.state = one->state();
-    std::vector<copy> written;
+            version.copy = one.object;
+    std::vector<copy const*> written;
     written.reserve(examples.size());
-    for (auto& [name, one] : examples) written.push_back(std::move(one));
+    for (auto const& [name, one] : examples) written.push_back(one);
     return written;
 }
 

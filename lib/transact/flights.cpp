@@ -11,7 +11,7 @@ std::shared_ptr<flights> flights::of(node_body& node) {
     made->self_ = node.flights;
     made->feed->on_batch = while_alive(made->self_, [made](deciding::commit_batch const& batch) {
         for (auto const& one : batch.writes)
-            if (auto const it = made->by_id_.find(one.first); it != made->by_id_.end())
+            if (auto const it = made->by_id_.find(one.id); it != made->by_id_.end())
                 made->end(*std::shared_ptr(it->second), flight::stage::committed);
     });
     return node.flights;

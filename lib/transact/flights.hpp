@@ -6,7 +6,9 @@
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../decide/commit_feed.hpp"
+#include "../pinned.hpp"
 #include "../space/core/object/type_registry.hpp"
+#include "outlines.hpp"
 #include <deque>
 
 namespace dunlin::transacting {
@@ -15,7 +17,8 @@ struct flight {
     enum class stage : std::uint8_t { sent, committed, refused, unknown };
     struct version {
         writer_id common;
-        std::optional<std::string> state; // nothing if others must wait for the decision
+        std::string state{};
+        pinned copy{}; // in a flight, it stands for the state. Empty if others must wait for the decision
     };
     std::uint64_t id = 0;
     stage at = stage::sent;
@@ -40,6 +43,7 @@ public:
     std::uint64_t const owner = random(); // see deciding::reservations
     std::map<std::string, known_space> spaces;
 
+    class_terms const& terms_of(struct_ops const& type) { return terms_.try_emplace(&type, type).first->second; }
     /// Never 0.
     std::uint64_t random() const { return feed->decisions().context().setup.chance->next() | 1; }
     std::uint64_t next_number();
@@ -62,6 +66,7 @@ private:
     };
     boost::unordered_flat_map<std::uint64_t, std::shared_ptr<flight>> by_id_, by_name_;
     std::map<std::uint64_t, line> lines_;
+    std::map<struct_ops const*, class_terms> terms_;
     std::weak_ptr<flights> self_;
     std::uint64_t numbers_ = 0;
 

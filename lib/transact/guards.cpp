@@ -8,45 +8,42 @@
 
 namespace dunlin::transacting {
 
-namespace {
-/// Null if the program does not declare it there. Await it on the executor of `in`.
 awaitable<struct_ops const*> struct_in(query_scope in, std::string type) {
     if (in.shards()) co_return service::declared_type(in, type);
     auto& known = in.in().body()->types().registry.named(type);
     co_return known.known || known.is_transactional ? known.ops : nullptr;
 }
-} // namespace
 
 awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t> lives) {
-    constexpr std::size_t children_max = 1000; // the note sees to the others
     auto const& type = parent->type.name;
     auto const& key = parent->get().key;
+    constexpr std::size_t children_max = 1000; // the note sees to the others
     if (type.starts_with("dunlin")) co_return;
+    if (!parent.is_unprotected) co_await require_unprotected(parent);
+    parent.is_unprotected = false;
     auto const home = rules::space_beside(parent.in);
     auto const children = co_await rules::run_at(main_, home.executor(), rules::followers_of(home, type));
     auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, type));
-    if (!children.undeclared_protector.empty())
-        throw_bad_call("objects of " + printable(children.undeclared_protector) + " may protect this " +
-                       printable(type) + "; erase it at a node that has declared both types");
     for (auto const& of : children.known) {
-        bool const protects = of.member->rules->with_target == on_erase::protect;
+        auto const& rule = *of.member->rules;
         // While a type moves, this may be only a copy. A commit does not check the elements of a set.
-        if (!of.type->is_transactional() || of.member->rules->is_set || (places.size() > 1 && !protects)) continue;
-        auto const value = rules::reference_to(*of.member, key);
-        auto const limit = protects ? 1 : children_max - erased_children_;
-        auto const found = co_await keys_with(of, value, limit);
-        if (protects && !found.empty())
-            throw boost::system::system_error(node_errc::is_protected,
-                                              printable(type) + " '" + printable(key) + "', by " +
-                                                  printable(of.type->name() + "." + of.member->name));
+        if (!of.type->is_transactional() || rule.is_set || places.size() > 1 || rule.with_target == on_erase::protect)
+            continue;
+        auto const limit = std::min(children_max - erased_children_, reads_max - std::min(counted_reads_, reads_max));
+        std::vector<std::string> found;
+        if (limit) found = co_await keys_with(of, rules::reference_to(*of.member, key), limit);
+        leaves_children_ = leaves_children_ || found.size() == limit;
         for (auto const& one : found) {
+            leaves_children_ = leaves_children_ || erased_children_ == children_max;
             if (erased_children_ == children_max) break;
             erased_children_ = std::min(
                 children_max,
                 erased_children_ + 1 + (one.size() + of.type->name().size()) / 64); // long keys fill the commit sooner
             auto* const child = co_await copy_of(of.in, of.type->name(), of.type, one);
             child->is_child = true;
-            if (!rules::outlives_target(object_in(child->object), of.member->name, key)) child->object.erase();
+            if (rules::outlives_target(object_in(child->object), of.member->name, key)) continue;
+            child->is_unprotected = child->object.exists() || child->is_unprotected;
+            child->object.erase();
         }
     }
     advance();
@@ -67,14 +64,13 @@ awaitable<void> attempt::erase_children(copy& parent, std::vector<std::uint64_t>
 }
 
 awaitable<void> attempt::cascade() {
-    auto const take_mark = [](auto& one) { return std::exchange(one.second->has_erases, false); };
     if (std::exchange(is_cascading_, true)) co_return;
     try {
-        while (std::ranges::count_if(spaces_, take_mark))
-            for (auto& one : copies_)
-                if (auto lives = one.second->take_ended_lives(); !lives.empty()) {
-                    co_await erase_children(one.second, std::move(lives));
-                }
+        for (; !erased_.empty(); erased_.pop_front()) {
+            auto& one = copies_.at(erased_.front());
+            auto lives = one->take_ended_lives();
+            if (!lives.empty()) co_await erase_children(one, std::move(lives));
+        }
     } catch (std::exception const&) {
         spoil(std::current_exception());
         throw;
@@ -83,7 +79,7 @@ awaitable<void> attempt::cascade() {
 }
 
 /// An ordinary parent may be erased meanwhile. The note of that erase lasts long enough to find the child.
-awaitable<void> attempt::bind_to_parent(copy& child, rules::guard wanted) {
+awaitable<attempt::binding> attempt::find_parent(copy& child, rules::guard wanted) {
     auto const& field = *wanted.member;
     auto const key = wanted.parent_key();
     auto const& type = field.rules->cascade_from;
@@ -101,7 +97,10 @@ awaitable<void> attempt::bind_to_parent(copy& child, rules::guard wanted) {
         if (is_transactional) {
             auto const* const declared = ops->is_transactional() ? ops : nullptr;
             auto const* const parent = co_await copy_of(*it, type, declared, key);
-            if (parent->object.exists()) life = rules::holding{.key = key, .life = object_in(parent->object).life()};
+            bool is_gone = !parent->object.exists();
+            if (!is_gone && field.rules->with_target == on_erase::protect && !child.is_import)
+                is_gone = co_await is_left_for_later(parent->in, parent->object, 16);
+            if (!is_gone) life = rules::holding{.key = key, .life = object_in(parent->object).life()};
         } else {
             life = co_await rules::find_life(main_, *it, type, key);
         }
@@ -114,35 +113,53 @@ awaitable<void> attempt::bind_to_parent(copy& child, rules::guard wanted) {
                            printable(place) + "'; create it in `main`, or in a sharded space");
         rules::warn_of_missing_cascade(main_, field);
     }
-    rules::bind_to_life(child->kinds(), child->get(), field, place, life);
+    co_return binding{&field, std::move(place), std::move(life)};
 }
 
+bool attempt::is_checked(copy const& one, struct_ops::member const& m) {
+    auto const it = one.checked.find(m.id);
+    return it != one.checked.end() && it->second == rules::guarded_state(one->get(), m);
+}
+
+bool attempt::needs_guards(copy const& one) {
+    auto& o = one->get();
+    if (!one->is_dirty() || !o.shows()) return false;
+    rules::fill_guarded_fields(o, one.is_import);
+    return std::ranges::any_of(o.made_by->members(),
+                               [&](auto const& m) { return m.is_guarded() && !is_checked(one, m); });
+}
+
+/// It changes nothing before all checks have passed.
 awaitable<void> attempt::check_guards(copy& one) {
     auto& o = one->get();
-    if (!one->is_dirty() || !o.shows()) co_return;
-    rules::fill_guarded_fields(o, one.is_import);
+    std::vector<binding> bindings;
+    std::map<std::uint32_t, std::string> states;
+    for (auto const& m : o.made_by->members())
+        if (m.is_guarded()) states[m.id] = rules::guarded_state(o, m);
     for (auto const& wanted : rules::guards_of(o)) {
         auto const& m = *wanted.member;
-        if (auto const it = one.checked.find(m.id); it != one.checked.end() && it->second == rules::guarded_state(o, m))
-            continue;
-        one.checked.erase(m.id);
-        if (wanted.is_reference()) co_await bind_to_parent(one, wanted);
+        if (is_checked(one, m)) continue;
+        if (wanted.is_reference()) {
+            auto found = co_await find_parent(one, wanted);
+            bindings.push_back(std::move(found));
+        }
         if (wanted.takes_name()) {
             rules::scoped_field const where{one.in, o.made_by, &m, true};
             auto const holders = co_await keys_with(where, wanted.name, 2);
             if (holders.size() > 1) wanted.throw_taken(*o.made_by);
         }
-        one.checked[m.id] = rules::guarded_state(o, m);
     }
+    for (auto const& [field, place, life] : bindings) rules::bind_to_life(one->kinds(), o, *field, place, life);
+    one.checked = std::move(states);
 }
 
 awaitable<void> attempt::keep_rules() {
     advance();
     if (spoiled_by_) std::rethrow_exception(spoiled_by_);
     if (is_cascading_) throw_bad_call("a call of this transaction still runs; await it before the function returns");
-    co_await cascade();
+    if (!erased_.empty()) co_await cascade();
     for (auto& one : copies_)
-        if (one.second->is_dirty()) co_await check_guards(one.second);
+        if (needs_guards(one.second)) co_await check_guards(one.second);
 }
 
 } // namespace dunlin::transacting

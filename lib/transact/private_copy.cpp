@@ -16,6 +16,7 @@ pinned private_copy::make(std::shared_ptr<copied_space> from, struct_ops const& 
     pinned made(nullptr, host->object_ = object::make(*host, host->type, key));
     bool const is_read = state.empty() || decode_object(host->get(), state, full_names(host->table()),
                                                         host->from_->self(), host->kinds());
+    host->set_undo(&host->old_values_);
     return is_read ? made : pinned();
 }
 
@@ -24,9 +25,15 @@ object const& private_copy::before() {
     return object_in(before_);
 }
 
-void private_copy::touched(object& o) {
-    if (!is_open_)
+void private_copy::announce_change() {
+    if (!is_open())
         throw_bad_call("this is a copy from a transaction that has ended; get the object again in a new one");
+    from_->listener->will_change(*this);
+    from_->has_changes = true;
+}
+
+void private_copy::touched(object& o) {
+    announce_change();
     if (type.is_transactional && !changes_lives_ && !o.shows()) throw_not_found(type.name, o.key);
 }
 
@@ -34,6 +41,7 @@ void private_copy::create(std::uint64_t life) {
     auto& o = get();
     if (o.shows())
         throw boost::system::system_error(node_errc::taken, printable(type.name) + " '" + printable(o.key) + "'");
+    announce_change();
     erase(o); // it may have expired
     changes_lives_ = true;
     o.made_by->begin_life(o.value(), life);
@@ -42,12 +50,14 @@ void private_copy::create(std::uint64_t life) {
 
 /// It is flushed at once, so that later changes are refused. The end of a life names no entries.
 void private_copy::erase(object& o) {
-    if (!is_open_) touched(o);
-    if (o.made_by->is_blank(o.value()) && !is_dirty()) return;
+    if (is_open() && o.made_by->is_blank(o.value()) && !is_dirty()) return;
+    announce_change();
+    if (!type.is_transactional)
+        throw_bad_call("a transaction cannot erase the ordinary object '" + printable(o.key) + "' that it has created");
     changes_lives_ = true;
     auto const* const lives = o.made_by->life_in(o.value());
     for (auto const life : lives ? lives->all() : std::vector<std::uint64_t>{0}) ended_lives_.push_back(life);
-    from_->has_erases = true;
+    from_->listener->has_erased(*this);
     if (!lives) o.made_by->bar_life(o.value(), 0);
     o.made_by->erase(o.value());
     changes_lives_ = false;
@@ -57,6 +67,7 @@ void private_copy::erase(object& o) {
 }
 
 std::string private_copy::flush(entry_writers& named, std::uint64_t number, std::uint64_t stamp) {
+    old_values_.clear();
     encoder out;
     delta_writer to(out, named, dot(from_->self(), number), stamp);
     return is_dirty() && type.ops->flush(object_->value(), to) ? out.take() : std::string();
@@ -65,6 +76,39 @@ std::string private_copy::flush(entry_writers& named, std::uint64_t number, std:
 std::string private_copy::state() const {
     return type.ops->vacant(object_->value()) ? std::string()
                                               : encode_object(*object_, from_->table, full_names(from_->table));
+}
+
+/// A field can roll back only to its last flush. So its earlier changes are undone too, and made again.
+std::function<void()> private_copy::savepoint(std::function<bool(struct_ops::member const&)> const& may_change) {
+    std::vector<std::tuple<type_ops const*, void*, redo_step>> fields;
+    if (!is_dirty()) fields.emplace_back(type.ops, object_->value(), [](void*) {});
+    for (auto const& m : type.ops->members()) {
+        if (!is_dirty() || !m.id || !may_change(m)) continue;
+        auto* const at = static_cast<char*>(object_->value()) + m.offset;
+        auto earlier = object_->head().dirty & header::bit(m.number) ? m.type->redo(at) : [](void*) {};
+        if (!earlier) return nullptr;
+        fields.emplace_back(m.type, at, std::move(earlier));
+    }
+    if (is_dirty() && type.ops->members().empty()) return nullptr;
+    return [this, fields = std::move(fields), kept = old_values_.size()] {
+        for (; old_values_.size() > kept; old_values_.pop_back()) old_values_.back()->undo();
+        for (auto const& [ops, at, earlier] : fields) {
+            ops->rollback(at);
+            earlier(at);
+        }
+    };
+}
+
+/// Only a register can be told twice that its turn begins. One with an earlier type reads more from that mark.
+bool private_copy::can_report_again(struct_ops::member const& m) {
+    return m.id && std::string_view("RXN").find(m.type->kind()[0]) != std::string_view::npos &&
+           (!m.rules || m.rules->earlier.empty());
+}
+
+void private_copy::report_again() {
+    for (auto const& m : type.ops->members())
+        if (can_report_again(m))
+            static_cast<field*>(static_cast<void*>(static_cast<char*>(object_->value()) + m.offset))->settle();
 }
 
 /// A field asks its host only before its first change since the last flush.

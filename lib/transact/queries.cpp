@@ -1,5 +1,8 @@
 // Queries of a transaction: the holders answer without its changes, and the private copies correct that answer.
+// Each is recorded when it has ended, because a full page narrows its outline.
 #include "../../crdt/type/index_values.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system/rare_path.hpp"
 #include "../space/core/index/query_answer.hpp"
 #include "../space/features/cleanups.hpp"
 #include "attempt.hpp"
@@ -74,99 +77,223 @@ index_page corrected_groups(index_page const& page, sharding::index_query const&
 void require_exact(index_page const& page) {
     if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
 }
+
+/// Only an examination can show another moment than the present one.
+sharding::index_query query_for(struct_ops const& type, service::keys_request const& r) {
+    query_wish wish{.examines = true};
+    wish.orders.push_back({key_for_query()});
+    if (!r.prefix.empty()) wish.where.push_back({query_expression::form::prefix, key_for_query(), {r.prefix}});
+    if (!r.after.empty()) wish.where.push_back({query_expression::form::above, key_for_query(), {r.after}});
+    wish.page.limit = r.limit;
+    auto const plan = plan_query(type, wish);
+    return {sharding::index_name::of(type, plan.shape, plan.origin), plan.range};
+}
+
+outline both(outline a, outline b) { return outline::combined(outline::form::all, {std::move(a), std::move(b)}); }
 } // namespace
 
-std::vector<private_copy*> attempt::changed(query_scope const& in, std::string const& type) const {
-    std::vector<private_copy*> all;
-    for (auto const place = rules::name_of(in); auto const& [name, one] : copies_)
-        if (one->is_changed() && one->type.name == type && rules::name_of(one.in) == place)
-            all.push_back(one.operator->());
+class_terms const& attempt::terms_in(query_scope const& in, std::string const& type) const {
+    auto const* const ops =
+        in.shards() ? service::declared_type(in, type) : in.in().body()->types().registry.named(type).ops;
+    if (!ops) throw boost::system::system_error(node_errc::unknown_type, "'" + printable(type) + "'");
+    return shared_->terms_of(*ops);
+}
+
+std::vector<private_copy*> attempt::changed(query_scope const& in, class_terms const& terms, outline const& where) {
+    auto const it = changes_.find(name_in(place_of(in), terms.type().name(), 't'));
+    if (it == changes_.end()) return {};
+    auto all = it->second.candidates(terms, where);
+    std::erase_if(all, [&](auto const* one) {
+        return !one->is_changed() || (!in.shards() && one->from().name != in.in().name());
+    });
     return all;
 }
 
 template <class Result, class Request>
 awaitable<Result> attempt::ask_storage(query_scope in, std::string type, Request r) {
     auto there = in.within(nullptr);
-    co_await rules::run_at(main_, in.executor(), at_position(there, position_, type));
-    auto found = co_await rules::run_at(main_, in.executor(), service::ask(there, std::move(r)));
-    advance();
-    co_return found;
+    if (!in.shards() && in.executor() == executor() && is_at_position(in.in(), *shared_->feed, seen_.position))
+        admit_type(*in.in().body(), type);
+    else
+        co_await rules::run_at(main_, in.executor(), at_position(there, seen_.position, type));
+    try {
+        auto found = co_await rules::run_at(main_, in.executor(), service::ask(there, std::move(r)));
+        advance();
+        co_return found;
+    } catch (boost::system::system_error const& e) {
+        lose_if_unpinned(e);
+        throw;
+    }
 }
 
-/// A holder does not show the undecided commits that this run follows, so it waits for them.
-awaitable<void> attempt::read_type(query_scope in, std::string type) {
-    co_await cascade();
+/// An index answers for the present time of its holder. If this run has seen an object that has expired by then, only a
+/// scan can answer for the time of the run.
+awaitable<index_page> attempt::ask_rows(query_scope in, sharding::index_query r, struct_ops const& type) {
+    if (needs_moment(type)) r.moment = terms_.report ? terms_.report->moment() : sharding::query_moment();
+    bool const has_times = r.moment && !r.moment->pin;
+    auto page = co_await ask_storage<index_page>(in, type.name(), r);
+    if (rare_path<"commit: a query keeps the time of its run">(
+            has_times && page.since_ms >= std::min(seen_.until_ms, page.until_ms))) {
+        r.moment->time_ms = std::max(now_ms_, seen_.since_ms);
+        page = co_await ask_storage<index_page>(in, type.name(), r);
+    }
+    require_exact(page);
+    if (!has_times) co_return page;
+    seen_.since_ms = std::max(seen_.since_ms, page.since_ms);
+    seen_.until_ms = std::min(seen_.until_ms, page.until_ms);
+    advance();
+    co_return page;
+}
+
+/// A holder does not show the undecided commits that this run follows, so it waits for them. Returns the position.
+awaitable<std::uint64_t> attempt::begin_query(query_scope in) {
+    if (!erased_.empty()) co_await cascade();
     auto const are_decided = [this] { return !std::ranges::count(followed_, flight::stage::sent, &flight::at); };
-    co_await shared_->feed->until(are_decided, terms_.deadline);
+    if (!are_decided()) co_await shared_->feed->until(are_decided, terms_.deadline);
     advance();
-    note_read(name_of(in, type, 't'), type);
+    note_place(in);
+    if (terms_.report) co_await cover(in);
+    co_return seen_.position;
 }
 
-std::vector<std::uint64_t> attempt::names_of_value(query_scope const& in, struct_ops const& type,
+/// `position` is that at which the query has begun.
+void attempt::note_query(query_scope const& in, std::string const& type, outline where, std::uint64_t position) {
+    constexpr std::size_t outline_bytes_max = 64 << 10;
+    if (terms_.report) return;
+    where.shorten();
+    encoder bytes;
+    where.write(bytes);
+    outline_bytes_ += bytes.size() + 8;
+    if (!seen_.is_switched || outline_bytes_ > outline_bytes_max) where = {};
+    std::vector<deciding::read_query> own{{name_in(place_of(in), type, 't'), std::move(where)}};
+    if (!seen_.is_switched && place_of(in) != rules::name_of(in))
+        own.push_back({name_in(rules::name_of(in), type, 't')});
+    queried_types_.emplace(own[0].name, type);
+    auto const& window = shared_->feed->window();
+    bool const is_current =
+        position == window.last() || window.check(own, position).is == deciding::standing_of_reads::current;
+    for (auto& one : own)
+        one.where.takes_all() ? void(note_read(one.name, type)) : seen_.queries.push_back(std::move(one));
+    if (!is_current) lose({loss::cause::commit, own[0].name});
+}
+
+std::vector<std::uint64_t> attempt::names_of_value(std::string_view place, struct_ops const& type,
                                                    struct_ops::member const& field, bytes_view value) {
     std::vector<std::uint64_t> all;
     for (auto const& hash : hashes_of_name(field, value))
-        all.push_back(name_of(in, type.name(), 'v', hash + field.name));
+        all.push_back(name_in(place, type.name(), 'v', hash + field.name));
     return all;
 }
 
-awaitable<std::vector<std::string>> attempt::keys_with(rules::scoped_field where, std::string value,
-                                                       std::size_t limit) {
+/// Beyond some thousand values it reads the whole class, so that a cascade of any size fits into a commit.
+awaitable<std::vector<std::string>> attempt::keys_with_any(rules::scoped_field where, std::vector<std::string> values,
+                                                           std::size_t limit) {
     auto const& in = where.in;
     auto const& type = *where.type;
-    if (!type.is_transactional()) co_return co_await in.storage().keys_with(where, value, limit);
+    if (!type.is_transactional()) co_return co_await in.storage().keys_with(where, values.at(0), limit);
     advance();
-    for (auto const name : names_of_value(in, type, *where.member, value)) note_read(name, type.name());
+    note_place(in);
+    if (terms_.report) co_await cover(in);
+    for (auto const& place : std::set{place_of(in), seen_.is_switched ? place_of(in) : rules::name_of(in)}) {
+        if (rare_path<"commit: it reads a class in place of values">(seen_.reads.size() + values.size() > reads_max))
+            note_read(name_in(place, type.name(), 't'), type.name());
+        else
+            for (auto const& value : values)
+                for (auto const name : names_of_value(place, type, *where.member, value)) note_read(name, type.name());
+    }
     if (in.executor() == main_.executor()) in.storage().declare(in, type);
-    auto const sortable = sortable_value(where.kind(), value);
-    sharding::index_query const equal{
-        {type.name(), {name_of_field(type, where.indexed())}},
-        {.from = sortable, .to = sortable, .limit = limit + copies_.size(), .wants_total = false}};
-    auto const page = co_await ask_storage<index_page>(in, type.name(), equal);
-    require_exact(page);
-    std::vector<std::string> found;
-    for (auto const& row : page.rows)
-        if (auto const it = copies_.find(name_of(in, type.name(), 'o', row.key));
-            it == copies_.end() || !it->second->is_changed())
-            found.push_back(row.key);
-    for (auto const* const one : changed(in, type.name()))
-        if (auto const& o = one->get(); o.shows() && where.has_value(o, value)) found.push_back(o.key);
+    for (auto& value : values) value = sortable_value(where.kind(), std::move(value));
+    std::ranges::sort(values);
+    auto const& terms = shared_->terms_of(type);
+    auto const own = changed(in, terms, terms.one_of(where.indexed(), values));
+    conditions equal;
+    values.size() == 1 ? equal.add_equal(where.indexed(), values[0]) : equal.add_one_of(where.indexed(), values);
+    sharding::index_query asked{{type.name(), {name_of_field(type, where.indexed())}}, equal.plan().range};
+    asked.range.limit = limit + own.size();
+    asked.range.wants_total = false;
+    auto page = co_await ask_rows(in, std::move(asked), type);
+    std::vector<std::string> found, now;
+    for (auto const changed_keys = keys_of(own); auto& row : page.rows)
+        if (!changed_keys.contains(row.key)) found.push_back(std::move(row.key));
+    for (auto const* const one : own) {
+        auto const& o = one->get();
+        now.clear();
+        add_terms_of(where.indexed(), *o.made_by, o.key, o.value(), now);
+        if (o.shows() && std::ranges::binary_search(values, now.at(0)) &&
+            where.has_value(o, plain_value(where.kind(), now[0])))
+            found.push_back(o.key);
+    }
     found.resize(std::min(found.size(), limit));
     co_return found;
 }
 
+/// Without a total, no object behind the next row matters. So it asks for that row too.
 awaitable<index_page> attempt::ask(query_scope in, sharding::index_query r) {
-    co_await read_type(in, r.index.type);
-    auto const own = changed(in, r.index.type);
-    auto const wider = own.empty() ? r : widened(r, own);
-    auto page = co_await ask_storage<index_page>(in, r.index.type, wider);
-    require_exact(page);
-    if (own.empty()) co_return page;
-    if (r.range.result != index_result::rows) co_return corrected_groups(page, r, own);
-    co_return corrected(std::move(page), r, own);
+    auto const position = co_await begin_query(in);
+    auto const& terms = terms_in(in, r.index.type);
+    auto where = terms.of(r);
+    auto const limit = r.range.limit;
+    bool const ends_early = r.range.result == index_result::rows && !r.range.wants_total && !terms_.report;
+    if (ends_early) r.range.limit = with_more(limit, 0);
+    auto const own = changed(in, terms, where);
+    auto asking = ask_rows(in, own.empty() ? r : widened(r, own), terms.type());
+    auto page = co_await std::move(asking);
+    if (!own.empty())
+        page =
+            r.range.result == index_result::rows ? corrected(std::move(page), r, own) : corrected_groups(page, r, own);
+    if (ends_early) {
+        auto const* const next = page.rows.size() > limit ? &page.rows.back() : nullptr;
+        where = both(std::move(where), terms.between_rows(r, r.range.after ? &*r.range.after : nullptr, next));
+        page.total = std::min(page.total, page.first + page.rows.size());
+        if (next) page.rows.pop_back();
+    }
+    note_query(in, r.index.type, std::move(where), position);
+    co_return page;
 }
 
 awaitable<key_page> attempt::ask(query_scope in, service::keys_request r) {
     if (r.with_objects) allow_unchecked("a listing as JSON");
-    co_await read_type(in, r.type);
-    auto const own = changed(in, r.type);
+    auto const& terms = terms_in(in, r.type);
+    key_page page;
+    if (needs_moment(terms.type())) {
+        auto asked = query_for(terms.type(), r);
+        asked.range.wants_total = false;
+        auto found = co_await ask(in, std::move(asked));
+        page.has_more = found.has_more();
+        for (auto& row : found.rows) page.keys.push_back(std::move(row.key));
+        co_return page;
+    }
+    auto const position = co_await begin_query(in);
+    auto where = terms.of(r);
+    auto const own = changed(in, terms, where);
     auto wider = r;
     wider.limit = with_more(r.limit, own.size());
-    auto page = co_await ask_storage<key_page>(in, r.type, wider);
+    page = co_await ask_storage<key_page>(in, r.type, wider);
     std::erase_if(page.keys, [all = keys_of(own)](std::string const& key) { return all.contains(key); });
     for (auto const* const one : own)
         if (is_listed_by(r, one->get())) page.keys.push_back(one->get().key);
     std::ranges::sort(page.keys);
+    if (page.keys.size() > r.limit) where = both(std::move(where), terms.up_to_key(page.keys[r.limit]));
     page.has_more = page.has_more || page.keys.size() > r.limit;
     page.keys.resize(std::min(page.keys.size(), r.limit));
+    note_query(in, r.type, std::move(where), position);
     co_return page;
 }
 
 awaitable<std::size_t> attempt::ask(query_scope in, service::count_request r) {
-    co_await read_type(in, r.type);
+    auto const& terms = terms_in(in, r.type);
+    if (needs_moment(terms.type())) {
+        r.limit = 0;
+        auto asked = query_for(terms.type(), r);
+        auto const found = co_await ask(in, std::move(asked));
+        co_return found.total;
+    }
+    auto const position = co_await begin_query(in);
     auto sum = co_await ask_storage<std::size_t>(in, r.type, r);
-    for (auto* const one : changed(in, r.type))
+    auto where = terms.of(r);
+    for (auto* const one : changed(in, terms, where))
         sum = sum + is_listed_by(r, one->get()) - is_listed_by(r, one->before());
+    note_query(in, r.type, std::move(where), position);
     co_return sum;
 }
 

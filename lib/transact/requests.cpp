@@ -1,6 +1,7 @@
 // Requests: write requests, imports, cascades and expiries of transactional objects. Outside of a transaction, each
 // becomes one.
 #include "../../crdt/bytes/digits.hpp"
+#include "../../crdt/json/json_text.hpp"
 #include "../../crdt/type/description.hpp"
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
@@ -8,7 +9,7 @@
 #include "../service/in_space/kept_reply.hpp"
 #include "../service/in_space/space_place.hpp"
 #include "../transaction.hpp"
-#include "attempt.hpp"
+#include "call.hpp"
 #include "kept_result.hpp"
 
 namespace dunlin::transacting {
@@ -29,6 +30,13 @@ void change_copy(attempt::copy const& one, write_request const& r) {
                            " is unique or has a cascade; set it at a node whose program has the type");
         dunlin::apply(o.fields(), o.value(), change, &one->kinds());
     });
+}
+
+/// It changes with each field, also with a secret one.
+std::string fingerprint(object const& o) {
+    boost::json::value all;
+    o.made_by->to_json(o.value(), all);
+    return json_text(all);
 }
 
 /// It leaves a later request that fails to the next transaction. So it does with those that might not fit into the
@@ -57,10 +65,36 @@ awaitable<maybe_result> change_each(transaction t, query_scope const& in, rules:
         auto* const one = co_await attempt_of(t).copy_of(in, what.type, declared, key);
         one->is_import = true;
         one->is_child = what.are_children;
+        if (what.on_protected && one->object.exists()) try {
+                co_await attempt_of(t).require_unprotected(*one);
+                one->is_unprotected = true;
+            } catch (boost::system::system_error const& e) {
+                if (e.code() != node_errc::is_protected) throw;
+                what.on_protected(subject_of(e));
+                continue;
+            }
         what.change({one->object, (*one)->kinds(), [&] { attempt_of(t).create(*one); }});
     }
     co_return std::string();
 }
+
+awaitable<maybe_result> write_and_count(query_builder of, write_request model, std::size_t& count) {
+    count = co_await service::write_selected(std::move(of), std::move(model));
+    co_return std::string();
+}
+
+/// The function of a `create` runs once, because it may move its arguments away. A retry repeats what it has done.
+struct filled_once {
+    rules::filler fill;
+    std::shared_ptr<redo_step> done = std::make_shared<redo_step>();
+
+    void operator()(pinned const& blank) const {
+        auto& o = private_copy::of(blank).get();
+        if (*done) return (*done)(o.value());
+        fill(blank);
+        *done = o.made_by->redo(o.value());
+    }
+};
 
 any_io_executor executor_of_node(query_scope const& in) {
     return rules::living_node(rules::space_beside(in))->context.executor;
@@ -92,6 +126,10 @@ awaitable<write_results> transact_some(query_scope given, std::span<write_reques
     auto in = given;
     if (is_in_space) in = co_await rules::scope_of(here);
     if (is_in_space && r.declared) here.body()->type_of(*r.declared);
+    for (auto& one : rows)
+        if (auto* const fill = std::get_if<rules::filler>(&one.change);
+            fill && one.creates() && !fill->target<filled_once>())
+            *fill = filled_once{std::move(*fill)};
     write_results all;
     std::shared_ptr<attempt> last;
     auto const make = [&](transaction t) {
@@ -116,45 +154,76 @@ awaitable<write_results> transact_some(query_scope given, std::span<write_reques
 }
 } // namespace
 
+/// Nobody else can know its key, so it needs no check.
+attempt::copy& attempt::add_ordinary(query_scope const& in, write_request const& r) {
+    auto const& type = *r.declared;
+    if (r.action != write_action::create || !r.has_new_key || in.shards() || in.in().body() != main_.body())
+        throw_bad_call(
+            "a transaction cannot change the ordinary type '" + printable(r.type) +
+            "', except to create an object in `main` without a key; declare that as transactional, change it "
+            "afterwards, or push a job");
+    auto const& known = main_.body()->type_of(type);
+    auto const is_unfit = [](auto const& m) { return m.is_guarded() || m.type->kind()[0] == 'P'; };
+    if (known.holds_rights || type.ephemeral_members() || type.converts_to_text() ||
+        std::ranges::any_of(type.members(), is_unfit))
+        throw_bad_call("a transaction cannot create an object of the ordinary type '" + printable(r.type) +
+                       "', because that has a unique field, a cascade, a bounded counter, an ephemeral or a presence; "
+                       "declare it as transactional, or create it afterwards");
+    advance();
+    return adopt(main_, r.type, &type, r.key, {});
+}
+
 awaitable<write_result> attempt::write(query_scope in, write_request r) {
-    if (r.declared && !r.declared->is_transactional())
-        throw_bad_call("a transaction cannot change the ordinary type '" + printable(r.type) +
-                       "'; declare that as transactional, change it afterwards, or push a job");
-    if (r.key.empty() && r.declared) r.key = rules::new_key_for(*r.declared, main_.body()->context());
+    if (r.key.empty() && r.declared) {
+        r.key = rules::new_key_for(*r.declared, main_.body()->context());
+        r.has_new_key = true;
+    }
+    auto* found = r.declared && !r.declared->is_transactional() ? &add_ordinary(in, r) : nullptr;
     service::parse_change(r);
-    if (auto const* const values = r.as<service::draft>()) values->check(r.creates() ? &r.key : nullptr);
-    co_await cascade();
-    auto* const found = co_await copy_of(in, r.type, r.declared, r.key);
+    if (auto const* const given = r.as<service::draft>()) given->check(r.creates() ? &r.key : nullptr);
+    if (!erased_.empty()) co_await cascade();
+    if (!found) found = co_await copy_of(in, r.type, r.declared, r.key);
     auto& one = *found;
     auto& o = one->get();
     write_result done{service::check_condition(r.condition, o),
                       o.shows() && r.condition.life.value_or(o.life()) == o.life()};
     done.exists = done.existed && (r.action != write_action::erase || done.is != verdict::made);
     if (done.is != verdict::made) co_return done;
+    if (terms_.report || terms_.is_read_only) will_change(*one.operator->());
+    if (done.existed && r.is_selected) {
+        bool const is_selected = co_await r.is_selected(in.within(shared_from_this()), one.object);
+        if (!is_selected) co_return write_result{verdict::no_match, false, true};
+    }
     if (r.action == write_action::erase) {
-        if (done.existed) one.object.erase();
+        if (!done.existed) co_return done;
+        co_await require_unprotected(one);
+        one.is_unprotected = true;
+        one.object.erase();
         co_return done;
     }
     if (!done.existed && !r.creates()) throw_not_found(r.type, r.key);
 
-    bool const can_undo = !one->is_dirty();
-    auto const checked = one.checked;
-    if (r.creates()) create(one);
-    undo_log changes;
-    one->set_undo(&changes);
+    auto const* const values = r.as<service::draft>();
+    auto const undo = one->savepoint([values](struct_ops::member const& m) {
+        auto const is_it = [&](auto const& given) {
+            return given.first->offset == m.offset || given.first->form->ops->nested();
+        };
+        return !values || m.is_guarded() || std::ranges::any_of(values->fields, is_it);
+    });
+    if (r.creates() && (one->type.is_transactional || o.made_by->has_lives())) create(one);
+    std::string before_waits; // other calls of the transaction may change the object meanwhile
     try {
         change_copy(one, r);
         if (r.creates()) check_new_object(*o.made_by, o.key, o.value(), &one->kinds());
-        co_await check_guards(one);
+        if (needs_guards(one)) {
+            if (done.existed) before_waits = fingerprint(o);
+            co_await check_guards(one);
+        }
     } catch (...) {
-        one->set_undo(nullptr);
-        if (!can_undo) spoil(std::current_exception());
-        for (; can_undo && one->is_dirty() && !changes.empty(); changes.pop_back()) changes.back()->undo();
-        if (can_undo) o.made_by->rollback(o.value());
-        one.checked = checked;
+        if (is_closed_) throw;
+        undo && (before_waits.empty() || before_waits == fingerprint(o)) ? undo() : spoil(std::current_exception());
         throw;
     }
-    one->set_undo(nullptr);
     done.exists = o.shows();
     done.object = one.object;
     if (r.shows_json) done.json = object_json(o);
@@ -170,13 +239,38 @@ awaitable<service::write_result> service::write_by_transaction(query_scope in, w
     co_return std::move(all.front());
 }
 
-/// Cascades run late, so their errors do not say to which row they belong.
+awaitable<query_scope> service::with_all_commits(query_scope in, struct_ops const& type) {
+    if (!in.needs_transaction(type) || transacting::executor_of_node(in) != in.executor()) co_return in;
+    transacting::call one(in, std::nullopt, std::chrono::seconds(10), {});
+    auto const position = co_await one.present_position();
+    co_await transacting::at_position(in, position, type.name());
+    co_return in;
+}
+
+/// In a transaction, the joins are resolved before the first change, and are checked like any read.
+awaitable<std::optional<std::size_t>> service::write_selected_at_once(query_builder of, write_request model) {
+    if (!of.scope().needs_transaction(of.type()) || is_tested_again(of)) co_return std::nullopt;
+    std::size_t count = 0;
+    auto const in = of.scope();
+    auto const change_all = [&](transaction const& t) {
+        of.move_to(in.within(t.scope().transaction()));
+        return transacting::write_and_count(of, model, count);
+    };
+    try {
+        co_await transacting::run_at_node(in.executor(), in, change_all, std::nullopt);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == node_errc::turn_too_large) co_return std::nullopt;
+        throw;
+    }
+    co_return count;
+}
+
+/// The error for a commit that is too large does not say to which row it belongs.
 awaitable<service::write_results> service::write_by_transaction(query_scope in, std::span<write_request> rows) {
     for (;; rows = rows.first(rows.size() / 2)) try {
             co_return co_await transacting::transact_some(in, rows);
         } catch (boost::system::system_error const& e) {
-            if (rows.size() == 1 || (e.code() != node_errc::turn_too_large && e.code() != node_errc::is_protected))
-                throw;
+            if (rows.size() == 1 || e.code() != node_errc::turn_too_large) throw;
         }
 }
 

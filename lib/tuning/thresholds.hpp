@@ -81,8 +81,10 @@ struct thresholds {
     // ---- members
     std::chrono::seconds probation{300}; // so long the cluster does not rely on a new disposable machine
 
-    // ---- a limit that tests lower
-    std::size_t cluster_nodes = 256; // a further node is refused
+    // ---- limits that tests lower
+    std::size_t cluster_nodes = 256;      // a further node is refused
+    std::size_t backlog_bytes = 64 << 20; // of commits that wait for the holders of one space
+    std::size_t report_bytes = 64 << 20;  // of old states that a space keeps for one report
 };
 
 inline constexpr thresholds usual_thresholds;

@@ -288,7 +288,7 @@ void mesh::admit(std::string const& name, std::set<node_id> const& holders) {
 }
 
 void mesh::limit_nodes(std::function<bool(node_id const&)> has_room) { in_->has_room = std::move(has_room); }
-void mesh::refuse_older(std::function<bool()> has_transactions) { in_->has_transactions = std::move(has_transactions); }
+void mesh::refuse_older(std::function<std::uint64_t()> least_kinds) { in_->least_kinds = std::move(least_kinds); }
 
 void mesh::detect_failures(bool on) {
     auto& in = *in_;

@@ -162,8 +162,8 @@ public:
     void admit(std::string const& name, std::set<node_id> const& holders);
     /// A node for which `has_room` returns false gets no link, and is told that the cluster is full.
     void limit_nodes(std::function<bool(node_id const&)> has_room);
-    /// While this returns true, a node without kinds_with_commits gets no link.
-    void refuse_older(std::function<bool()> has_transactions);
+    /// A node that knows fewer kinds than this returns gets no link. Only transactions make it greater than 0.
+    void refuse_older(std::function<std::uint64_t()> least_kinds);
     /// Switches the failure detector on or off. Switching it off ends all suspicions.
     void detect_failures(bool on);
 

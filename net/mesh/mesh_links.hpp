@@ -60,7 +60,7 @@ public:
     std::function<void(known_peer const&, bool)> on_peer;
     std::function<void(std::string const&, error_code, std::string const&)> on_fault_of_peer;
     std::function<bool(node_id const&)> is_refused, has_room;
-    std::function<bool()> has_transactions;
+    std::function<std::uint64_t()> least_kinds;
     std::function<void(node_id const&)> on_removed;
     std::function<cluster_id()> own_cluster;
     std::function<void(std::uint64_t)> adopt_cluster;
@@ -228,10 +228,11 @@ public:
         } else if (keep && is_refused && is_refused(c->over->remote_node())) {
             if (c->dialled) whom.failed(dialled, now(), world.chance, true);
             send_removed(*c), keep = false;
-        } else if (keep && c->remote.kinds < kinds_with_commits && has_transactions && has_transactions()) {
+        } else if (keep && least_kinds && c->remote.kinds < least_kinds()) {
             if (c->dialled) whom.failed(dialled, now(), world.chance, true);
             send(*c, word::close{word::reason::refused,
-                                 "this cluster uses transactions, so a node needs release 0.5 or later"});
+                                 std::string("this cluster uses transactions, so a node needs release ") +
+                                     (least_kinds() == kinds_with_commits ? "0.5" : "0.6") + " or later"});
             keep = false;
         } else if (keep && has_room && !has_room(c->over->remote_node())) {
             if (c->dialled) whom.failed(dialled, now(), world.chance, true);

@@ -38,6 +38,12 @@ void write_writer(encoder& out, writer_id const& w) {
     out.raw({b, 24});
 }
 
+std::uint32_t short_hash(writer_id const& w) {
+    encoder out;
+    write_writer(out, w);
+    return std::uint32_t(hash64(out.view()));
+}
+
 writer_id read_writer(decoder& in) {
     writer_id w;
     auto node = in.raw(16);

@@ -176,6 +176,8 @@ series above(series const& s, std::uint64_t number);
 
 void write_writer(encoder& out, writer_id const& w);
 writer_id read_writer(decoder& in);
+/// Tells apart a few writers, where their ids would take too much room.
+std::uint32_t short_hash(writer_id const& w);
 void write_hash(encoder& out, hash16 const& h);
 hash16 read_hash(decoder& in);
 

@@ -55,7 +55,7 @@ constexpr std::uint64_t kinds_with_sequences = 1; // texts and lists
 constexpr std::uint64_t kinds_with_holders = 2;   // the holders of each space, decisions, and messages from `hurry` on
 constexpr std::uint64_t kinds_with_lives = 3;     // objects whose erase wins, and unique fields
 constexpr std::uint64_t kinds_with_commits = 4;   // transactions, and their common writers
-constexpr std::uint64_t kinds_with_keepers = 5;   // shared lives; it keeps spaces that its program does not use
+constexpr std::uint64_t kinds_with_keepers = 5;   // shared lives, outlines; it keeps spaces that it does not use
 constexpr std::uint64_t kinds_known = kinds_with_keepers;
 
 /// What a node says about itself in the handshake (link.hpp: `hello`), before any message.

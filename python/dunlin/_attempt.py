@@ -5,14 +5,18 @@ import functools
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
-from typing import Any, TypeAlias
+from typing import Any, NoReturn, TypeAlias
 
 from . import _native
 from ._caller import warn
 from ._errors import error
+from ._reruns import Arguments
+from ._waiting import Steps, impatience
 
 Home: TypeAlias = _native.Space | _native.Sharded
 Scope: TypeAlias = Home | _native.Scope
+Wanted: TypeAlias = dict[_native.Field, Callable[[], Steps[_native.Field]]]
+"""The objects that the next run fetches before it calls the function."""
 
 
 class Attempt(bytearray):
@@ -21,13 +25,16 @@ class Attempt(bytearray):
     The tasks of an attempt that has failed stay in it. So they get errors, and do not commit on their own.
     """
 
-    def __init__(self, call: _native.Call) -> None:
+    def __init__(self, call: _native.Call, arguments: Arguments, wanted: Wanted | None) -> None:
         super().__init__(1)
+        self.arguments = arguments
+        self.wanted = wanted  # None unless the transaction is awaited
         self.call: _native.Call | None = call
         self.copies: dict[_native.Field, _native.Field] = {}  # of the objects that were opened outside
+        self.fetched: set[_native.Field] = set()  # some of the copies that it has fetched itself, for speed
         self.replaced: set[int] = set()  # the identities of the collections that it has assigned
         self.spoiled_by: BaseException | None = None
-        self.open_parts = self._changes = 0
+        self.open_parts = self.reads = self._changes = 0
         self._scopes: dict[Home, _native.Scope] = {}
 
     def open_call(self) -> _native.Call:
@@ -37,6 +44,7 @@ class Attempt(bytearray):
 
     def scope(self, place: Home) -> _native.Scope:
         call = self.open_call()
+        self.reads += 1
         if not (found := self._scopes.get(place)):
             found = self._scopes[place] = call.scope(place)
             found.origin = origin_in(place)
@@ -51,19 +59,36 @@ class Attempt(bytearray):
                         place.note_change(key, token, True)
 
     @contextlib.contextmanager
-    def nested(self) -> Iterator[None]:
+    def nested(self, *, read_only: bool = False) -> Iterator[None]:
         """A part cannot be undone alone. So if it fails after a change, the whole fails."""
         self.open_call()
         before = self.count_changes()
         self.open_parts += 1
         try:
             yield
+            if read_only and self.count_changes() != before:
+                raise error("bad_call", "this part of a transaction is read-only, but has changed an object")
         except BaseException as failure:
             if self.count_changes() != before:
                 self.spoiled_by = failure
             raise
         finally:
             self.open_parts -= 1
+
+    @contextlib.contextmanager
+    def giving_way(self, prepare: Callable[[], object]) -> Iterator[None]:
+        """Ends the run if a call blocks the event loop. `prepare` sees to it that the next run does not."""
+
+        def give_way() -> NoReturn:
+            prepare()
+            self.open_call().give_way()
+            raise error("conflict", "this run of the transaction has ended, and another follows; let this exception pass")
+
+        before = impatience.set(give_way)
+        try:
+            yield
+        finally:
+            impatience.reset(before)
 
     def count_changes(self) -> int:
         if any(self):
@@ -105,6 +130,17 @@ def warn_if_beside() -> None:
             "a transaction has given this call to a thread pool, so it is no part of that transaction, and commits separately; "
             "make it in the function itself, or use pool.submit(contextvars.copy_context().run, function)"
         )
+
+
+def note_write(*, is_made: bool) -> None:
+    """A call that fails has changed nothing, so it counts only afterwards."""
+    if is_made and (attempt := running()):
+        attempt[0] = 1
+
+
+def in_transaction(scope: Scope) -> Scope:
+    """For the two calls on an ordinary class that can be part of one: a query with joins, and a create() without a key."""
+    return attempt.scope(scope) if (attempt := running()) and not isinstance(scope, _native.Scope) else scope
 
 
 def origin_in(scope: Scope) -> _native.Space | None:

@@ -207,23 +207,24 @@ class Node(Space, Decisions):
         shards, copies = whole(shards, "shards", 1, 4096), whole(copies, "copies", 1, 9)
         return self._one(lambda: Sharded(self._life, name, shards, copies), "sharded", name, shards, copies)
 
-    def transact(self, function: Callable[[], H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H:
+    def transact(self, function: Callable[[], H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT, read_only: bool = False) -> H:
         """Runs the function as one transaction, and returns its result. It may run several times.
 
         An exception undoes all. With an `id`, a repeat within a day gets the first result, which is kept as JSON.
+        With `read_only`, it sees one moment however long it takes, delays nobody, and cannot change anything.
         """
         require_function(function)
-        result: H = transact(self._get, function, None if id is None else text(id, "id"), seconds(timeout))
+        result: H = transact(self._get, function, None if id is None else text(id, "id"), seconds(timeout), read_only=read_only)
         return result
 
     @overload
-    async def atransact(self, function: Callable[[], Awaitable[H]], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H: ...
+    async def atransact(self, function: Callable[[], Awaitable[H]], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT, read_only: bool = False) -> H: ...
     @overload
-    async def atransact(self, function: Callable[[], H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H: ...
-    async def atransact(self, function: Callable[[], Awaitable[H] | H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT) -> H:
+    async def atransact(self, function: Callable[[], H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT, read_only: bool = False) -> H: ...
+    async def atransact(self, function: Callable[[], Awaitable[H] | H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT, read_only: bool = False) -> H:
         """`transact` for asyncio. The function may be async."""
         require_function(function)
-        result: H = await atransact(self._get, function, None if id is None else text(id, "id"), seconds(timeout))
+        result: H = await atransact(self._get, function, None if id is None else text(id, "id"), seconds(timeout), read_only=read_only)
         return result
 
     @typed

@@ -49,7 +49,7 @@ from ._pydantic import schema_of
 from ._references import Later, Ref, refs_to, typed_key
 from ._secrets import copied_fields, guard_fastapi
 from ._snapshot import are_equal
-from ._transactional import InTransactions, redirect_fields
+from ._transactional import InTransactions, redirect_fields, stands_for_itself
 from ._values import (
     FIELD_MARKS,
     KEY,
@@ -147,7 +147,17 @@ class _Member:
 class _TransactionalMember(_Member):
     """The native descriptors would read past the property that gives the private copy."""
 
-    __slots__ = ()
+    __slots__ = ("_read_directly",)
+
+    def __init__(self, name: str, form: Form, direct: "_ValueMember | None") -> None:
+        """`direct` reads an object that stands for no other one."""
+        super().__init__(name, form)
+        self._read_directly = direct.__get__ if direct else None
+
+    def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
+        if self._read_directly and instance is not None and stands_for_itself(instance):
+            return self._read_directly(instance)
+        return _Member.__get__(self, instance, owner)
 
     def __set__(self, instance: "Object", value: object) -> None:
         if not running():
@@ -299,13 +309,15 @@ class Object(View, metaclass=_WithoutDict):
         whole = [("", word) for word in words]
         cls._type = _native.Type(cls._name, declared + whole, list(map(type_of, structs.values()))) if declared else None
         for field, form in cls._forms.items():
+            is_value = isinstance(form, ValueForm) and not (form.codec and form.codec.has_validator)
             if cls._dunlin_transactional and not cls._dunlin_declared[field].convert:
-                setattr(cls, field, _TransactionalMember(field, form))
+                direct = _ValueMember(type_of(cls), field, form) if isinstance(form, ValueForm) and is_value else None
+                setattr(cls, field, _TransactionalMember(field, form, direct))
             elif isinstance(form, CounterForm):
                 setattr(cls, field, _native.CounterMember(type_of(cls), field))
             elif cls._dunlin_declared[field].convert:
                 setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
-            elif isinstance(form, ValueForm) and not (form.codec and form.codec.has_validator):
+            elif isinstance(form, ValueForm) and is_value:
                 setattr(cls, field, _ValueMember(type_of(cls), field, form))
             else:
                 setattr(cls, field, _Member(field, form))

@@ -21,7 +21,7 @@ from typing import (
 from . import _conditions, _native, _rules
 from ._aggregates import aggregate_of, sum_of
 from ._arguments import count_of, shown, text, typed
-from ._attempt import Scope
+from ._attempt import Scope, in_transaction, origin_in, running
 from ._caller import warn
 from ._collections import Set
 from ._conditions import BOUNDS, Q, compared_as, field_of
@@ -143,6 +143,7 @@ class Source(Generic[T]):
     is_sorted: bool = False  # by order_by
     after: tuple[str, Any] | None = None
     has_order: bool = False  # a change can move an object to a later row
+    may_join: bool = False  # a condition may lead to another class
     expects_sequence: bool = False  # the program orders by integer keys, probably to get the newest or the oldest
 
     def check_keys(self, keys: Iterable[str]) -> None:
@@ -378,20 +379,26 @@ class _Selection(Generic[T]):
     def _update(self, /, **fields: object) -> Steps[int]:
         """Sets these fields in each selected object, and returns their number. After an error, the changes so far stay.
 
-        Outside of a transaction this is no lock: two callers may both find an object, and both change it.
+        For a transactional class, the transaction that changes an object also tests it. For any other this is no lock: two
+        callers may both find an object, and both change it.
         """
         return self._write_each("update", _rules.states_for_update(self._source.cls, fields))
 
     def _erase(self) -> Steps[int]:
-        """Erases each selected object, and returns their number. Like `update`, it is no lock."""
+        """Erases each selected object, and returns their number. It tests them as `update` does."""
         return self._write_each("erase", {})
 
     def _write_each(self, how: str, states: dict[str, Any]) -> Steps[int]:
         query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
         selection = query.selection(f"{how}()")
+        if self._source.may_join and not (running() or _native.is_in_atomic()):
+            if how == "erase" and (space := origin_in(scope)):
+                _rules.declare_followers(self._source.cls, space)
+            if (at_once := (yield _native.write_selected(scope, type_of(self._source.cls), how, states, query))) is not None:
+                return int(at_once)
         while fields := (yield query.next_selected(selection)):
             rows = [(one.key(), states, _native.life(one)) for one in fields]
-            count += yield from _rules.write_rows(self._source.cls, scope, how, rows)
+            count += yield from _rules.write_rows(self._source.cls, scope, how, rows, selection=selection)
         return count
 
     exists, aexists = twins(_exists)
@@ -457,7 +464,8 @@ class _Selection(Generic[T]):
         return self._narrowed(lambda query: query.where(_conditions.test(cls, field, how, value)), (codec,), has_order=how != "exact")
 
     def _with_expression(self, condition: _native.Lookup) -> "Query[T]":
-        return self._narrowed(lambda query: query.where(condition), (), has_order=False)
+        joining = self if self._source.may_join else Query(self._source.changed({"may_join": True}), self._changes)
+        return joining._narrowed(lambda query: query.where(condition), (), has_order=False)
 
     def _narrowed(self, change: _Change, codecs: tuple[Codec, ...], *, has_order: bool) -> "Query[T]":
         source = self._source
@@ -493,6 +501,8 @@ class _Selection(Generic[T]):
 
     def _make(self) -> Steps[_native.Query]:
         scope = yield from self._source.scope()
+        if self._source.may_join:
+            scope = in_transaction(scope)
         made = self._made
         if not made or made[0] is not scope:
             query = scope.query(type_of(self._source.cls))

@@ -6,12 +6,19 @@ from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
 from ._arguments import shown, text
-from ._attempt import Scope, origin_in
+from ._attempt import Scope, note_write, origin_in
 from ._caller import warn
 from ._declarations import NO_DEFAULT
-from ._errors import error
+from ._errors import Error, error
 from ._forms import BoundedCounterForm, CounterForm
-from ._object import Object, declare_followers, key, refusal_of, type_of, warn_of_fragments
+from ._object import (
+    Object,
+    declare_followers,
+    key,
+    refusal_of,
+    type_of,
+    warn_of_fragments,
+)
 from ._origins import note_removal, read_from
 from ._references import Ref, key_text, typed_key
 from ._values import require
@@ -65,8 +72,26 @@ class Written(NamedTuple):
     outcome: bytes  # of a method
 
 
+def _has_failed(request: _native.Operation) -> bool:
+    try:
+        if request.is_done():
+            request.result()
+    except Error:
+        return True
+    return False
+
+
+def _outcome(request: _native.Operation) -> Steps[Any]:
+    try:
+        return (yield request)
+    except GeneratorExit:
+        note_write(is_made=not _has_failed(request))  # a call that was given up may still take effect
+        raise
+
+
 def written(scope: Scope, name: str, request: _native.Operation) -> Steps[Written]:
-    done = Written(*(yield request))
+    done = Written(*(yield from _outcome(request)))
+    note_write(is_made=done.is_made)
     if done.token:
         _note_changes(scope, [(done.field.key() if done.field else name, done.token, done.is_spread)])
     return done
@@ -85,15 +110,16 @@ def write(cls: type[T], scope: Scope, how: str, row: Row, sought: object = None)
     return field and object_of(cls, scope, field), is_made
 
 
-def write_rows(cls: type[Object], scope: Scope, how: str, rows: list[Row], first: int | None = None) -> Steps[int]:
+def write_rows(cls: type[Object], scope: Scope, how: str, rows: list[Row], first: int | None = None, selection: _native.Selection | None = None) -> Steps[int]:
     """Returns how many were not left out. An error names the key of its row, or its number from `first` on."""
     if how == "erase" and (space := origin_in(scope)):
         declare_followers(cls, space)
     at = made = 0
     while at < len(rows):
         try:
-            request = _native.write_many(scope, type_of(cls), how, rows[at:])
-            ended, count, of_holders, failure = (yield request) if isinstance(request, _native.Operation) else request
+            request = _native.write_many(scope, type_of(cls), how, rows[at:], selection)
+            ended, count, of_holders, failure = (yield from _outcome(request)) if isinstance(request, _native.Operation) else request
+            note_write(is_made=count > 0)
             _note_changes(scope, of_holders)
             at, made = at + ended, made + count
             if failure:

@@ -260,7 +260,7 @@ def method(code: F) -> F:
 
     def plain(self: Object, *arguments: object, **named: object) -> Any:
         if self._dunlin_transactional:
-            return MethodCall(self, lambda copy: code(copy, *arguments, **named)).run()
+            return MethodCall(self, code, arguments, named).run()
         if not is_snapshot(self):
             return code(self, *arguments, **named)
         if remote := remote_for(self):
@@ -270,7 +270,7 @@ def method(code: F) -> F:
 
     async def coroutine(self: Object, *arguments: object, **named: object) -> Any:
         if self._dunlin_transactional:
-            return await MethodCall(self, lambda copy: code(copy, *arguments, **named)).arun()
+            return await MethodCall(self, code, arguments, named).arun()
         if not is_snapshot(self):
             return await code(self, *arguments, **named)
         if remote := remote_for(self):

@@ -10,11 +10,18 @@ from typing import Any, TypeAlias, TypeVar, overload
 
 from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed, whole
-from ._attempt import Scope, origin_in, refuse_in_transaction, running
+from ._attempt import Scope, in_transaction, origin_in, refuse_in_transaction, running
 from ._board import USUAL_WAIT
 from ._errors import Error, error
 from ._life import Life, Part
-from ._object import Object, is_snapshot, place_of, require_object, type_of, warn_of_fragments
+from ._object import (
+    Object,
+    is_snapshot,
+    place_of,
+    require_object,
+    type_of,
+    warn_of_fragments,
+)
 from ._object import key as key_of
 from ._origins import name_of_space, origin, read_from
 from ._places import space_of
@@ -353,7 +360,7 @@ class Space:
         def new_row(given: Mapping[str, object]) -> Steps[_RowAt]:
             values = {**given}
             name = _given_key(cls, None, values)
-            return cls, (yield from self._scope(cls, name)), _rules.new_row(cls, name, values)
+            return cls, (yield from self._scope_to_create(cls, name)), _rules.new_row(cls, name, values)
 
         return _write_each("create", rows, new_row)
 
@@ -403,6 +410,10 @@ class Space:
     def _scope(self, cls: type[Object], key: object = None) -> Steps[Scope]:
         return place_of(cls).scope(self._of, key)
 
+    def _scope_to_create(self, cls: type[Object], key: object) -> Steps[Scope]:
+        scope = yield from self._scope(cls, key)
+        return scope if key is not None else in_transaction(scope)
+
     def _scope_of(self, of: Object, call: str) -> Steps[Scope]:
         require_object(of, call)
         scope = yield from self._scope(type(of), key_of(of))
@@ -418,7 +429,7 @@ class Space:
 
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
         name = _given_key(cls, key, fields)
-        scope = yield from self._scope(cls, name)
+        scope = yield from self._scope_to_create(cls, name)
         made: T = (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, name, fields)))[0]
         return made
 

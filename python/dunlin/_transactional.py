@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any, TypeAlias
 
 from . import _native
-from ._attempt import Home, Scope, running, warn_if_beside
+from ._attempt import Attempt, Home, Scope, running, warn_if_beside
 from ._errors import error
 from ._origins import is_kept_frozen, origin, read_from
 from ._places import Found, Handle, Place
@@ -13,6 +13,7 @@ from ._transactions import atransact, transact
 from ._waiting import Steps, await_, wait
 
 Stored: TypeAlias = Any  # an Object, whose module needs this one
+_FETCHED_MAX = 1000
 
 
 def _place_of(of: Stored) -> Steps[Home]:
@@ -37,15 +38,38 @@ def _copy_of(of: Stored) -> Steps[_native.Field]:
     return copy
 
 
+def stands_for_itself(of: Stored) -> bool:
+    """Quick, but it may miss a copy that the transaction has not used yet."""
+    attempt = running()
+    if attempt:
+        attempt.reads += 1
+    return not attempt or of._dunlin_own_field in attempt.fetched
+
+
 def _present_field(of: Stored) -> _native.Field:
     own: _native.Field = of._dunlin_own_field
     if not (attempt := running()):
         return own
+    attempt.reads += 1
     if copy := attempt.copies.get(own):
         return copy
-    if not isinstance(own, _native.Field) or is_kept_frozen(of):
+    if own in attempt.fetched or not isinstance(own, _native.Field) or is_kept_frozen(of):
         return own
-    return attempt.copies.setdefault(own, own) if _native.is_open_copy(own) else wait(_copy_of(of))
+    if not _native.is_open_copy(own):
+        return _fetch(attempt, of)
+    if len(attempt.fetched) == _FETCHED_MAX:
+        attempt.fetched.clear()
+    attempt.fetched.add(own)
+    return own
+
+
+def _fetch(attempt: Attempt, of: Stored) -> _native.Field:
+    """An attribute cannot be awaited. So rather than block an event loop, the run ends, and the next one fetches it first."""
+    wanted = attempt.wanted
+    if wanted is None or of._dunlin_own_field in wanted:
+        return wait(_copy_of(of))
+    with attempt.giving_way(lambda: wanted.setdefault(of._dunlin_own_field, functools.partial(_copy_of, of))):
+        return wait(_copy_of(of))
 
 
 def redirect_fields(cls: Any) -> None:
@@ -79,11 +103,15 @@ def _made_live(found: Found) -> Steps[Found]:
     return found
 
 
+def _count_reads() -> int:
+    return attempt.reads if (attempt := running()) else 0
+
+
 class MethodCall:
     """A method as a transaction. The object on which it was called then shows its changes."""
 
-    def __init__(self, of: Stored, code: Callable[[Stored], Any]) -> None:
-        self._of, self._code = of, code
+    def __init__(self, of: Stored, code: Callable[..., Any], arguments: tuple[object, ...], named: dict[str, object]) -> None:
+        self._of, self._code, self._arguments, self._named = of, code, arguments, named
 
     def run(self) -> Any:
         return self._after(transact(functools.partial(_place_of, self._of), self._attempt))
@@ -101,7 +129,11 @@ class MethodCall:
         self._copy = copy
         if not copy.exists():
             raise error("not_found", f"{self._of._name} {copy.key()!r:.80}: there is no such object")
-        return self._code(read_from(origin(self._of)[0], self._of._of(copy)))
+        attempt = running()
+        assert attempt
+        for_run = functools.partial(attempt.arguments.for_run, count_reads=_count_reads)
+        named = {name: for_run(value) for name, value in self._named.items()}
+        return self._code(read_from(origin(self._of)[0], self._of._of(copy)), *map(for_run, self._arguments), **named)
 
     def _after(self, result: object) -> object:
         is_stale = _native.is_frozen(self._of._dunlin_own_field) and not is_kept_frozen(self._of)

@@ -1,6 +1,7 @@
 """Transactions: runs a function until it commits. lib/transact/call.hpp decides what happens after a conflict."""
 
 import asyncio
+import contextlib
 import functools
 import inspect
 import json
@@ -10,9 +11,18 @@ from typing import Any
 
 from . import _native
 from ._arguments import shown
-from ._attempt import Attempt, Home, current, running, warn_if_beside, watch_pools
+from ._attempt import (
+    Attempt,
+    Home,
+    Wanted,
+    current,
+    running,
+    warn_if_beside,
+    watch_pools,
+)
 from ._caller import warn
-from ._errors import error
+from ._errors import NotFound, error
+from ._reruns import Arguments
 from ._waiting import Steps, await_, wait
 
 USUAL_TIMEOUT = 10
@@ -29,9 +39,11 @@ def _watch_changes() -> None:
 class _Call:
     """Each attempt is a with block, which ends with `take`."""
 
-    def __init__(self, place: Callable[[], Steps[Home]], once: str | None, timeout: float) -> None:
+    def __init__(self, place: Callable[[], Steps[Home]], once: str | None, timeout: float, *, read_only: bool, is_awaited: bool) -> None:
         self.result: Any = None
-        self._place, self._once, self._timeout = place, once, timeout
+        self.wanted: Wanted | None = {} if is_awaited else None
+        self._place, self._once, self._timeout, self._read_only = place, once, timeout, read_only
+        self._arguments, self._needs_thread = Arguments(), False
         self._call: _native.Call | None = None
         self._failure: Exception | None = None
         warn_if_beside()
@@ -40,20 +52,33 @@ class _Call:
         """Ends the last attempt, and begins another if that has lost a conflict."""
         if not self._call:
             _watch_changes()
-            self._call = _native.new_call((yield from self._place()), self._once, self._timeout)
+            self._call = _native.new_call((yield from self._place()), self._once, self._timeout, self._read_only, self.wanted is not None)
         elif (yield self._call.end(self._kept())):
             if self._failure:
                 raise self._failure
             self._attempt.clear()
             self._attempt.note_shard_changes(self._call)
             return False
+        else:
+            self._arguments.restore()
         if (earlier := (yield self._call.begin())) is not None:
             self.result = json.loads(earlier or "null")
         return earlier is None
 
+    async def run_awaited(self, function: Callable[[], Any]) -> object:
+        """A function that is not async moves to a thread once it has had to wait."""
+        for steps in list((self.wanted or {}).values()):
+            with contextlib.suppress(NotFound):  # the function may not need it any more
+                await await_(steps())
+        if self._needs_thread:
+            return await _awaited(await asyncio.to_thread(function))
+        with self._attempt.giving_way(lambda: setattr(self, "_needs_thread", True)):
+            result = function()
+        return await _awaited(result)
+
     def __enter__(self) -> None:
         assert self._call
-        self._attempt = Attempt(self._call)
+        self._attempt = Attempt(self._call, self._arguments, self.wanted)
         self._outside = current.set(self._attempt)
 
     def take(self, result: object) -> None:
@@ -114,11 +139,13 @@ async def _awaited(result: object) -> object:
     return _finished(await result if inspect.isawaitable(result) else result)
 
 
-def transact(place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT) -> Any:
+def transact(
+    place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT, *, read_only: bool = False
+) -> Any:
     if outer := _outer(once):
-        with outer.nested():
+        with outer.nested(read_only=read_only):
             return _finished(function())
-    call = _Call(place, once, timeout)
+    call = _Call(place, once, timeout, read_only=read_only, is_awaited=False)
     if asyncio._get_running_loop() in _busy_loops:
         warn("this transaction blocks the event loop, and may wait for others of that loop; use await node.atransact(lambda: ...)")
     while wait(call.must_run()):
@@ -128,14 +155,14 @@ def transact(place: Callable[[], Steps[Home]], function: Callable[[], Any], once
 
 
 async def atransact(
-    place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT
+    place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT, *, read_only: bool = False
 ) -> Any:
     if outer := _outer(once):
-        with outer.nested():
+        with outer.nested(read_only=read_only):
             return await _awaited(function())
-    call = _Call(place, once, timeout)
+    call = _Call(place, once, timeout, read_only=read_only, is_awaited=True)
     _busy_loops.add(asyncio.get_running_loop())
     while await await_(call.must_run()):
         with call:
-            call.take(await _awaited(function()))
+            call.take(await call.run_awaited(function))
     return call.result

@@ -12,8 +12,9 @@ import select
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Generator
+from contextvars import ContextVar
 from types import BuiltinFunctionType
-from typing import Any, NamedTuple, ParamSpec, TypeAlias, TypeVar
+from typing import Any, NamedTuple, NoReturn, ParamSpec, TypeAlias, TypeVar
 
 from . import _native
 from ._arguments import typed
@@ -52,6 +53,9 @@ class _LoopWaiters:
                 future.set_result(None)
 
 
+BLOCKED_MAX = 0.02  # seconds
+impatience: ContextVar[Callable[[], NoReturn] | None] = ContextVar("dunlin.impatience", default=None)
+"""If it is set, a call that blocks an event loop for longer calls it."""
 _IDLE_MAX = 64
 _CALLS_IN_A_TURN = 32
 _calls = itertools.count(1)
@@ -92,6 +96,11 @@ def _timed_out(timeout: float | None) -> Exception:
 
 
 def _block(operation: _native.Operation, timeout: float | None = None) -> None:
+    if not _ends_within(operation, timeout):
+        raise _timed_out(timeout)
+
+
+def _ends_within(operation: _native.Operation, timeout: float | None) -> bool:
     idle = _idle.setdefault(os.getpid(), [])
     try:
         mailbox = idle.pop()
@@ -102,8 +111,9 @@ def _block(operation: _native.Operation, timeout: float | None = None) -> None:
         while not operation.has_ended(mailbox, 0):
             left = until - steady_time()
             if not left > 0:
-                raise _timed_out(timeout)
+                return False
             take_letters(mailbox, left)
+        return True
     finally:
         if len(idle) < _IDLE_MAX:
             idle.append(mailbox)
@@ -151,6 +161,8 @@ def wait(steps: Steps[R]) -> R:
             elif isinstance(step, Lasting):
                 _block(*step)
             elif not step.is_done():
+                if (give_way := impatience.get()) and asyncio._get_running_loop() and not _ends_within(step, BLOCKED_MAX):
+                    give_way()
                 _block(step)
             result = step.result() if isinstance(step, _native.Operation) else None
     except StopIteration as end:

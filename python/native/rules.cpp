@@ -93,7 +93,7 @@ template <class T> for_python as_written(held<T> const& of, dynamic_type type, w
 
 template <class T, class Make, class Convert> nb::object writing(held<T> const& of, Make make, Convert convert) {
     engine::mark_change();
-    if (engine::transaction_mark) engine::mark_transaction(std::same_as<T, query_scope>);
+    if (engine::transaction_mark && !std::same_as<T, query_scope>) engine::mark_transaction(false); // see note_write()
     return nb::cast(spawning(of, make, convert));
 }
 
@@ -142,7 +142,8 @@ nb::object exception_for(std::exception_ptr const& failure) {
 /// A row is a key, states and a life. Python gets how many rows have ended, how many of these were made, the changes
 /// of holders, and the exception of the next row or None.
 template <class T> nb::object write_many(held<T> const& of, dynamic_type type, std::string const& how,
-                                         std::vector<std::tuple<std::string, nb::dict, life_id>> const& given) {
+                                         std::vector<std::tuple<std::string, nb::dict, life_id>> const& given,
+                                         held<std::shared_ptr<selected_objects>> const* selected) {
     std::vector<write_request> rows;
     std::vector<std::string> keys;
     try {
@@ -151,6 +152,9 @@ template <class T> nb::object write_many(held<T> const& of, dynamic_type type, s
     } catch (...) {
         if (rows.empty()) throw; // otherwise Python passes that row again
     }
+    if (selected)
+        for (auto const test = selected->read([](auto const& all) { return all->test(); }); auto& one : rows)
+            one.is_selected = test;
     auto const convert = [keys](service::write_results all) -> for_python {
         auto const failure = all.back().failure;
         if (failure) all.pop_back();
@@ -201,10 +205,20 @@ void offer_method(sharded_handle const& s, dynamic_type type, std::string const&
     });
 }
 
+/// Python gets their number, or None if it must write them itself.
+template <class T> nb::object write_selected(held<T> const& of, dynamic_type type, std::string const& how,
+                                             nb::dict const& states, held<dynamic_query> const& query) {
+    auto const make = [model = request_of(type, how, {}, states, {}), all = query.get().builder()](query_scope const&) {
+        return service::write_selected_at_once(all, model);
+    };
+    return writing(of, make, [](std::optional<std::size_t> count) { return later(count); });
+}
+
 template <class T> void bind_writes(nb::module_& m) {
+    m.def("write_selected", write_selected<T>);
     m.def("write", write_one<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none(),
           nb::arg().none());
-    m.def("write_many", write_many<T>);
+    m.def("write_many", write_many<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
 }
 
 void bind_methods(nb::module_& m) {

@@ -28,12 +28,14 @@ awaitable<pinned> copy_with_life(query_scope in, dynamic_type type, std::string 
 template <class T> void bind_place(nb::module_& m, nb::class_<any_call>& calls) {
     m.def(
         "new_call",
-        [](held<T> const& of, std::optional<std::string> const& id, double timeout) {
+        [](held<T> const& of, std::optional<std::string> const& id, double timeout, bool read_only, bool is_awaited) {
             auto const deadline = from_seconds(timeout);
-            return of.read(
-                [&](T const& in) { return of.with(std::make_shared<transacting::call>(scope_in(in), id, deadline)); });
+            transacting::call::options const how{read_only, is_awaited};
+            return of.read([&](T const& in) {
+                return of.with(std::make_shared<transacting::call>(scope_in(in), id, deadline, how));
+            });
         },
-        nb::arg(), nb::arg().none(), nb::arg());
+        nb::arg(), nb::arg().none(), nb::arg(), nb::arg(), nb::arg());
     calls.def("scope", [](any_call const& c, held<T> const& of) {
         return c.read([&](shared_call const& one) { return of.with(scope_in(of.get()).within(one->present())); });
     });
@@ -66,6 +68,8 @@ void bind_calls(nb::module_& m) {
             return all;
         });
     });
+    calls.def("give_way",
+              [](any_call const& c) { c.read([](shared_call const& one) { one->present()->give_way(); }); });
     calls.def("close", [](any_call const& c) { c.read([](shared_call const& one) { one->present()->close(); }); });
     calls.def("queue", [](any_call const& c, held<job_queue> const& q) {
         if (c.node() != q.node()) throw_bad_call("this queue belongs to a different node than the transaction");

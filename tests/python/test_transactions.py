@@ -183,7 +183,7 @@ def test_there_is_no_way_around_it(bank):
     for change in (lambda: x.tags.add("a"), lambda: ended.tags.add("a"), lambda: dunlin.erase(x)):
         with pytest.raises(dunlin.BadCall):
             change()
-    for inside in (lambda: dunlin.erase(visitors), lambda: node.create(Visitors), lambda: node.create(Visitors, "b"), node.atomic):
+    for inside in (lambda: dunlin.erase(visitors), lambda: node.create(Visitors, "b"), node.atomic):
         with pytest.raises(dunlin.BadCall, match="transaction"):
             node.transact(inside)
     with pytest.raises(dunlin.BadCall, match="transaction"):
@@ -357,7 +357,7 @@ def test_the_tool_imports_purges_and_restores(tmp_path, space):
         tool(node, "purge")
         tool(node, "backup", "kept")
         bank.get("x").transfer("y", 5)
-    assert (tmp_path / "a/0.db").read_bytes()[63] == 3, "release 0.4 would open the file"
+    assert (tmp_path / "a/0.db").read_bytes()[63] == 4, "release 0.5 would open the file"
     assert not any(b"forget-me" in one.read_bytes() for one in tmp_path.glob("a/*.db*"))
     subprocess.run([PROGRAMS / "dunlin", "restore", "kept", "b/", "--new-cluster"], check=True, capture_output=True)
     with dunlin.Node(data="b") as node:

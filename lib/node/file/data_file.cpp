@@ -3,6 +3,7 @@
 #include "../../backup/backup_file.hpp"
 #include "../../space/core/members/member_names.hpp"
 #include "../../store/store_aside.hpp"
+#include "../../store/store_format.hpp"
 #include "../context/settings_check.hpp"
 #include <filesystem>
 
@@ -118,7 +119,29 @@ void data_file::write_number(std::uint32_t key, std::uint64_t number) {
 void data_file::note_run(std::uint32_t run) {
     if (!store_ || run <= highest_run() || node_.state.is(repair_stage::ordered)) return;
     run_noted_ = run;
-    write_number(meta_run, run);
+    write_run();
+}
+
+void data_file::write_run() {
+    encoder bytes;
+    bytes.u(highest_run());
+    bytes.i(older_ms_);
+    store_->write(meta_write{meta_run, bytes.take()});
+}
+
+void data_file::note_older_members(bool are_there) {
+    auto const next = are_there ? INT64_MAX : std::min<std::int64_t>(older_ms_, node_.seams.clock.wall_now().count());
+    if (std::exchange(older_ms_, next) != next && store_ && stage_ == stage::open && !is_copy_ &&
+        !node_.state.is(repair_stage::ordered))
+        write_run();
+}
+
+bool data_file::has_known_older_within(std::chrono::milliseconds time) const {
+    return older_ms_ && older_ms_ > (node_.seams.clock.wall_now() - time).count();
+}
+
+void data_file::note_switch() {
+    if (!std::exchange(has_switched_, true) && store_) write_number(meta_switched, 1);
 }
 
 void data_file::note_seed(std::string const& seed) {
@@ -213,13 +236,15 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     auto run = number_after(std::max(found->run, run_before_), node_.seams.clock.wall_now());
     if (node_.outside && node_.outside->run) run = node_.outside->run;
     writer_ = {id(), run, std::uint32_t(node_.seams.chance.next())};
-    if (!is_copy_) write_number(meta_run, run);
+    older_ms_ = found->older_ms.value_or(began_empty_ ? 0 : node_.seams.clock.wall_now().count());
+    has_switched_ = found->has_switched;
+    if (!is_copy_) write_run();
     trust_.opened(*found, id(), is_simulated() ? std::string() : path_);
     co_return found;
 }
 
 awaitable<void> data_file::adopt_copy() {
-    write_number(meta_run, highest_run());
+    write_run();
     auto failed = co_await written(std::chrono::seconds(30));
     if (!failed && !erase_note(file_options(), copy_note)) failed = store_errc::unwritable;
     if (failed) throw boost::system::system_error(about(failed));
@@ -375,7 +400,8 @@ void data_file::reopened(file_content& found, boost::system::error_code ec, stor
         return lose("another process has used the file " + node_.settings.data() +
                     " meanwhile: nothing more is saved; restart this node");
     if (stage_ != stage::failed) return;
-    if (found.run < highest_run()) write_number(meta_run, highest_run());
+    if (found.run < highest_run()) write_run();
+    if (has_switched_ && !found.has_switched) write_number(meta_switched, 1);
     if (cluster_.value_or(0) != found.cluster) join_cluster(cluster_.value_or(0));
     trust_.reopened();
     reopen_delay_ = std::chrono::seconds(1);

@@ -1,6 +1,7 @@
 #include "file_content.hpp"
 #include "../../space/core/entries/log_row.hpp"
 #include "../../space/core/state/join_progress.hpp"
+#include "../../store/store_format.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -18,7 +19,11 @@ void file_content::on_name(name_kind kind, std::uint32_t number, bytes_view byte
 }
 
 void file_content::on_meta(std::uint32_t key, bytes_view value) {
-    if (key == meta_run) run = std::uint32_t(decoder(value).u());
+    if (decoder in(value); key == meta_run) {
+        run = std::uint32_t(in.u());
+        if (!in.done()) older_ms = in.i();
+    }
+    has_switched = has_switched || key == meta_switched;
     if (key == meta_sound_votes) sound_votes = value;
     if (key == meta_clean_stop) clean_stop = value;
     if (key == meta_leaving) leaving = value;

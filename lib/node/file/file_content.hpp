@@ -27,9 +27,10 @@ public:
     std::map<std::uint32_t, std::string> dropped; // the same for dropped spaces
     std::vector<std::uint32_t> never_synced;      // the numbers of spaces
     std::uint32_t run = 0;
+    std::optional<std::int64_t> older_ms; // follows the run in its row. Releases up to 0.5 leave it out
     std::uint64_t cluster = 0;
     std::string sound_votes, clean_stop, leaving, restored_as, used_seeds; // the values of these rows
-    bool is_removed = false, is_outdated = false;
+    bool is_removed = false, is_outdated = false, has_switched = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called
 

@@ -82,7 +82,9 @@ void membership::start_links() {
     net.guard_links(links_->identity);
     links_->identity.on_sought = [this] { links_->roster.founding().put_off(); };
     net.refuse([this](node_id const& n) { return links_->departures.is_removed(n); });
-    net.refuse_older([this] { return spaces_.has_transactions(); });
+    net.refuse_older([this] {
+        return file_.has_switched() ? kinds_with_keepers : spaces_.has_transactions() ? kinds_with_commits : 0;
+    });
     net.limit_nodes([this](node_id const& n) { return links_->roster.has_room_for(n); });
     net.on_peer([this](known_peer const& p, bool up) {
         links_->alarms.linked(p, up);

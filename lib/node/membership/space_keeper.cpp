@@ -48,10 +48,21 @@ void space_keeper::ask(std::string const& space, std::uint32_t copies) {
     store_request(space);
 }
 
-void space_keeper::ask_at_least(std::string const& space, std::uint32_t copies) {
-    if (!node_.spaces.holds(space) || requests_[space].least >= copies) return;
-    requests_[space].least = copies;
-    store_request(space);
+/// A kept copy does not ask, because it would bring back the terms of a space that was dropped.
+std::size_t space_keeper::keep_commits(std::string const& space) {
+    constexpr std::uint32_t copies = 3;
+    if (!node_.members.links() || !space_directory::lists(space) || !is_named(space) || node_.spaces.is_shard(space))
+        return 0;
+    if (node_.spaces.holds(space) && directory().is_current() && !directory().kept_for(self(), space) &&
+        std::exchange(requests_[space].least, copies) < copies)
+        store_request(space);
+    auto const& view = links().roster.view();
+    auto willing = links().roster.members();
+    std::erase_if(willing, [&](node_id const& n) {
+        return !directory().holders(space).contains(n) &&
+               (view.keeps_nothing.contains(n) || directory().terms_of(space).declined.contains(n));
+    });
+    return std::min<std::size_t>(view.disks_of(willing), copies);
 }
 
 /// A number is written only once, so that two programs with different numbers do not take turns.

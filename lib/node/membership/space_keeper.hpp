@@ -26,8 +26,9 @@ public:
 
     /// Stores the number in the cluster, if this node holds the space.
     void ask(std::string const& space, std::uint32_t copies);
-    /// The same for the library's own needs. A smaller number of the program does not replace it.
-    void ask_at_least(std::string const& space, std::uint32_t copies);
+    /// Asks for three copies of a space that has commits. A smaller number of the program does not replace that.
+    /// Returns on how many disks the members can keep them; 0 if it is no named space.
+    std::size_t keep_commits(std::string const& space);
     /// The program's drop of a space.
     void drop(space_set::body const& s, drop_options const& how, space_set::ending_answer done);
 

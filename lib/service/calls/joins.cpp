@@ -74,9 +74,10 @@ awaitable<bool> begins_outside(space home, join_side const& outer, join_side con
 }
 
 awaitable<query_scope> scope_of_other(query_scope in, struct_ops const& own, struct_ops const& other) {
-    if (own.name() == other.name() || (in.shards() && service::declared_type(in, other.name()))) co_return in;
+    if (own.name() == other.name() || (in.shards() && service::declared_type(in, other.name())))
+        co_return in.within_that_of(in);
     auto const all = co_await scopes_of_target(space_beside(in), other.name());
-    co_return all.front().within(in.transaction());
+    co_return all.front().within_that_of(in);
 }
 } // namespace
 

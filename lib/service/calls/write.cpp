@@ -36,7 +36,7 @@ awaitable<void> give_numbers(query_scope in, std::span<write_request> rows) {
     if (!count) co_return;
     auto number = co_await rules::take_keys(in, *rows.front().declared, count);
     for (auto& r : rows)
-        if (needs_number(r)) r.key = std::to_string(number++);
+        if (needs_number(r)) r.key = std::to_string(number++), r.has_new_key = true;
 }
 
 awaitable<write_result> write_with_number(query_scope in, write_request r) {
@@ -71,6 +71,16 @@ awaitable<void> settle_failure(query_scope in, write_request const& r, write_res
     }
     if (is_left_out) done = {verdict::no_match};
 }
+
+/// Adds the row to the text of an error of dunlin.
+[[noreturn]] void throw_at(std::exception_ptr const& failure, std::string const& row) {
+    try {
+        std::rethrow_exception(failure);
+    } catch (boost::system::system_error const& e) {
+        auto const subject = subject_of(e);
+        throw boost::system::system_error(code_of(e), subject.empty() ? row : row + ", " + subject);
+    }
+}
 } // namespace
 
 awaitable<write_result> write(query_scope const& in, write_request r) {
@@ -93,6 +103,25 @@ awaitable<write_results> write_many(query_scope in, std::vector<write_request> r
         co_await boost::asio::post(in.executor(), boost::asio::use_awaitable); // the node's other work must go on
     }
     co_return all;
+}
+
+awaitable<std::size_t> write_selected(query_builder of, write_request model) {
+    bool const erases = model.action == write_action::erase;
+    selected_objects all(of, erases ? "erase()" : "update()");
+    for (std::size_t count = 0;;) {
+        auto const some = co_await all.next();
+        if (some.empty()) co_return count;
+        model.is_selected = all.test();
+        std::vector<write_request> rows(some.size(), model);
+        for (std::size_t k = 0; k < some.size(); ++k) {
+            rows[k].key = some[k].key();
+            rows[k].condition.life = some[k].life();
+        }
+        auto const results = co_await write_many(of.scope(), std::move(rows));
+        if (results.back().failure)
+            throw_at(results.back().failure, "key '" + printable(some[results.size() - 1].key()) + "'");
+        for (auto const& done : results) count += erases ? done.existed : done.is == verdict::made;
+    }
 }
 
 void share_life(write_request& r) {
@@ -139,15 +168,6 @@ pinned created(query_scope const& in, bool has_given_key, service::write_result 
     return std::move(done.object);
 }
 
-/// Adds the row to the text of an error of dunlin.
-[[noreturn]] void throw_at(std::exception_ptr const& failure, std::string const& row) {
-    try {
-        std::rethrow_exception(failure);
-    } catch (boost::system::system_error const& e) {
-        auto const subject = subject_of(e);
-        throw boost::system::system_error(code_of(e), subject.empty() ? row : row + ", " + subject);
-    }
-}
 } // namespace
 
 awaitable<pinned> create(query_scope in, struct_ops const& type, std::string key, filler fill, write_options how) {
@@ -207,7 +227,7 @@ awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::
         auto results = co_await service::write_many(in, std::move(rows));
         if (failure) results.push_back({.failure = failure});
         for (auto row = first; auto& done : results) {
-            if (done.failure) throw_at(done.failure, "row " + std::to_string(row));
+            if (done.failure) service::throw_at(done.failure, "row " + std::to_string(row));
             made += !created(in, has_keys, std::move(done)).is_empty();
             ++row;
         }
@@ -217,18 +237,10 @@ awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::
 
 awaitable<std::size_t> change_selected(query_builder of, filler change) {
     auto const action = change ? write_action::update : write_action::erase;
-    selected_objects all(of, change ? "update()" : "erase()");
-    for (std::size_t count = 0;;) {
-        auto const some = co_await all.next();
-        if (some.empty()) co_return count;
-        std::vector<write_request> rows;
-        for (auto const& one : some)
-            rows.push_back(request_for(of.type(), one.key(), action, change, {.life = one.life()}));
-        auto const results = co_await service::write_many(of.scope(), std::move(rows));
-        if (results.back().failure)
-            throw_at(results.back().failure, "key '" + printable(some[results.size() - 1].key()) + "'");
-        for (auto const& done : results) count += change ? done.is == service::verdict::made : done.existed;
-    }
+    auto const model = request_for(of.type(), {}, action, std::move(change), {});
+    auto const count = co_await service::write_selected_at_once(of, model);
+    if (count) co_return *count;
+    co_return co_await service::write_selected(of, model);
 }
 
 } // namespace dunlin::rules

@@ -36,10 +36,14 @@ std::string batch::bytes() const {
         rows.bytes(row.value);
     }
     auto plain = encoded(rows.take(), std::uint64_t(page.first), std::uint64_t(page.total), page.exact, has_more);
-    return page.indexes.empty() ? std::move(plain) : encoded(std::uint64_t(page.examined), page.indexes, plain);
+    if (!page.indexes.empty()) plain = encoded(std::uint64_t(page.examined), page.indexes, plain);
+    return page.since_ms ? encoded(page.since_ms, page.until_ms, plain) : std::move(plain);
 }
 
 batch batch::read(bytes_view bytes) {
+    std::tuple<std::int64_t, std::int64_t, std::string> timed{0, INT64_MAX, ""};
+    if (bytes.starts_with(value_codec<std::int64_t>::kind))
+        bytes = std::get<2>(timed = decoded<std::int64_t, std::int64_t, std::string>(bytes));
     std::tuple<std::uint64_t, std::vector<std::string>, std::string> explained;
     if (bytes.starts_with(value_codec<std::uint64_t>::kind))
         bytes = std::get<2>(explained = decoded<std::uint64_t, std::vector<std::string>, std::string>(bytes));
@@ -47,6 +51,7 @@ batch batch::read(bytes_view bytes) {
         decoded<std::string, std::uint64_t, std::uint64_t, bool, bool>(bytes);
     batch found{{{}, first, total, exact}, more};
     std::tie(found.page.examined, found.page.indexes, std::ignore) = std::move(explained);
+    std::tie(found.page.since_ms, found.page.until_ms, std::ignore) = timed;
     decoder in(rows);
     while (in.ok() && !in.done()) {
         auto& row = found.page.rows.emplace_back();
@@ -74,6 +79,7 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
         all.page.examined += first.page.examined;
         for (auto const& title : first.page.indexes) all.page.note_index(title);
         all.page.exact = all.page.exact && first.page.exact;
+        all.page.note_times_of(first.page);
         if (!first.page.rows.empty()) heap.push_back({shard, std::move(first), share});
     }
     auto const is_later = [&](merge_source const& a, merge_source const& b) {
@@ -96,6 +102,7 @@ awaitable<batch> merge_rows(address in, std::string function, row_merge how) {
             auto const more = co_await read_shard(in, s.shard, function, how.ask(&row, count));
             s = {s.shard, batch::read(more), count};
             all.page.examined += s.fetched.page.examined;
+            all.page.note_times_of(s.fetched.page);
         }
         if (s.taken < s.fetched.page.rows.size())
             std::ranges::push_heap(heap, is_later);
@@ -113,6 +120,7 @@ awaitable<index_page> merge_counts(address in, std::string function, index_query
     frequent_values best(wanted.range);
     wanted.range.result = index_result::counts;
     wanted.range.limit = values_at_once;
+    index_page times;
     for (bool is_exact = true;;) {
         auto const found = co_await ask_all(in, function, wanted.bytes());
         require_all_shards(in, found);
@@ -121,6 +129,7 @@ awaitable<index_page> merge_counts(address in, std::string function, index_query
         for (auto const& [shard, bytes] : found) {
             auto const some = batch::read(bytes);
             is_exact = is_exact && some.page.exact;
+            times.note_times_of(some.page);
             for (auto const& row : some.page.rows) sums[row.value] += count_in(row);
             if (some.has_more && (!complete_to || some.page.rows.back().value < *complete_to))
                 complete_to = some.page.rows.back().value;
@@ -132,6 +141,7 @@ awaitable<index_page> merge_counts(address in, std::string function, index_query
         if (!complete_to) {
             auto page = best.finish();
             page.exact = is_exact;
+            page.note_times_of(times);
             co_return page;
         }
         wanted.range.after = index_row{{}, *complete_to};

@@ -8,7 +8,7 @@
 //   release   empties the unique fields that will get another value, so that objects can swap theirs
 //   replace   writes, and gives an object that exists the values of its row. It keeps its life, and so its children
 //
-// With `reserve`, it only raises the sequence of the type above the keys of the rows. Release 0.5 takes that for a check.
+// With `reserve`, it only raises the type's sequence above the keys of the rows. Release 0.5 takes that for a check.
 //
 // If the rows begin with a space, they are copies of stored objects. Then the descriptions of their fields are not
 // checked. Releases up to 0.4 ignore the space, and check nothing.

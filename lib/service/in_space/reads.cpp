@@ -5,6 +5,7 @@
 #include "../../space/core/index/index_shape.hpp"
 #include "../../space/core/schema/shapes.hpp"
 #include "../../space/features/indexes.hpp"
+#include "../../space/features/past_states.hpp"
 #include "../../space/listing.hpp"
 #include "scan.hpp"
 #include "space_place.hpp"
@@ -212,7 +213,20 @@ awaitable<std::size_t> count(space in, keys_request r) {
     }
 }
 
+/// For a report, the usual answer will do if no object of the type has changed by the time it is there.
+static awaitable<index_page> query_at(space in, sharding::index_query r, sharding::query_moment at) {
+    auto& type = declared_here(in, r.index.type);
+    auto& past = in.body()->features().past;
+    if (at.pin && !type.ops->may_end() && !past.has_changed(at.pin, type.name)) {
+        auto page = co_await query(in, r);
+        if (!past.has_changed(at.pin, type.name)) co_return page;
+    }
+    auto scanning = scan(in, type, plan_named(type, std::move(r)), at);
+    co_return co_await std::move(scanning);
+}
+
 awaitable<index_page> query(space in, sharding::index_query r) {
+    if (auto const at = std::exchange(r.moment, {})) co_return co_await query_at(in, r, *at);
     bool const examines = r.index.origin == row_origin::scan || r.index.examined || !r.index.examined_bytes.empty();
     if ((examines || r.index.origin != row_origin::index) && !answers_at_once(in)) co_await ready(in);
     if (examines) {

@@ -6,17 +6,43 @@
 #include "../../space/core/index/narrowing.hpp"
 #include "../../space/core/index/query_answer.hpp"
 #include "../../space/features/indexes.hpp"
+#include "../../space/features/past_states.hpp"
 #include "../../space/space_body.hpp"
 #include <boost/unordered/unordered_flat_set.hpp>
 
 namespace dunlin::service {
 
 namespace {
+/// With a pin, it takes each object as it was at the cut. One that changes after it was taken is not taken again.
+class answer_at : public query_answer {
+public:
+    answer_at(query_plan const& plan, past_states& past, sharding::query_moment at)
+        : query_answer(plan.shape, plan.range), past_(past), at_(at) {}
+
+    void take(object const& o) {
+        if (at_.pin && (past_.has_state_of(at_.pin, o) || !taken_.insert(hash_bytes(o.key)).second)) return;
+        if (!at_.time_ms || !o.made_by->may_end()) return add(o);
+        if (o.made_by->deadline_ms(o.value()) <= at_.time_ms) return;
+        o.is_over() ? add(*past_.at_time(o, at_.time_ms)) : add(o);
+    }
+    void take_changed(object_type const& type) {
+        if (!at_.pin) return;
+        past_.each_old(at_.pin, type, at_.time_ms, [this](object const& o) {
+            if (!taken_.contains(hash_bytes(o.key))) add(o);
+        });
+    }
+
+private:
+    past_states& past_;
+    sharding::query_moment at_;
+    boost::unordered_flat_set<std::uint64_t> taken_;
+};
+
 class scanning {
 public:
-    scanning(space in, object_type& type, query_plan plan)
-        : in_(std::move(in)), body_(*in_.body()), type_(type), plan_(std::move(plan)),
-          answer_(std::make_shared<query_answer>(plan_.shape, plan_.range)),
+    scanning(space in, object_type& type, query_plan plan, std::optional<sharding::query_moment> at)
+        : in_(std::move(in)), body_(*in_.body()), type_(type), plan_(std::move(plan)), at_(at),
+          answer_(std::make_shared<answer_at>(plan_, body_.features().past, at.value_or(sharding::query_moment()))),
           batch_max_(body_.context().setup.thresholds.index_page_objects) {}
 
     awaitable<index_page> run();
@@ -27,7 +53,8 @@ private:
     space_body& body_;
     object_type& type_;
     query_plan const plan_;
-    std::shared_ptr<query_answer> const answer_;
+    std::optional<sharding::query_moment> const at_;
+    std::shared_ptr<answer_at> const answer_;
     std::size_t const batch_max_;
     std::vector<narrowing> ways_;
     boost::unordered_flat_set<std::uint64_t> seen_;
@@ -39,6 +66,7 @@ private:
     awaitable<index_page> read(row_supply const& from, index_range const& range);
     awaitable<std::size_t> size_of(narrowing const& way, std::size_t most);
     awaitable<std::size_t> choose_way();
+    std::size_t orders_count() const { return plan_.shape.examined ? plan_.shape.examined->orders.size() : 1; }
     std::string first_value_in(index_row const& row) const;
     index_range first_range(row_supply const& from, bool stops_early) const;
     bool is_behind_page(index_row const& row) const;
@@ -49,8 +77,17 @@ private:
     awaitable<void> read_all();
 };
 
+/// An index hides what has expired by now, so it cannot serve an earlier time.
 void scanning::find_ways() {
-    if (plan_.origin == row_origin::scan) return;
+    if (plan_.origin == row_origin::scan || (at_ && at_->time_ms && type_.ops->may_end())) return;
+    if (!plan_.shape.examined) {
+        row_supply own{plan_, {}, true};
+        own.plan.shape.is_counted = false;
+        own.plan.range.result = index_result::rows;
+        own.plan.range.skip = 0;
+        own.plan.range.after.reset();
+        return ways_.push_back({std::move(own)});
+    }
     ways_ = narrowings_of(*plan_.shape.examined, plan_.range);
     if (plan_.origin != row_origin::existing_index || ways_.empty()) return;
     auto const first = ways_.front();
@@ -107,20 +144,21 @@ awaitable<std::size_t> scanning::choose_way() {
 
 /// The value that an ordered supply has for this row of the query.
 std::string scanning::first_value_in(index_row const& row) const {
-    auto const orders = plan_.shape.examined->orders.size();
+    auto const orders = orders_count();
     if (orders == 0 || row.value.empty()) return {};
     return orders == 1 ? row.value : split_tuple(row.value).front();
 }
 
 index_range scanning::first_range(row_supply const& from, bool stops_early) const {
-    auto const& [type, where, orders, constant, measured] = *plan_.shape.examined;
+    auto const orders = orders_count();
     auto range = from.plan.range;
     range.descending = plan_.range.descending;
     range.wants_total = stops_early && plan_.range.wants_total;
     range.limit = stops_early ? std::min(rows_needed(plan_.range), batch_max_) + 2 : 4 * batch_max_;
-    if (auto const& after = plan_.range.after; after && stops_early && (!orders.empty() || after->value == constant)) {
+    if (auto const& after = plan_.range.after;
+        after && stops_early && (orders || after->value == plan_.shape.examined->constant)) {
         auto const* const before_all_keys = range.descending ? "\xFF" : "";
-        range.after = index_row{orders.size() > 1 ? before_all_keys : after->key, first_value_in(*after)};
+        range.after = index_row{orders > 1 ? before_all_keys : after->key, first_value_in(*after)};
     }
     return range;
 }
@@ -129,8 +167,7 @@ index_range scanning::first_range(row_supply const& from, bool stops_early) cons
 bool scanning::is_behind_page(index_row const& row) const {
     auto const* const last = answer_->last_row();
     if (!last) return false;
-    return index_order{plan_.range.descending}(
-        {plan_.shape.examined->orders.size() > 1 ? row.key : last->key, first_value_in(*last)}, row);
+    return index_order{plan_.range.descending}({orders_count() > 1 ? row.key : last->key, first_value_in(*last)}, row);
 }
 
 /// Most of the time of a warm query is the wait for memory.
@@ -154,7 +191,7 @@ awaitable<bool> scanning::examine(std::vector<index_row> const& rows, bool stops
             if (std::size_t(row - rows.begin()) % ahead_.size() == 0) prefetch({row, rows.end()});
             if (may_repeat && !seen_.insert(hash_bytes(row->key)).second) continue;
             auto const* const o = serves ? body_.find(type_, row->key) : nullptr;
-            o ? answer_->add(*o) : cold.push_back(*row);
+            o ? answer_->take(*o) : cold.push_back(*row);
             pauses = is_step_over(work_of_object);
         }
         if (pauses) co_await boost::asio::post(in_.executor(), boost::asio::use_awaitable);
@@ -162,7 +199,7 @@ awaitable<bool> scanning::examine(std::vector<index_row> const& rows, bool stops
         for (auto const& one : loaded) {
             if (is_step_over(0)) co_await boost::asio::post(in_.executor(), boost::asio::use_awaitable);
             body_.turns().try_seal();
-            answer_->add(object_in(one));
+            answer_->take(object_in(one));
         }
     }
     co_return row == rows.end() && !answer_->is_too_large();
@@ -178,9 +215,10 @@ awaitable<void> scanning::follow(row_supply const& from) {
         co_await examine(rows, false, true);
         co_return;
     }
-    bool const stops_early =
-        from.is_ordered && plan_.range.result == index_result::rows && (from.is_exact || !plan_.range.wants_total);
-    bool const may_repeat = ways_.front().size() > 1 || from.plan.range.to != ""; // otherwise it is ordered by the keys
+    bool const stops_early = from.is_ordered && plan_.range.result == index_result::rows &&
+                             ((from.is_exact && !at_) || !plan_.range.wants_total);
+    bool const may_repeat =
+        at_ || ways_.front().size() > 1 || from.plan.range.to != ""; // otherwise it is ordered by the keys
     std::optional<std::size_t> total;
     for (auto range = first_range(from, stops_early);; range.limit = std::min(2 * range.limit, 4 * batch_max_)) {
         auto const some = co_await read(from, range);
@@ -206,7 +244,7 @@ awaitable<void> scanning::read_all() {
             // A page with an unknown object still has the others. A failed read has none, and does not advance.
             bool const lacks_some = ec == node_errc::object_unknown && last > read_to;
             if (lacks_some) answer->page.exact = false;
-            for (auto const& o : objects) answer->add(*o);
+            for (auto const& o : objects) answer->take(*o);
             done(lacks_some ? boost::system::error_code() : ec, end ? std::int64_t(hash_max) : last);
         };
         body_.lister().list(&type_, read_to, size, add);
@@ -225,13 +263,15 @@ awaitable<index_page> scanning::run() {
     if (only_estimates) co_return estimate;
     if (ways_.empty()) co_await read_all();
     for (std::size_t k = 0; !ways_.empty() && k < ways_.front().size(); ++k) co_await follow(ways_.front()[k]);
+    answer_->take_changed(type_);
+    if (at_) answer_->page.since_ms = at_->time_ms ? at_->time_ms : body_.now_ms();
     if (!plan_.shape.examined) answer_->page.indexes.clear(); // a caller of an older release could not read them
     co_return answer_->finish();
 }
 } // namespace
 
-awaitable<index_page> scan(space in, object_type& type, query_plan plan) {
-    scanning work(std::move(in), type, std::move(plan));
+awaitable<index_page> scan(space in, object_type& type, query_plan plan, std::optional<sharding::query_moment> at) {
+    scanning work(std::move(in), type, std::move(plan), at);
     co_return co_await work.run();
 }
 

@@ -4,11 +4,11 @@
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../space.hpp"
-#include "../../space/core/index/query_plan.hpp"
+#include "../index_query.hpp"
 
 namespace dunlin::service {
 
-awaitable<index_page> scan(space in, object_type& type, query_plan plan);
+awaitable<index_page> scan(space in, object_type& type, query_plan plan, std::optional<sharding::query_moment> at = {});
 /// The objects that exist. It opens all at once, so that the store reads them together.
 awaitable<std::vector<pinned>> open_rows(space const& in, object_type& type, std::span<index_row const> rows);
 

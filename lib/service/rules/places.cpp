@@ -403,10 +403,15 @@ awaitable<void> spread_to_half(space in) {
 awaitable<bool> spread(space in) {
     auto& body = *in.body();
     body.turns().try_seal();
-    id_vector const ours{{body.context().writer(), body.known().applied()[body.self()]}};
-    if (!ours.front().number || !body.gossip().contact().links()) co_return true;
-    body.turns().hurry_copies(dot(body.self(), ours.front().number));
-    auto const level = co_await poll_until_had(in, ours, false, 1s);
+    auto const last = body.known().applied()[body.self()];
+    if (last && body.gossip().contact().links()) body.turns().hurry_copies(dot(body.self(), last));
+    co_return co_await spread(in, body.context().writer(), last);
+}
+
+awaitable<bool> spread(space in, writer_id writer, std::uint64_t number) {
+    if (!number || !in.body()->gossip().contact().links()) co_return true;
+    id_vector const entries{{writer, number}};
+    auto const level = co_await poll_until_had(in, entries, false, 1s);
     co_return level.has_value();
 }
 

@@ -36,7 +36,8 @@ awaitable<std::string> tell_life(space here, std::string arguments) {
 
 struct child_name {
     std::string type, key, field;
-    bool is_leaf = false; // no type is known whose objects are erased with it
+    bool is_leaf = false;  // no type is known whose objects are erased with it
+    bool is_erased = true; // otherwise only its reference is cleared
 };
 
 /// Adds the life to `left` if the child belongs to another one.
@@ -58,9 +59,16 @@ awaitable<remaining_children> erase_by_transaction(space here, child_name child,
         auto const& o = object_in(one.object);
         if (is_orphan_of(of, o, child.field, left) && !outlives_target(o, child.field, of.key)) one.object.erase();
     };
-    transacted const all{child.type, std::move(keys), erase, true};
+    transacted all{child.type, std::move(keys), erase, true};
+    std::string obstacle;
+    if (child.is_erased) all.on_protected = [&](std::string const& why) { obstacle = why; };
     co_await save_all(here); // the erase of the parent must outlast its effects
     co_await transact(here, all);
+    left.has_lagged = !obstacle.empty();
+    node_alarm waiting("a child of an erased object stays while it is protected: " + obstacle, severity::warning,
+                       "protected child", std::chrono::seconds(60));
+    waiting.kind = alarm_kind::job;
+    if (left.has_lagged) here.body()->context().setup.alarm(waiting);
     co_return left;
 }
 
@@ -72,6 +80,7 @@ awaitable<remaining_children> erase_if_orphan(space here, child_name child, ende
     if (!is_orphan()) co_return left;
     if (o->type->is_transactional) {
         std::vector const keys{child.key};
+        child.is_erased = member_of(*o, child.field).rules->with_target == on_erase::cascade;
         co_return co_await erase_by_transaction(here, child, keys, target);
     }
     if (!is_level) is_level = co_await catch_up_with_all(here, target.away);
@@ -111,6 +120,7 @@ awaitable<remaining_children> erase_orphans(scoped_field children, std::vector<s
     auto const in_memory = co_await insider::open_all(here, *children.type, keys);
     auto const below = co_await followers_of(here, children.type->name());
     child_name child{children.type->name(), {}, children.member->name, below.known.empty() && below.undeclared.empty()};
+    child.is_erased = children.member->rules->with_target == on_erase::cascade;
     if (children.type->is_transactional()) co_return co_await erase_by_transaction(here, child, keys, of);
     remaining_children left;
     for (auto const& key : keys) {
@@ -232,6 +242,11 @@ void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m,
     raw_register('s').offer(field, bytes.view());
 }
 
+bool has_lost_target(object const& o, struct_ops::member const& m, std::string const& space, object const& target) {
+    auto const life = bound_life(o, m, hash_of_target(space, target.key));
+    return life && (!target.live() || target.life() != *life);
+}
+
 bool refers_to(object const& o, struct_ops::member const& m, std::string const& key) {
     if (m.rules->is_set) return static_cast<set<std::string>*>(field_in(o.value(), m))->contains(key);
     return target_key(m, value_in(o.value(), m)) == key;
@@ -264,6 +279,7 @@ awaitable<remaining_children> erase_children(space in, scoped_field children, en
             co_await run_together(in.executor(), std::move(erases));
         } else if (!keys.empty()) {
             auto found = co_await run_at(in, children.in.executor(), erase_orphans(children, keys, target));
+            left->has_lagged = left->has_lagged || found.has_lagged;
             left->lives.merge(found.lives);
         }
         if (keys.size() < at_once) co_return std::move(*left);

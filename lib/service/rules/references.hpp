@@ -31,6 +31,8 @@ void warn_of_missing_cascade(space const& here, struct_ops::member const& refere
 void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target);
 
+/// True if the reference is bound to a life of this target, which has ended.
+bool has_lost_target(object const& o, struct_ops::member const& m, std::string const& space, object const& target);
 bool refers_to(object const& o, struct_ops::member const& m, std::string const& key);
 /// For an object whose target is gone. Returns false if the caller must erase it. With set_none, this takes the key out
 /// of the field. That removes only the writes that this node has seen, so a concurrent assignment stays.
@@ -47,7 +49,7 @@ struct ended_target {
 };
 
 struct remaining_children {
-    bool has_lagged = false;       // a node could not catch up, so it has kept some
+    bool has_lagged = false;       // some stay for now: a node could not catch up, or they are protected
     std::set<std::uint64_t> lives; // those of the target to which other children are bound
 };
 /// The caller of the erase may have moved a child before. In the same space, that move has arrived with the erase. In

@@ -6,7 +6,8 @@
 // posts the rest (space_context::post).
 //
 //   a turn of the program   object_flushed*  entry_logged  object_changed*  turn_ended  changes_ended
-//   an entry of a peer      entry_logged  (delta_arrived  cold_object_changed?)*  object_changed*  changes_ended
+//   an entry of a peer      entry_coming  entry_logged  (delta_arrived  cold_object_changed?)*  object_changed*
+//                           changes_ended
 //   a state of a peer       object_changed*  state_joined  changes_ended  rows_replaced  changes_ended
 //
 // The reserved objects of the space itself, such as the schema, have events too. Their type names begin with "dunlin.".
@@ -55,6 +56,8 @@ public:
     virtual void changes_ended() {}
 
     // ---- entries
+    /// An entry of a peer has passed its checks, and is not in the log yet. A feature may load objects here.
+    virtual void entry_coming(entry const&, entry_body const&) {}
     /// An entry of this node or of a peer is in the log. The objects do not have a peer's entry yet.
     virtual void entry_logged(entry const&, bool /*remote*/) {}
     /// The delta of a peer's entry for one object is about to be joined, or kept until the object is loaded.

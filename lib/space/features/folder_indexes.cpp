@@ -52,7 +52,8 @@ void folder_indexes::look() {
     if (space_.context.ended() || !space_.context.state.is(start_stage::done) || !space_.gossip.synced()) return;
     for (auto* const type : std::exchange(declared_, {}))
         for (auto const& m : type->ops->members())
-            if (m.is_indexed && index_kind(*m.type)) indexes_.prepare(*type, {{{m.offset, m.number, m.type, nullptr}}});
+            if (m.is_indexed && !type->ops->is_struct() && index_kind(*m.type))
+                indexes_.prepare(*type, {{{m.offset, m.number, m.type, nullptr}}});
     auto const* const disk = shared_disk();
     if (!disk) return;
     type_ = &list_type_();

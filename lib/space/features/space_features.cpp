@@ -8,6 +8,7 @@
 #include "folder_indexes.hpp"
 #include "indexes.hpp"
 #include "origin_mender.hpp"
+#include "past_states.hpp"
 #include "row_cleaner.hpp"
 #include "run_closer.hpp"
 #include "seed_mender.hpp"
@@ -37,6 +38,7 @@ struct space_features::all_features {
     seed_mender seeds;              // keeps one copy of a string that became a text
     origin_mender origins;          // keeps the initial values of one creation
     watch_notifier watches;         // tells the program of changes
+    past_states past;               // keeps old states for reports
 
     all_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
         : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
@@ -44,14 +46,14 @@ struct space_features::all_features {
           pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts),
           cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }),
           ahead(parts, indexes, [declare]() -> object_type& { return declare(struct_of<index_list>()); }), seeds(parts),
-          origins(parts), watches(parts, sweeper) {}
+          origins(parts), watches(parts, sweeper), past(parts) {}
 };
 
 space_features::space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
     : all_(std::make_unique<all_features>(parts, declare)), waits(all_->waits), closer(all_->closer),
       leases(all_->leases), indexes(all_->indexes), ephemerals(all_->ephemerals), rights(all_->rights),
       pockets(all_->pockets), tombstones(all_->tombstones), comparisons(all_->comparisons), cleanups(all_->cleanups),
-      watches(all_->watches) {
+      watches(all_->watches), past(all_->past) {
     parts.context.observe_with(*this);
 }
 
@@ -80,6 +82,7 @@ template <class F> void space_features::each(F f) {
     f(all.seeds);
     f(all.origins);
     f(all.watches);
+    f(all.past);
     for (auto& weak : attached_)
         if (auto observer = weak.lock()) f(*observer);
 }
@@ -109,6 +112,9 @@ void space_features::rows_replaced() {
 }
 void space_features::changes_ended() {
     each([](auto& f) { f.changes_ended(); });
+}
+void space_features::entry_coming(entry const& e, entry_body const& body) {
+    each([&](auto& f) { f.entry_coming(e, body); });
 }
 void space_features::entry_logged(entry const& e, bool remote) {
     each([&](auto& f) { f.entry_logged(e, remote); });

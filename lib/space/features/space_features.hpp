@@ -25,6 +25,7 @@ class ended_pockets;
 class ephemeral_exchange;
 class indexes;
 class leases;
+class past_states;
 class rights;
 class run_closer;
 class space_waits;
@@ -52,6 +53,7 @@ public:
     comparison_runner& comparisons;
     dunlin::cleanups& cleanups;
     watch_notifier& watches;
+    past_states& past;
 
     /// Has the processor fetch all features.
     void prefetch() const;
@@ -67,6 +69,7 @@ public:
     void state_joined(std::map<std::string, changes_by_key> const& changed) override;
     void rows_replaced() override;
     void changes_ended() override;
+    void entry_coming(entry const& e, entry_body const& body) override;
     void entry_logged(entry const& e, bool remote) override;
     void delta_arrived(object_type& type, std::string_view key, bytes_view delta, entry const& e) override;
     void object_flushed(object& o, std::vector<ephemeral_update>& values, bool erased, std::uint64_t stamp) override;

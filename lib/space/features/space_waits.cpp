@@ -205,6 +205,7 @@ void space_waits::entries_saved() {
 }
 
 void space_waits::copies_changed() {
+    check_entries();
     std::erase_if(copied_, [&](wait& w) {
         // Peers can be faster than our own disk, but the change must also survive a crash of this node.
         if (!log_.is_saved(w.change) || (w.copies && copies_of(w.change) < needed(w.copies))) return false;

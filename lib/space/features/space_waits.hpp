@@ -41,7 +41,7 @@ public:
     void for_room(done_handler handler);
     /// Waits until the space has read from the file what it needs to begin.
     void for_start(done_handler handler);
-    /// Waits until the space has applied enough entries that `has_them` returns true.
+    /// Waits until the space has applied enough entries, or knows of enough copies, that `has_them` returns true.
     void for_entries(std::function<bool()> has_them, nanoseconds deadline, done_handler handler);
 
     std::size_t size() const {

@@ -133,6 +133,17 @@ object* space_objects::open_at_once(object_type& type, std::string const& key, b
     return o;
 }
 
+object* space_objects::open_without_row(object_type& type, std::string const& key) {
+    if (!file_.exists() || find(type, key) || why_not_to_open(type, key) || context_.state.is_rebuilding())
+        return nullptr;
+    auto name = types_.codec.name_of(type, key);
+    name.space = file_.readable_number();
+    error_code ignored; // open() reports it
+    auto* const o = file_->is_absent(name) && slice_.may_go_on() ? load_now(type, key, ignored) : nullptr;
+    if (o) pin(*o);
+    return o;
+}
+
 object& space_objects::open_now(object_type& type, std::string const& key) {
     thread_check::scope const inside(context_.threads());
     if (auto why = why_not_to_open(type, key)) throw boost::system::system_error(why);

@@ -38,6 +38,8 @@ public:
     void open(object_type& type, std::string key, open_handler handler);
     /// The object, pinned, if open() has nothing to wait for or to refuse, and the time slice is not used up. Or null.
     object* open_at_once(object_type& type, std::string const& key, bool is_on_executor = true);
+    /// The same for a cold object of which the store knows that it has no row.
+    object* open_without_row(object_type& type, std::string const& key);
     /// Counts a call that need not wait. False if it must let other work run first.
     bool may_go_on() { return slice_.may_go_on(); }
     /// Like open(), but it blocks while the row is read, and throws its errors. An atomic may be open.

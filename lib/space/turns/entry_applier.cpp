@@ -25,6 +25,7 @@ bool entry_applier::absorb(entry const& e, entry_body const& body) {
         return false;
     }
     require(!context_.state.is_rebuilding(), "an entry was applied while the rows were being rewritten");
+    context_.observer().entry_coming(e, body);
     auto prior = known.of(e.writer).prior();
     auto slot = known.advance(e, body);
     if (slot == writers::none) return false;

@@ -220,7 +220,7 @@ TEST(kept_spaces, go_when_they_are_surplus) {
     ask_for(c, 0, "t", 1);
     c.advance(20s);
     EXPECT_EQ(holders_of(c, "t"), numbers{0});
-    c.node(0).body()->keeper.ask_at_least("t", 3);
+    c.node(0).body()->keeper.keep_commits("t");
     c.advance(2s);
     EXPECT_EQ(copies_of(c, "t"), 3U);
 }

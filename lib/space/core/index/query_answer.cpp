@@ -32,7 +32,10 @@ void query_answer::add_row(index_row row) {
 }
 
 void query_answer::add(object const& o) {
-    for (auto& value : values_of(o)) {
+    auto& values = values_of(o);
+    if (!values.empty() && o.made_by->may_end())
+        page.until_ms = std::min(page.until_ms, o.made_by->deadline_ms(o.value()));
+    for (auto& value : values) {
         if (range_.result == index_result::rows) {
             add_row({o.key, std::move(value)});
             continue;
@@ -47,6 +50,7 @@ void query_answer::add(object const& o) {
 
 void query_answer::add(index_page const& groups) {
     page.exact = page.exact && groups.exact;
+    page.note_times_of(groups);
     for (auto const& row : groups.rows)
         if (range_.result == index_result::sums)
             groups_[row.value].add(value_sums::read(row.key));
@@ -74,9 +78,10 @@ index_page query_answer::finish() {
         best.add(std::move(rows_));
         auto found = best.finish();
         found.exact = page.exact;
+        found.note_times_of(page);
         return found;
     }
-    if (range_.result != index_result::rows || (shape_.examined && !range_.wants_total)) {
+    if (range_.result != index_result::rows || !range_.wants_total) {
         page.first = 0;
         page.total = rows_.size();
     }

@@ -56,6 +56,7 @@ writers const* object::writer_ids(header&) { return &host.table(); }
 undo_log* object::undo(header&) {
     // If begin_anew() has emptied this expired object, changes are recorded in its undo log `past`. So take_past_back()
     // undoes them together with the emptying.
+    if (host.undo()) host.saves_old_value(*this);
     return past ? past.get() : host.undo();
 }
 

@@ -50,6 +50,8 @@ public:
     virtual void changes_sequence() const {}
     /// Throws unless create() or update() is making the change.
     virtual void changes_guarded(object const&, std::string_view /*field*/) const {}
+    /// A register is about to save its old value in undo().
+    virtual void saves_old_value(object& /*o*/) {}
     virtual bool schema_has(std::string_view /*type*/, std::uint32_t /*field*/) const { return false; }
     /// Fills the texts that were strings before (crdt/changed_from.hpp), if the object may be changed now.
     virtual void seed_texts(object&) {}

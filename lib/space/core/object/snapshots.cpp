@@ -5,6 +5,7 @@
 #include "../../../../crdt/type/register_ops.hpp"
 #include "../../../error.hpp"
 #include "../../../store/store_rows.hpp"
+#include "object_state.hpp"
 #include <boost/json/value.hpp>
 #include <numeric>
 
@@ -90,6 +91,15 @@ std::string snapshot_bytes(object const& o) {
         for (auto const& one : *o.undeclared)
             if (one.name->starts_with(seeds_line("")) || !is_own_field(*one.name)) add(one.id, *one.type, one.value);
     return out.take();
+}
+
+object* snapshot_of_state(struct_ops const& type, std::string_view key, bytes_view state, kind_registry const& kinds,
+                          std::int64_t now_ms) {
+    auto* const host = new snapshot_host(type, now_ms);
+    auto* const o = object::make(*host, host->type, key);
+    if (decode_object(*o, state, full_names(host->table()), writers::none, kinds)) return o;
+    unpin_snapshot(*o);
+    return nullptr;
 }
 
 object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms) {

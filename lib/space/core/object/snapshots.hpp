@@ -18,6 +18,9 @@ object* take_snapshot(object const& of);
 std::string snapshot_bytes(object const& o);
 /// The result has one pin. Null if the bytes are malformed.
 object* read_snapshot(struct_ops const& type, std::string_view key, bytes_view bytes, std::int64_t now_ms);
+/// The same for an encode_object() with full_names().
+object* snapshot_of_state(struct_ops const& type, std::string_view key, bytes_view state, kind_registry const& kinds,
+                          std::int64_t now_ms);
 /// Lets a new snapshot take changes, which go nowhere.
 void allow_changes(object& snapshot);
 /// Any thread may call these two. The last unpin destroys the snapshot.

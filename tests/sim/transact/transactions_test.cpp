@@ -1,5 +1,5 @@
 // Transactions where the network or the voters matter. tests/python/test_transactions.py has their other promises.
-#include "decision_fixture.hpp"
+#include "../decision_fixture.hpp"
 #include <dunlin/lib/decide/commit_feed.hpp>
 
 namespace transacted {
@@ -185,7 +185,8 @@ TEST(a_commit, that_is_requested_twice_is_accepted_twice_and_made_once) {
                                 .position = window.last(),
                                 .reads = {{name}},
                                 .writes = {name},
-                                .entries = {{"main", {}, 0, 0, body.take()}}};
+                                .entries = {{"main", {}, 0, 0, body.take()}},
+                                .is_switched = true};
     for (int k = 0; k < 2; ++k) {
         EXPECT_TRUE(ask({.operation = deciding::operation::commit, .value = made.bytes()}).is_yes());
         EXPECT_EQ(window.last(), made.position + 1);

@@ -1,0 +1,93 @@
+"""Reruns: gives each run of a transaction the arguments of its methods as the first run has found them."""
+
+import io
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import Any
+
+from ._errors import error
+
+_CONTAINERS = (list, dict, set, deque, bytearray)
+
+
+class _Replay:
+    """Stands for an iterator, and remembers its elements."""
+
+    def __init__(self, source: Iterator[Any], count_reads: Callable[[], int]) -> None:
+        self._source, self._count_reads, self._at = source, count_reads, 0
+        self._seen: list[Any] = []
+        self._is_sound = True
+
+    def __iter__(self) -> "_Replay":
+        return self
+
+    def __next__(self) -> Any:
+        """Elements that come from transactional objects hold only for their run. An exception ends a generator."""
+        if self._at == len(self._seen):
+            was_sound, self._is_sound, reads = self._is_sound, False, self._count_reads()
+            element = next(self._source, self)
+            self._is_sound = was_sound and reads == self._count_reads()
+            if element is self:
+                raise StopIteration
+            self._seen.append(element)
+        self._at += 1
+        return self._seen[self._at - 1]
+
+    def __getattr__(self, name: str) -> Any:
+        """A method, such as `fetchall` of a cursor, may take elements too."""
+        found = getattr(self._source, name)
+        self._is_sound = self._is_sound and not callable(found)
+        return found
+
+    def _rewind(self) -> bool:
+        self._at = 0
+        return self._is_sound
+
+
+def _rewinder(stream: Any) -> Callable[[], bool]:
+    try:
+        place = stream.tell() if stream.seekable() else None
+    except (AttributeError, OSError):
+        place = None
+    return lambda: place is not None and not stream.closed and stream.seek(place) == place
+
+
+class Arguments:
+    """Belongs to one call, and outlasts its runs. So it also covers the methods that a function calls.
+
+    It knows a value by its id, so it keeps it alive.
+    """
+
+    def __init__(self) -> None:
+        self._contents: dict[int, tuple[Any, Any]] = {}  # a container, and a copy of it
+        self._readers: dict[int, tuple[object, Any, Callable[[], bool]]] = {}  # what stands for it, and what rewinds that
+        self._used_up: set[int] = set()
+        self._shrunk: set[int] = set()
+
+    def for_run(self, value: Any, count_reads: Callable[[], int]) -> Any:
+        """What the method gets in place of this argument."""
+        if type(value) in _CONTAINERS:
+            if id(value) not in self._contents:
+                self._contents[id(value)] = value, value.copy()
+            return self._contents[id(value)][1].copy() if id(value) in self._shrunk else value
+        if not isinstance(value, Iterator | AsyncIterator) or isinstance(value, _Replay):
+            return value
+        if id(value) in self._used_up:
+            raise error(
+                "bad_call",
+                f"this transaction must run again after a conflict, but an earlier run has used up its {type(value).__name__}; "
+                "pass a list or a query instead. It has changed nothing",
+            )
+        if id(value) not in self._readers:
+            if isinstance(value, io.IOBase) and (value.closed or not value.readable()):
+                return value
+            if isinstance(value, io.IOBase | AsyncIterator):
+                self._readers[id(value)] = value, value, _rewinder(value)
+            else:
+                self._readers[id(value)] = value, (replay := _Replay(value, count_reads)), replay._rewind
+        return self._readers[id(value)][1]
+
+    def restore(self) -> None:
+        """Call it before each later run. Other threads may use a container, so that stays as it is."""
+        self._shrunk |= {number for number, (value, content) in self._contents.items() if len(value) < len(content)}
+        self._used_up |= {number for number, (_, _, rewind) in self._readers.items() if not rewind()}
