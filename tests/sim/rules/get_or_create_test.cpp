@@ -51,6 +51,11 @@ template <class Cart> awaitable<bool> add_item(dunlin::node& n, text item) {
     co_return found.second;
 }
 
+awaitable<void> note_creation(dunlin::node& n, text item, std::vector<bool>& is_creator) {
+    bool const has_created = co_await add_item<named_cart>(n, std::move(item));
+    is_creator.push_back(has_created);
+}
+
 template <class Cart> struct shop : cluster {
     explicit shop(std::uint64_t of_seed)
         : cluster(
@@ -119,6 +124,20 @@ TYPED_TEST(get_or_create_at_once, keeps_all_later_writes_also_after_erases) {
         c.meet();
         EXPECT_FALSE(c.cart(0));
     }
+}
+
+TEST(get_or_create, with_different_unique_values_creates_at_only_one_node) {
+    shop<named_cart> c(seed(6));
+    dunlin::sim::faults slow;
+    slow.delay_min = 40ms;
+    c.wire().set_faults(slow);
+    std::vector<bool> is_creator;
+    for (std::size_t i = 0; i < 3; ++i)
+        c.spawn(i, [&is_creator, i](dunlin::node& n) { return note_creation(n, std::to_string(i), is_creator); });
+    c.advance(5s);
+    EXPECT_EQ(is_creator.size(), 3U);
+    EXPECT_EQ(std::ranges::count(is_creator, true), 1);
+    c.expect_items({"0", "1", "2"});
 }
 
 template <class Cart> struct get_or_create_offline : testing::Test {};
