@@ -156,6 +156,9 @@ awaitable<query_explanation> explain_query(query_builder of) {
     query_explanation made{shape.examined ? "" : index_title(definition_of(shape, of.type())), page.examined,
                            page.rows.size()};
     for (auto const& title : page.indexes) made.index += (made.index.empty() ? "" : " or ") + title;
+    constexpr std::string_view hidden_order = ",$number"; // of integer keys: the query has not named it
+    for (std::size_t at = 0; (at = made.index.find(hidden_order, at)) != std::string::npos;)
+        made.index.erase(at, hidden_order.size());
     co_return made;
 }
 
