@@ -29,7 +29,7 @@ from ._errors import error
 from ._fields import BoundedCounter
 from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
-from ._object import Object, type_of
+from ._object import Object, declare_followers, type_of
 from ._references import AnyKey, key_text, typed_key
 from ._values import Codec, as_number, stored_native
 from ._waiting import Steps, await_, twins, wait
@@ -393,7 +393,7 @@ class _Selection(Generic[T]):
         selection = query.selection(f"{how}()")
         if self._source.may_join and not (running() or _native.is_in_atomic()):
             if how == "erase" and (space := origin_in(scope)):
-                _rules.declare_followers(self._source.cls, space)
+                declare_followers(self._source.cls, space)
             if (at_once := (yield _native.write_selected(scope, type_of(self._source.cls), how, states, query))) is not None:
                 return int(at_once)
         while fields := (yield query.next_selected(selection)):
