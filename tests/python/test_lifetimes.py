@@ -52,8 +52,7 @@ def test_a_dropped_space_leaves_nothing_behind():
         ring.drop(copies_left=0)
         parts = weakref.ref(ring._of)
         del ring, refused
-        gc.collect()
-        assert parts() is None
+        eventually(lambda: gc.collect() is not None and parts() is None)  # it does nothing while another thread collects
     with node:
         assert "ring" not in node.status()["spaces"]
         assert node.space("ring").all(Bout).count() == 0
