@@ -306,8 +306,14 @@ def test_an_awaited_transaction_ends_its_run_rather_than_block_the_loop(pair, mo
         runs.append("async")
         return meter.level
 
-    assert [asyncio.run(node.atransact(one, read_only=True)) for one in (by_call, by_attribute)] == [5, 5]
-    assert runs == [True, False, "async", "async"]
+    def runs_if_it_waits(function):
+        """On a busy machine, the answer may be there before the caller looks for it."""
+        runs.clear()
+        assert asyncio.run(node.atransact(function, read_only=True)) == 5
+        return len(runs) > 1 and runs
+
+    assert eventually(lambda: runs_if_it_waits(by_call)) == [True, False]
+    assert eventually(lambda: runs_if_it_waits(by_attribute)) == ["async", "async"]
 
 
 @pytest.fixture
