@@ -13,7 +13,7 @@ struct world {
 };
 DUNLIN_OBJECT(world, frames, coins)
 
-static void draw(dunlin::ref<world> const& seen) {
+static void draw(dunlin::snapshot<world> const& seen) {
     for (auto const& [player, coins] : seen->coins)
         std::cout << "frame " << seen->frames << ": " << player << " has " << coins << " coins\n";
 }

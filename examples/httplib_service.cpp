@@ -27,10 +27,9 @@ static void add_routes(httplib::Server& server, dunlin::threaded_node const& db)
             response.status = 404;
     });
     server.Get("/top", [&](httplib::Request const&, httplib::Response& response) {
-        auto const top = db.run(
-            [](dunlin::node& n) { return n.all<page>().order_by(&page::visits, dunlin::descending).limit(10).read(); });
         std::string lines;
-        for (auto const& [name, visits] : top) lines += name + " " + std::to_string(visits) + "\n";
+        for (auto const& one : db.all<page>().order_by(&page::visits, dunlin::descending).limit(10))
+            lines += one.key() + " " + std::to_string(one->visits) + "\n";
         response.set_content(lines, "text/plain");
     });
 }

@@ -42,9 +42,10 @@ class game {
         players_[k]->score += points;
         by_hand_[k] += points;
     }
-    void create_players() {
+    awaitable<void> create_players() {
         for (std::size_t k = 0; k < by_hand_.size(); ++k) {
-            players_.push_back(node_.local<player>(key_of(k)));
+            auto one = co_await node_.open<player>(key_of(k));
+            players_.push_back(std::move(one));
             add(k, 1 + std::int64_t(chance_() % 1000));
             if (k % 1000 == 0) node_.seal();
         }
@@ -84,7 +85,7 @@ public:
     awaitable<bool> play() {
         using clock = std::chrono::steady_clock;
         co_await node_.start();
-        create_players();
+        co_await create_players();
         top_ten first = co_await top().read(); // the first query reads all players
         told_ << "of " << first.total() << " players\n";
         print(first);

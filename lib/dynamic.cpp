@@ -16,7 +16,7 @@ call_start<std::optional<dynamic_change>> dynamic_watch::waiting() const {
             if (c->record.members & struct_ops::bit(number++)) what.touched.push_back(m.name);
         return what;
     };
-    return converted<std::optional<dynamic_change>>(next_change(space_, *not_empty(watch_, "watch")), named);
+    return converted<std::optional<dynamic_change>>(watch_.next(false), named);
 }
 
 // ---- queries
@@ -170,7 +170,7 @@ std::vector<dynamic_ref> dynamic_objects::local_many(dynamic_type type, std::spa
 }
 
 awaitable<std::vector<dynamic_ref>> dynamic_objects::open_many(dynamic_type type, std::vector<std::string> keys) const {
-    return with_form(type, dunlin::space::open_all(space_, type, std::move(keys)));
+    return with_form(type, dunlin::space::open_for_program(space_, type, std::move(keys)));
 }
 
 static rules::filler filler_of(dynamic_type type, dynamic_objects::filler fill) {
@@ -183,7 +183,8 @@ static awaitable<dynamic_ref> with_form(dynamic_type type, awaitable<pinned> mak
 }
 
 awaitable<dynamic_ref> dynamic_objects::create(dynamic_type type, std::string key, filler fill) const {
-    return with_form(type, rules::create(space_, type, std::move(key), filler_of(type, std::move(fill))));
+    return with_form(
+        type, rules::create(space_.scope().of_program(), type, std::move(key), filler_of(type, std::move(fill))));
 }
 
 dynamic_ref dynamic_objects::create_now(dynamic_type type, std::string const& key, filler const& fill) const {
@@ -191,7 +192,8 @@ dynamic_ref dynamic_objects::create_now(dynamic_type type, std::string const& ke
 }
 
 awaitable<dynamic_ref> dynamic_objects::update(dynamic_type type, std::string key, filler change) const {
-    return with_form(type, rules::update(space_, type, std::move(key), filler_of(type, std::move(change))));
+    return with_form(
+        type, rules::update(space_.scope().of_program(), type, std::move(key), filler_of(type, std::move(change))));
 }
 
 dynamic_watch dynamic_objects::watch(dynamic_type type, object_watch::when w) const {

@@ -25,7 +25,7 @@ struct dynamic_change {
 class dynamic_watch {
 public:
     dynamic_watch(std::shared_ptr<space_body> space, std::unique_ptr<object_watch> w, field_form const& type)
-        : space_(std::move(space)), watch_(std::move(w)), type_(&type) {}
+        : watch_(std::move(space), std::move(w)), type_(&type) {}
 
     /// Waits for the next change. The result is empty when the node has stopped.
     template <class Token = default_token> auto next(Token&& token = Token()) {
@@ -34,8 +34,7 @@ public:
     }
 
 private:
-    std::shared_ptr<space_body> space_;
-    std::unique_ptr<object_watch> watch_;
+    shared_watch watch_;
     field_form const* type_;
 
     call_start<std::optional<dynamic_change>> waiting() const;
@@ -44,7 +43,7 @@ private:
 /// Selects and orders objects by their indexed fields.
 class dynamic_query {
 public:
-    dynamic_query(query_scope in, dynamic_type type) : built_(std::move(in), type), type_(type) {}
+    dynamic_query(query_scope in, dynamic_type type) : built_(std::move(in).of_program(), type), type_(type) {}
 
     /// The fields of a scan need not be indexed.
     dynamic_query scan() const;
@@ -177,7 +176,7 @@ private:
     public:
         using value = dynamic_ref;
         opening(dunlin::space const& in, dynamic_type type, std::string key)
-            : object_(in, type, std::move(key)), type_(type) {}
+            : object_(in, type, std::move(key), std::chrono::nanoseconds::min(), true), type_(type) {}
         std::optional<dynamic_ref> answer_now() const;
         call_start<dynamic_ref> start() const;
     };

@@ -2,6 +2,7 @@
 #include "../crdt/bytes/digits.hpp"
 #include "call/awaited.hpp"
 #include "call/refusal.hpp"
+#include "call/transaction_mark.hpp"
 #include "decide/decisions_body.hpp"
 #include "decide/names.hpp"
 #include "decide/node_decisions.hpp"
@@ -143,6 +144,10 @@ std::uint64_t job_queue::stamp_for_push(std::string const& payload, std::chrono:
     if (auto const why = node ? context.ended() : node_errc::stopped) throw boost::system::system_error(why);
     if (!node->context.state.has_started())
         throw_bad_call("a job was pushed before the node has started: co_await node.start() first");
+    if (!transaction_ && transaction_mark::now())
+        main_.body()->turns().warn_in_transaction("calls push() of the queue '" + printable(name_) +
+                                                  "'. Each run adds a job, also if it is undone; use "
+                                                  "t.push(queue, payload)");
     return node->decisions.next_job_stamp();
 }
 

@@ -4,11 +4,18 @@
 #include "service/calls/keys.hpp"
 #include "service/in_shards/shards_place.hpp"
 #include "service/in_space/space_place.hpp"
+#include "service/joining.hpp"
 #include "service/rules/places.hpp"
 #include "service/spawned_call.hpp"
 #include "space/space_body.hpp"
 
 namespace dunlin {
+
+query_scope::query_scope(query_scope const&) = default;
+query_scope::query_scope(query_scope&&) noexcept = default;
+query_scope& query_scope::operator=(query_scope const&) = default;
+query_scope& query_scope::operator=(query_scope&&) noexcept = default;
+query_scope::~query_scope() = default;
 
 any_io_executor query_scope::executor() const { return shards_ ? shards_->executor : space_.executor(); }
 
@@ -18,6 +25,7 @@ query_scope query_scope::within(std::shared_ptr<transaction_view> of) const {
     auto other = *this;
     other.transaction_ = std::move(of);
     other.aside_.reset();
+    other.is_of_program_ = false;
     return other;
 }
 
@@ -47,6 +55,12 @@ query_scope query_scope::at_home(std::string_view name) const {
     return query_scope(std::move(address)).within(transaction_);
 }
 
+query_scope query_scope::of_program(char const* home) && {
+    if (home) return at_home(home).of_program();
+    is_of_program_ = !transaction_ && !aside_;
+    return std::move(*this);
+}
+
 query_scope space::scope() const { return *this; }
 
 void space::declare(struct_ops const& type, char const* home) const {
@@ -55,7 +69,7 @@ void space::declare(struct_ops const& type, char const* home) const {
 }
 
 key_query::key_query(query_scope in, struct_ops const& type)
-    : scope_(std::move(in).for_type(type)), type_(type.name()) {
+    : scope_(std::move(in).for_type(type)), declared_(&type), type_(type.name()) {
     scope_.storage().declare(scope_, type);
 }
 
@@ -83,15 +97,32 @@ key_query key_query::with_objects() const {
     return other;
 }
 
+key_query key_query::in(query_scope other) const {
+    auto moved = *this;
+    moved.scope_ = declared_ ? std::move(other).for_type(*declared_) : std::move(other);
+    return moved;
+}
+
+query_scope key_query::scope_for(waiter const& who) const {
+    if (!declared_ || !service::may_join(scope_)) return scope_;
+    return service::joined(scope_, who.executor(), *declared_, service::use::query);
+}
+
 call_start<key_page> key_query::reading() const {
-    service::keys_request const r{type_, prefix_, after_, with_objects_, limit_};
-    return service::spawned_call<key_page>(scope_.executor(), [in = scope_, r] { return service::list_keys(in, r); });
+    return [all = *this](auto who) {
+        service::keys_request const r{all.type_, all.prefix_, all.after_, all.with_objects_, all.limit_};
+        auto const in = all.scope_for(*who);
+        service::spawned_call<key_page>(in.executor(), [in, r] { return service::list_keys(in, r); })(std::move(who));
+    };
 }
 
 call_start<std::size_t> key_query::counting() const {
-    service::count_request const r{{type_, prefix_, after_}};
-    return service::spawned_call<std::size_t>(scope_.executor(),
-                                              [in = scope_, r] { return service::count_keys(in, r); });
+    return [all = *this](auto who) {
+        service::count_request const r{{all.type_, all.prefix_, all.after_}};
+        auto const in = all.scope_for(*who);
+        service::spawned_call<std::size_t>(in.executor(),
+                                           [in, r] { return service::count_keys(in, r); })(std::move(who));
+    };
 }
 
 } // namespace dunlin

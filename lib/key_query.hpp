@@ -31,6 +31,11 @@ class query_scope {
 public:
     query_scope(space in) : space_(std::move(in)) {}
     explicit query_scope(std::shared_ptr<sharding::address const> shards) : shards_(std::move(shards)) {}
+    query_scope(query_scope const&);
+    query_scope(query_scope&&) noexcept;
+    query_scope& operator=(query_scope const&);
+    query_scope& operator=(query_scope&&) noexcept;
+    ~query_scope();
 
     /// Null for an ordinary space.
     std::shared_ptr<sharding::address const> const& shards() const { return shards_; }
@@ -48,6 +53,9 @@ public:
     query_scope for_type(struct_ops const& type) &&;
     /// For a type that names this sharded space. Inside a shard, nothing changes.
     query_scope at_home(std::string_view name) const;
+    /// For a call of the program, which joins the transaction that awaits it (service/joining.hpp). within() ends that.
+    query_scope of_program(char const* home = nullptr) &&;
+    bool is_of_program() const { return is_of_program_; }
 
     /// Where its calls go, and the space or the shards below that (lib/service/place.hpp).
     service::place& place() const;
@@ -61,6 +69,7 @@ private:
     space space_;
     std::shared_ptr<sharding::address const> shards_;
     std::shared_ptr<transaction_view> transaction_, aside_;
+    bool is_of_program_ = false;
 };
 
 struct key_page {
@@ -89,6 +98,12 @@ public:
     /// Also returns the objects. A page then ends early if they have more than 4 MiB.
     key_query with_objects() const;
 
+    ///@{
+    /// For a threaded_node: the same keys, within a transaction.
+    query_scope const& scope() const { return scope_; }
+    key_query in(query_scope other) const;
+    ///@}
+
     /// Returns one page. Starts the node, and waits for the cluster, as open() does.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, key_page)>(std::forward<Token>(token), reading());
@@ -101,10 +116,12 @@ public:
 
 private:
     query_scope scope_;
+    struct_ops const* declared_ = nullptr;
     std::string type_, prefix_, after_;
     std::size_t limit_ = 100;
     bool with_objects_ = false;
 
+    query_scope scope_for(waiter const& who) const;
     call_start<key_page> reading() const;
     call_start<std::size_t> counting() const;
 };

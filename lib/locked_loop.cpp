@@ -10,6 +10,7 @@ namespace dunlin {
 namespace {
 constexpr int yields_max = 100;
 thread_local constinit locked_loop const* helped = nullptr; // by this thread
+thread_local constinit bool are_signals_blocked = false;
 
 template <class F> void logging_errors(F run) {
     try {
@@ -20,17 +21,34 @@ template <class F> void logging_errors(F run) {
 }
 } // namespace
 
-blocked_signals::blocked_signals() {
+blocked_signals::blocked_signals() : were_blocked_(std::exchange(are_signals_blocked, true)) {
     sigset_t all;
     sigfillset(&all);
+    for (int const crash : {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGSYS, SIGABRT}) sigdelset(&all, crash);
     ::pthread_sigmask(SIG_SETMASK, &all, &before_);
 }
 
-blocked_signals::~blocked_signals() { ::pthread_sigmask(SIG_SETMASK, &before_, nullptr); }
+blocked_signals::~blocked_signals() {
+    are_signals_blocked = were_blocked_;
+    ::pthread_sigmask(SIG_SETMASK, &before_, nullptr);
+}
+
+allowed_signals::allowed_signals(sigset_t const& mask) {
+    if (std::exchange(are_signals_blocked, false)) ::pthread_sigmask(SIG_SETMASK, &mask, &before_.emplace());
+}
+
+allowed_signals::~allowed_signals() {
+    if (!before_) return;
+    are_signals_blocked = true;
+    ::pthread_sigmask(SIG_SETMASK, &*before_, nullptr);
+}
 
 std::thread thread_without_signals(std::function<void()> run) {
     blocked_signals const inherited;
-    return platform::start_thread(std::move(run));
+    return platform::start_thread([run = std::move(run)] {
+        are_signals_blocked = true;
+        run();
+    });
 }
 
 /// The lock, for the loop's thread. A handler that runs inside of another one cannot give way.
@@ -66,6 +84,7 @@ public:
         return locking_executor(*loop_);
     }
     bool operator==(locking_executor const&) const noexcept = default;
+    locked_loop& loop() const { return *loop_; }
 
     template <class F> void execute(F f) const {
         if (posts_ || !loop_->io_.get_executor().running_in_this_thread())
@@ -81,6 +100,29 @@ private:
 };
 
 any_io_executor locked_loop::executor() { return locking_executor(*this); }
+
+class locked_loop::with_signals final : public handler_wrapper {
+    locked_loop const& loop_;
+
+    void run(function_view<void()> handler) override {
+        allowed_signals const as_in_program(loop_.program_mask_);
+        handler();
+    }
+
+public:
+    explicit with_signals(locked_loop& of) : handler_wrapper(of.executor()), loop_(of) {}
+};
+
+void locked_loop::note_program_mask() {
+    ::pthread_sigmask(SIG_SETMASK, nullptr, &program_mask_);
+    if (!for_program_) for_program_ = new with_signals(*this);
+}
+
+any_io_executor locked_loop::for_program(any_io_executor const& executor) {
+    if (executor.target_type() != typeid(locking_executor)) return executor;
+    auto const& wrapper = executor.target<locking_executor>()->loop().for_program_;
+    return wrapper ? wrapper->executor() : executor;
+}
 
 void locked_loop::run() {
     auto const keeps_running = boost::asio::make_work_guard(io_);
@@ -154,7 +196,7 @@ locked_loop::helper::helper(locked_loop& loop, std::function<bool()> has_ended, 
 /// A call often leaves a small handler behind, which is cheaper to run than to hand over.
 bool locked_loop::helper::run() noexcept {
     using namespace std::chrono_literals;
-    if (!signals_) signals_.emplace();
+    if (!signals_ && !loop_.for_program_) signals_.emplace(); // otherwise most handlers would allow them again
     auto const time = std::chrono::steady_clock::now;
     for (auto until = time() + 3ms; !loop_.is_paused_ && !loop_.is_halted_;) {
         auto next = loop_.next_handler(false);
@@ -173,6 +215,7 @@ bool locked_loop::helper::run() noexcept {
 /// It does not wait for the lock, because the loop's thread can go on as well.
 void locked_loop::helper::use_disk() noexcept {
     constexpr int trips_max = 4;
+    if (!signals_) signals_.emplace(); // a write may cause SIGXFSZ
     for (int trips = 1; leader_; ++trips) {
         helped = &loop_;
         leader_->run();

@@ -3,6 +3,7 @@
 //
 // threaded_node and the Python package use it. A node on any other executor takes no lock.
 #pragma once
+#include "call/wrapping_executor.hpp"
 #include "store/store_runner.hpp"
 #include <atomic>
 #include <boost/asio/any_completion_handler.hpp>
@@ -17,7 +18,7 @@
 
 namespace dunlin {
 
-/// While it exists, this thread gets no signals.
+/// While it exists, this thread gets no signals, except for those of a crash.
 class blocked_signals {
 public:
     blocked_signals();
@@ -27,6 +28,20 @@ public:
 
 private:
     sigset_t before_{};
+    bool were_blocked_;
+};
+
+/// While it exists, a thread whose signals dunlin has blocked has this mask. It is for the code of a program: a process
+/// that it starts inherits the mask.
+class allowed_signals {
+public:
+    explicit allowed_signals(sigset_t const& mask);
+    ~allowed_signals();
+    allowed_signals(allowed_signals const&) = delete;
+    allowed_signals& operator=(allowed_signals const&) = delete;
+
+private:
+    std::optional<sigset_t> before_;
 };
 
 /// Starts a thread that gets no signals, so that they reach the threads of the program.
@@ -41,7 +56,15 @@ public:
     /// No handler begins after this. Waits a few seconds for the running one.
     void halt();
 
+    // ---- the signals of the program's code. These need the lock
+    /// Takes those of this thread. A program may block a signal after it has made its node, so each call does this.
+    void note_program_mask();
+    sigset_t const& program_mask() const { return program_mask_; }
+    /// The executor for a coroutine of the program. It differs only for a loop that knows the program's signals.
+    static any_io_executor for_program(any_io_executor const& executor);
+
     // ---- the lock, which is recursive
+    std::shared_ptr<std::recursive_timed_mutex> const& mutex() const { return shared_mutex_; }
     void lock() {
         if (!mutex_.try_lock()) wait_for_lock();
     }
@@ -84,10 +107,12 @@ public:
 private:
     class locking_executor;
     class own_lock;
+    class with_signals;
     using work = boost::asio::any_completion_handler<void()>;
     using time_point = std::chrono::steady_clock::time_point;
 
-    std::recursive_timed_mutex mutex_;
+    std::shared_ptr<std::recursive_timed_mutex> const shared_mutex_ = std::make_shared<std::recursive_timed_mutex>();
+    std::recursive_timed_mutex& mutex_ = *shared_mutex_;
     std::condition_variable_any resumed_;
     std::atomic<int> waiting_ = 0;      // other threads that want the lock
     std::atomic<unsigned> entered_ = 0; // how often a waiting thread has got the lock
@@ -103,6 +128,8 @@ private:
     boost::asio::steady_timer pace_{io_};
     time_point next_turn_{};
     std::vector<work> paced_;
+    sigset_t program_mask_{};
+    boost::intrusive_ptr<handler_wrapper> for_program_;
 
     void wait_for_lock();
     void lock_on_own_thread();

@@ -3,10 +3,14 @@
 #include "../crdt/json/json_text.hpp"
 #include "../crdt/type/copies.hpp"
 #include "../crdt/type/description.hpp"
+#include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
+#include "call/transaction_mark.hpp"
+#include "snapshot.hpp"
 #include "space/core/object/snapshots.hpp"
 #include "space/features/rights.hpp"
 #include "space/space_body.hpp"
+#include "transact/private_copy.hpp"
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/value.hpp>
 
@@ -38,10 +42,29 @@ void copy_fields(struct_ops const& type, void const* from, void* to) {
 }
 
 pinned::pinned(pinned const& other) : space_(other.space_), object_(other.object_), tie_(other.tie_) {
-    if (object_) space_ ? space_->objects().pin(*object_) : pin_snapshot(*object_);
+    if (!object_) return;
+    if (!space_) {
+        pin_snapshot(*object_);
+        return;
+    }
+    thread_check::borrowed_lock const locked(space_->context().threads());
+    space_->objects().pin(*object_);
 }
+
 pinned::~pinned() {
-    if (object_) space_ ? space_->unpin(*object_) : unpin_snapshot(*object_);
+    if (!object_) return;
+    if (!space_) {
+        unpin_snapshot(*object_);
+        return;
+    }
+    thread_check::borrowed_lock const locked(space_->context().threads());
+    space_->unpin(*object_);
+    space_.reset();
+}
+
+object& pinned::used() const {
+    if (space_) space_->context().threads().require_lock();
+    return held();
 }
 
 void pinned::linger() const {
@@ -58,7 +81,7 @@ void pinned::linger() const {
 
 std::string const& pinned::key() const { return held().key; }
 bool pinned::exists() const {
-    return space_ ? held().shows() && !is_replaced() : snapshot_host::of(held()).exists(*object_);
+    return space_ ? used().shows() && !is_replaced() : snapshot_host::of(held()).exists(*object_);
 }
 bool pinned::is_in_transaction() const { return is_frozen() && snapshot_host::of(held()).is_open(); }
 object_type* pinned::held_type() const { return held().type; }
@@ -117,8 +140,15 @@ static bool is_ending(object const& o) {
     return o.in_turn ? life && life->is_ending() : o.is_over();
 }
 
+static void warn_of_unchecked_read(space_body& in, object const& o) {
+    in.turns().warn_in_transaction("reads a '" + printable(o.type->name) +
+                                   "' that was fetched outside of it, so that read is not checked; get the object "
+                                   "again inside the function");
+}
+
 void* pinned::fields(bool has_expiry) const {
-    auto& o = held();
+    auto& o = used();
+    if (o.type->is_transactional && space_ && transaction_mark::now()) warn_of_unchecked_read(*space_, o);
     if (o.type->has_lives && (is_replaced() || is_ending(o))) return stand_in_for(o).value();
     if (has_expiry || o.undeclared) o.prepare();
     return o.value();
@@ -130,7 +160,7 @@ void* pinned::user_struct(bool has_expiry) const {
 }
 
 std::shared_ptr<space_body> const& pinned::own_space() const {
-    held();
+    used();
     if (!space_) refuse_change_of_snapshot();
     return space_;
 }
@@ -142,7 +172,7 @@ static void require_unchanged_copy(pinned const& one) {
 }
 
 pinned pinned::frozen() const {
-    auto& o = held();
+    auto& o = used();
     if (!space_ && !o.type->is_transactional) return *this;
     require_unchanged_copy(*this);
     if (space_ && space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
@@ -152,10 +182,20 @@ pinned pinned::frozen() const {
     return {nullptr, take_snapshot(o)};
 }
 
-bool pinned::synced() const { return is_frozen() || not_empty(space_, "ref")->synced(); }
-std::string pinned::json() const { return object_json(is_replaced() ? stand_in_for(held()) : held()); }
+pinned snapshot_or_nothing(pinned const& object) {
+    if (object.is_empty() || (object.is_frozen() && !object_in(object).type->is_transactional)) return object;
+    return object.exists() ? object.frozen() : pinned();
+}
+
+bool pinned::synced() const { return is_frozen() || own_space()->synced(); }
+std::string pinned::json() const {
+    auto const& o = used();
+    if (space_ || !o.type->schema) return object_json(is_replaced() ? stand_in_for(o) : o);
+    thread_check::borrowed_lock const for_schema(*transacting::private_copy::of(*this).from().threads);
+    return object_json(o);
+}
 void pinned::erase() const {
-    auto& o = held();
+    auto& o = used();
     if (!is_replaced()) space_ ? space_->turns().erase(o) : snapshot_host::of(o).erase(o);
 }
 std::int64_t pinned::stranded(bounded_counter const& c) const {
@@ -164,7 +204,7 @@ std::int64_t pinned::stranded(bounded_counter const& c) const {
 }
 
 void pinned::copy_to(struct_ops const& type, void* to) const {
-    auto& o = held();
+    auto& o = used();
     if (o.undeclared) o.prepare();
     space_ ? void(space_->seal()) : require_unchanged_copy(*this);
     if (type.has_defaults()) require_tied_object();

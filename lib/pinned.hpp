@@ -82,6 +82,8 @@ protected:
     /// In `for (x : snapshot()->field)`, C++20 destroys the snapshot before the loop begins. So each thread keeps the
     /// last few that it has used in that way. Once the loop has begun, its iterator keeps the elements.
     void linger() const;
+    /// Like held(), but it also throws if the object is live, and this thread lacks the lock of its threaded_node.
+    object& used() const;
     /// Throws bad_call also for a snapshot.
     std::shared_ptr<space_body> const& own_space() const;
     /// The user's struct. If the object has expired, it is emptied first. `has_expiry`: the struct holds an expiry.

@@ -90,6 +90,14 @@ template <class T, class V> struct snapshot_page : std::vector<ref<T>> {
     ranking<V> rows;
 };
 
+template <class T, class V> snapshot_page<T, V> typed_page(loaded_page&& found) {
+    snapshot_page<T, V> page;
+    page.rows = ranking<V>(found.rows);
+    page.resize(found.objects.size());
+    for (std::size_t k = 0; k < page.size(); ++k) page[k] = ref<T>(std::move(found.objects[k]));
+    return page;
+}
+
 /// Some objects of an iteration, in its order.
 template <class T> struct object_batch : std::vector<ref<T>> {
     object_batch() = default;
@@ -250,6 +258,11 @@ protected:
 public:
     explicit basic_object_group(query_scope in) : built_(std::move(in), struct_of<T>()) {}
     explicit basic_object_group(query_builder built) : built_(std::move(built)) {}
+    ///@{
+    /// For threaded_query.
+    friend query_builder& builder_of(basic_object_group& group) { return group.built_; }
+    friend query_builder const& builder_of(basic_object_group const& group) { return group.built_; }
+    ///@}
 
     /// These objects in the order of a field. It replaces an earlier order.
     template <queried_field M, base_of<T> B> query<T, field_in<M>> order_by(M B::*member, order by = ascending) const {
@@ -304,6 +317,9 @@ public:
     /// As in a query. The keys give the order.
     query<T, no_field> limit(std::size_t n) const { return where(query_condition<T>()).limit(n); }
     query<T, no_field> skip(std::size_t n) const { return where(query_condition<T>()).skip(n); }
+    template <class... Token> auto page(Token&&... token) const {
+        return where(query_condition<T>()).page(std::forward<Token>(token)...);
+    }
     ///@}
 
     /// How many of these objects have each value, or each element.
@@ -343,17 +359,13 @@ public:
 template <class T, class F> class query : public basic_object_group<T> {
     mutable std::shared_ptr<query_body const> planned_; // at its first use
     using page_of_objects = snapshot_page<T, typename query_value<F>::type>;
-    static awaitable<page_of_objects> read_page(query_body of) {
-        page_of_objects page;
-        auto found = co_await load_page(of);
-        if (!of.has_limit && found.rows.has_more()) of.warn_of_cut();
-        page.rows = rows(found.rows);
-        for (auto& one : found.objects) page.emplace_back(std::move(one));
-        co_return page;
+    static awaitable<page_of_objects> read_page(awaitable<loaded_page> loading) {
+        auto found = co_await std::move(loading);
+        co_return typed_page<T, typename query_value<F>::type>(std::move(found));
     }
 
     query_body const& what() const {
-        if (!planned_) planned_ = std::make_shared<query_body>(this->built_.body());
+        if (!planned_) planned_ = this->built_.shared_body();
         return *planned_;
     }
     template <class Set> query with(Set set) const { return this->template changed<query>(set); }
@@ -482,7 +494,7 @@ public:
     }
     ///@{
     /// Like read(), but returns a snapshot_page. Without limit(), it raises an alarm if more than its 100 rows follow.
-    awaitable<page_of_objects> page() const { return read_page(what()); }
+    awaitable<page_of_objects> page() const { return read_page(load_page_or_warn(what())); }
     template <class Token> auto page(Token&& token) const {
         return with_token(what().scope().executor(), page(), std::forward<Token>(token));
     }
@@ -513,6 +525,10 @@ public:
 
     /// Their keys in order, see key_query.hpp. It needs no indexed field.
     key_query keys() const { return key_query(this->built_.scope(), struct_of<T>()); }
+    /// How many there are, see key_query::count().
+    template <class Token = default_token> auto count(Token&& token = Token()) const {
+        return keys().count(std::forward<Token>(token));
+    }
     /// All of them, in the order that is quickest to read. A sharded space gives snapshots.
     object_cursor<T> objects() const { return object_cursor<T>(this->built_.body_for_loop()); }
     /// Creates an object for each element of a vector or a view, with fill(T&, element). key(element) gives the keys,
@@ -529,8 +545,7 @@ public:
 };
 
 template <class H> template <class T> query_scope object_calls<H>::scope_for() const {
-    if constexpr (names_its_home<T>) return static_cast<H const&>(*this).scope().at_home(T::home.name);
-    return static_cast<H const&>(*this).scope();
+    return query_scope(static_cast<H const&>(*this).scope()).of_program(home_of<T>);
 }
 template <class H> template <class T> objects_of<T> object_calls<H>::all() const {
     return objects_of<T>(scope_for<T>());

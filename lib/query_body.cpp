@@ -7,6 +7,7 @@
 #include "service/calls/joins.hpp"
 #include "service/in_shards/page_watch.hpp"
 #include "service/in_space/space_place.hpp"
+#include "service/joining.hpp"
 #include "service/spawned_call.hpp"
 #include "space/core/index/index_shape.hpp"
 #include "space/core/index/integer_keys.hpp"
@@ -114,6 +115,21 @@ query_body::query_body(query_scope in, struct_ops const& type, query_plan plan)
     name_ = std::make_shared<sharding::index_name>(sharding::index_name::of(type, plan_.shape, plan_.origin));
 }
 
+query_body::query_body(query_body const&) = default;
+query_body::query_body(query_body&&) noexcept = default;
+query_body& query_body::operator=(query_body const&) = default;
+query_body& query_body::operator=(query_body&&) noexcept = default;
+query_body::~query_body() = default;
+
+query_body query_body::in(query_scope other) const {
+    auto whole = plan_;
+    if (index_) whole.shape = indexes::shape_of(*index_);
+    query_body made(std::move(other), *type_, std::move(whole));
+    made.has_limit = has_limit;
+    made.with_json = with_json;
+    return made;
+}
+
 sharding::index_name query_body::name() const {
     return name_ ? *name_ : sharding::index_name::of(*type_, indexes::shape_of(*index_), plan_.origin);
 }
@@ -132,6 +148,7 @@ awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vec
 
 awaitable<loaded_page> load_page(query_body of) {
     loaded_page page;
+    if (service::may_join(of.scope())) co_await service::join(of);
     if (auto rows = of.answer_now())
         page.rows = std::move(*rows);
     else
@@ -141,6 +158,12 @@ awaitable<loaded_page> load_page(query_body of) {
     for (auto const& row : page.rows.rows) keys.push_back(row.key);
     page.objects = co_await rules::load(of.scope(), of.type(), std::move(keys));
     std::erase_if(page.objects, [&](pinned const& one) { return !one.is_frozen() || !of.selects(object_in(one)); });
+    co_return page;
+}
+
+awaitable<loaded_page> load_page_or_warn(query_body of) {
+    auto page = co_await load_page(of);
+    if (!of.has_limit && page.rows.has_more()) of.warn_of_cut();
     co_return page;
 }
 
@@ -170,6 +193,7 @@ std::optional<index_page> query_body::shown(std::optional<index_page> page) cons
 }
 
 std::optional<index_page> query_body::local() const {
+    if (type_->is_transactional() && service::may_join(scope_)) return std::nullopt; // as in a transaction
     if (plan_.numbered) return shown(unnumbered().local());
     return index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
 }
@@ -180,12 +204,14 @@ std::optional<index_page> query_body::at_once() const {
 }
 
 std::optional<std::size_t> query_body::rank(std::string_view key) const {
+    if (type_->is_transactional() && service::may_join(scope_)) return std::nullopt;
     auto const page =
         index_ ? body().features().indexes.page(*index_, range_for_rank(range(), std::string(key))) : std::nullopt;
     return page && page->exact ? rank_in(*page) : std::nullopt;
 }
 
 call_start<index_page> query_body::reading() const {
+    if (service::may_join(scope_)) return service::joining_call(*this, [](auto const& own) { return own.reading(); });
     if (plan_.numbered)
         return converted<index_page>(unnumbered().reading(),
                                      [rows = plan_.numbered](boost::system::error_code&, index_page page) {
@@ -211,6 +237,8 @@ call_start<std::size_t> query_body::counting() const {
 }
 
 call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) const {
+    if (service::may_join(scope_))
+        return service::joining_call(*this, [key](auto const& own) { return own.ranking_of(key); });
     auto one = unnumbered();
     one.with_json = false;
     if (!index_)
@@ -225,6 +253,8 @@ std::shared_ptr<iteration_place> query_body::begin_iteration() const {
 }
 
 call_start<opened_objects> query_body::next_objects(std::shared_ptr<iteration_place> const& place) const {
+    if (service::may_join(scope_))
+        return service::joining_call(*this, [place](auto const& own) { return own.next_objects(place); });
     return service::next_objects(*this, not_empty(place, "cursor"));
 }
 
@@ -245,6 +275,8 @@ void query_body::require_watchable() const {
 
 call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
     require_watchable();
+    if (type_->is_transactional() && service::may_join(scope_))
+        return service::joining_call(*this, [last](auto const& own) { return own.next(last); });
     return [what = unnumbered(), numbered = plan_.numbered, last = not_empty(last, "watch")](auto who) {
         auto handler = handler_of(std::move(who), what.scope_.executor());
         if (std::exchange(last->waits, true))

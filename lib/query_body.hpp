@@ -58,7 +58,15 @@ public:
     query_body(query_scope in, struct_ops const& type, query_plan plan);
     query_body(query_scope in, struct_ops const& type, indexed_fields const& fields)
         : query_body(std::move(in), type, query_plan{{fields}}) {}
+    query_body(query_body const&);
+    query_body(query_body&&) noexcept;
+    query_body& operator=(query_body const&);
+    query_body& operator=(query_body&&) noexcept;
+    ~query_body();
+
     query_scope const& scope() const { return scope_; }
+    /// The same query in another scope of its space or its shards.
+    query_body in(query_scope other) const;
     struct_ops const& type() const { return *type_; }
     query_plan& plan() { return plan_; }
     query_plan const& plan() const { return plan_; }
@@ -103,6 +111,8 @@ private:
 };
 
 awaitable<loaded_page> load_page(query_body of);
+/// The same, but without a limit it raises an alarm if more rows follow.
+awaitable<loaded_page> load_page_or_warn(query_body of);
 /// Leaves out the snapshots that are empty, or do not meet the conditions.
 awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading);
 

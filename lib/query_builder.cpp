@@ -1,10 +1,20 @@
 #include "query_builder.hpp"
 #include "service/calls/joins.hpp"
+#include "service/joining.hpp"
 #include "service/rules/places.hpp"
 #include "space/core/index/index_shape.hpp"
 #include "space/core/index/integer_keys.hpp"
 
 namespace dunlin {
+
+query_builder::query_builder(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(&type) {}
+query_builder::query_builder(query_builder const&) = default;
+query_builder::query_builder(query_builder&&) noexcept = default;
+query_builder& query_builder::operator=(query_builder const&) = default;
+query_builder& query_builder::operator=(query_builder&&) noexcept = default;
+query_builder::~query_builder() = default;
+
+void query_builder::declare() const { scope_.storage().declare(scope_, *type_); }
 
 /// Runs `f`. If that changes the field of the order, forgets the position from after().
 template <class F> void query_builder::change_values(F f) {
@@ -107,6 +117,14 @@ query_body query_builder::body() const {
     return made;
 }
 
+std::shared_ptr<query_body const> query_builder::shared_body() const { return std::make_shared<query_body>(body()); }
+
+query_builder query_builder::with_order() const {
+    auto other = *this;
+    if (wish.where.empty() && wish.orders.empty()) other.where({});
+    return other;
+}
+
 bool query_builder::has_all() const {
     return wish.where.empty() && wish.orders.empty() && !has_limit && !wish.page.skip && !wish.page.after;
 }
@@ -114,9 +132,7 @@ bool query_builder::has_all() const {
 query_body query_builder::body_for_loop() const {
     if (!has_all() || has_integer_keys(*type_)) return body();
     if (query_body by_hash(scope_, *type_, query_plan()); by_hash.has_index()) return by_hash;
-    auto by_key = *this; // only the file of this node can be read in the order of its rows
-    by_key.where({});
-    return by_key.body();
+    return with_order().body(); // only the file of this node can be read in the order of its rows
 }
 
 std::vector<std::string> values_in_row(std::string const& kinds, std::string const& value) {
@@ -135,6 +151,7 @@ static query_body first_row_of(query_builder& of) {
 
 /// The object of a row may be gone when it is loaded.
 awaitable<pinned> first_object(query_builder of) {
+    if (service::may_join(of.scope())) co_await service::join(of);
     for (auto query = first_row_of(of);; query.range().skip = 0) {
         auto const page = co_await rules::read_exactly(query);
         if (page.rows.empty()) co_return pinned();
@@ -145,11 +162,13 @@ awaitable<pinned> first_object(query_builder of) {
 }
 
 awaitable<bool> has_rows(query_builder of) {
+    if (service::may_join(of.scope())) co_await service::join(of);
     auto const page = co_await rules::read_exactly(first_row_of(of));
     co_return !page.rows.empty();
 }
 
 awaitable<query_explanation> explain_query(query_builder of) {
+    if (service::may_join(of.scope())) co_await service::join(of);
     of.wish.examines = of.wish.examines || of.wish.origin == row_origin::scan;
     auto const shape = of.plan().shape;
     auto const page = co_await rules::read_exactly(of.body());
@@ -170,6 +189,7 @@ std::vector<group_sums> sums_in(query_builder const& of, index_page const& page)
 }
 
 awaitable<std::vector<group_sums>> read_sums(query_builder of) {
+    if (service::may_join(of.scope())) co_await service::join(of);
     auto const page = co_await rules::read_exactly(of.body());
     co_return sums_in(of, page);
 }

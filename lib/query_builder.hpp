@@ -24,7 +24,13 @@ public:
     query_wish wish;
     bool has_limit = false, with_json = false;
 
-    query_builder(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(&type) {}
+    query_builder(query_scope in, struct_ops const& type);
+    query_builder(query_builder const&);
+    query_builder(query_builder&&) noexcept;
+    query_builder& operator=(query_builder const&);
+    query_builder& operator=(query_builder&&) noexcept;
+    ~query_builder();
+
     query_scope const& scope() const { return scope_; }
     void move_to(query_scope in) { scope_ = std::move(in); }
     struct_ops const& type() const { return *type_; }
@@ -52,13 +58,16 @@ public:
     /// The kinds of the values of a row. Several form a tuple (field_terms.hpp).
     std::string value_kinds() const;
     /// Makes the type known to the scope.
-    void declare() const { key_query const unused(scope_, *type_); }
+    void declare() const;
     query_plan plan() const;
     query_body body() const;
+    std::shared_ptr<query_body const> shared_body() const;
     /// For a loop over objects. If nothing was chosen, it has all: by their integer keys, or else in
     /// the order that is quickest to read.
     query_body body_for_loop() const;
     bool has_all() const;
+    /// The same query. If it has no condition and no order, the keys give the order.
+    query_builder with_order() const;
 
 private:
     query_scope scope_;

@@ -83,11 +83,15 @@ template <class V> constexpr bool is_whole_number<std::optional<V>> = is_whole_n
 template <class V> using comparable_to = std::conditional_t<is_whole_number<V>, any_number<V>, V>;
 template <class M> using compared_with = comparable_to<value_for_query<M>>;
 
+template <class T, class M> std::size_t offset_in(M T::*member) {
+    alignas(T) static char place[sizeof(T)];
+    return std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
+}
+
 /// Describes a field for the code that does not know its type.
 template <class T, class M> indexed_field indexed_field_of(M T::*member) {
     using F = field_in<M>;
-    alignas(T) static char place[sizeof(T)];
-    auto at = std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*member)) - place);
+    auto const at = offset_in<T>(member);
     auto& known = struct_of<T>().at_offset(at);
     indexed_field made{at, known.number, known.type, nullptr, !has_own_value<F>};
     made.is_indexed = !std::same_as<M, F>;

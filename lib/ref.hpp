@@ -70,6 +70,8 @@ public:
     dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {
         return dunlin::watch<T>(space_, std::make_unique<object_watch>(own_space(), object_, held_type(), w));
     }
+    /// For the library: the part that does not depend on T.
+    friend pinned const& pinned_in(ref const& one) { return one; }
     friend bool operator==(ref const& a, ref const& b) { return a.object_ == b.object_; }
 };
 

@@ -12,6 +12,21 @@
 
 namespace dunlin {
 
+template <class Result> constexpr bool is_coroutine = false;
+template <class Result, class Executor> constexpr bool is_coroutine<boost::asio::awaitable<Result, Executor>> = true;
+
+/// True if F can set the fields of a T. Otherwise it stops the compiler, with the reason.
+template <class T, class F> constexpr bool can_fill() {
+    static_assert(std::invocable<F&, T&>, "this function must take the object by reference, and have no other "
+                                          "parameter: for a call with <T>, write [&](T& object) { ... }");
+    if constexpr (std::invocable<F&, T&>) {
+        static_assert(!is_coroutine<std::invoke_result_t<F&, T&>>,
+                      "this function cannot be a coroutine: await what it needs before the call");
+        return !is_coroutine<std::invoke_result_t<F&, T&>>;
+    }
+    return false;
+}
+
 /// The parts that do not depend on a type. Await them on the executor of the space or the scope.
 namespace rules {
 
@@ -107,20 +122,30 @@ awaitable<void> await_cleanup(space in);
 /// The type of the erased object of a note that was made before this time. Empty if there is none.
 awaitable<std::string> oldest_unfinished(space in, std::int64_t before_ms);
 
+/// Takes over a function of any type. Unlike a std::function of that type, this is compiled only once.
+filler filler_of(void* f, void (*destroy)(void*), bool (*call)(void* f, pinned const& object));
+
 template <class T, class F> filler filler_of(F f) {
-    return [kept = std::make_shared<F>(std::move(f))](pinned const& object) {
-        ref<T> const typed{pinned(object)};
-        if constexpr (std::same_as<std::invoke_result_t<F&, T&>, bool>) {
-            if (!(*kept)(*typed)) throw declined();
-        } else {
-            (*kept)(*typed);
-        }
-    };
+    if constexpr (can_fill<T, F>()) {
+        return filler_of(
+            new F(std::move(f)), [](void* own) { delete static_cast<F*>(own); },
+            [](void* own, pinned const& object) {
+                ref<T> const typed{pinned(object)};
+                if constexpr (std::same_as<std::invoke_result_t<F&, T&>, bool>)
+                    return (*static_cast<F*>(own))(*typed);
+                else
+                    return static_cast<void>((*static_cast<F*>(own))(*typed)), true;
+            });
+    } else {
+        return {};
+    }
 }
 
 /// For the update of one object. It may be called again, so each call gets a copy of what it has captured.
 template <class T, class F> filler updater_of(F f) {
-    if constexpr (std::copy_constructible<F> && !std::invocable<F const&, T&>)
+    if constexpr (!can_fill<T, F>())
+        return {};
+    else if constexpr (std::copy_constructible<F> && !std::invocable<F const&, T&>)
         return filler_of<T>([f = std::move(f)](T& object) { return F(f)(object); });
     else
         return filler_of<T>(std::move(f));
@@ -142,7 +167,7 @@ awaitable<pinned> unless_missing(awaitable<pinned> getting);
 template <class T, class M> awaitable<pinned> get_by(query_scope in, M T::*member, typename M::value_type const& v) {
     encoder bytes;
     value_codec<typename M::value_type>::put(bytes, v);
-    auto const& field = struct_of<T>().at_offset(indexed_field_of(member).offset);
+    auto const& field = struct_of<T>().at_offset(offset_in<T>(member));
     return get(std::move(in), struct_of<T>(), field.name, bytes.take());
 }
 
@@ -192,8 +217,7 @@ template <class T, class F> auto space::update(ref<T> const& object, F change) c
     if constexpr (names_its_home<T>) {
         return object_calls::update(object, std::move(change));
     } else {
-        if (local<T>(object.key()) != object)
-            throw_bad_call("update() takes an object of its own space, and no snapshot");
+        require_own(struct_of<T>(), pinned_in(object));
         return rules::update_for_receipt(*this, struct_of<T>(), object.key(), rules::updater_of<T>(std::move(change)),
                                          {.life = object.life()});
     }

@@ -4,6 +4,8 @@
 #include "call/refusal.hpp"
 #include "node/membership/space_keeper.hpp"
 #include "node/node_body.hpp"
+#include "service/joining.hpp"
+#include "service/spawned_call.hpp"
 #include "space/features/space_waits.hpp"
 #include "space/listing.hpp"
 #include "space/turns/atomic_now.hpp"
@@ -22,9 +24,17 @@ receipt space::seal() const {
     return {body_, body_->last_own_entry()};
 }
 
+/// Only threaded_node::run() can wait here. It gives up the lock meanwhile.
+static void await_first_data(std::shared_ptr<space_body> const& body) {
+    auto const* const wait = thread_check::blocking_wait;
+    if (!wait || !body->context().threads().is_locked_by_program() || body->name().starts_with("dunlin")) return;
+    if (!atomic_now && body->gossip().lacks_first_state()) (*wait)(body);
+}
+
 space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b)
     : body_(b), is_inner_(atomic_now == &b->context() && b->turns().in_atomic()) {
     auto& turns = body_->turns();
+    await_first_data(body_);
     if (!is_inner_) turns.begin_atomic();
     if (is_inner_ && !turns.nested) turns.nested = std::make_shared<outer_atomic>();
 }
@@ -57,6 +67,16 @@ void space::require_shard(struct_ops const& type) const {
     throw_bad_call("the objects of '" + printable(type.name()) +
                    "' are in a sharded space, perhaps on other nodes; use get() and update(), or a shard function");
 }
+void space::refuse_in_transaction(struct_ops const& type) const {
+    if (auto const* const mark = transaction_mark::now(); !mark || !mark->running->is_at_node_of(*this)) return;
+    throw_bad_call("this call cannot be part of a transaction, which would not check what it reads of '" +
+                   printable(type.name()) + "'; use get(), find() or a query");
+}
+void space::require_own(struct_ops const& type, pinned const& object) const {
+    if (object.is_in_transaction()) return;
+    if (auto const own = in_memory(type, object.key()); own.is_empty() || &object_in(own) != &object_in(object))
+        throw_bad_call("update() takes an object of its own space, and no snapshot");
+}
 pinned space::in_memory(struct_ops const& type, std::string_view key) const {
     if (body()->is_shut_out()) return {body_, nullptr};
     return {body_, body()->objects().local(body()->type_of(type), key)};
@@ -73,7 +93,8 @@ std::vector<pinned> space::find_all(struct_ops const& type, std::span<std::strin
     return all;
 }
 pinned space::load_now(struct_ops const& type, std::string const& key) const {
-    if (!body()->synced())
+    await_first_data(body());
+    if (!body_->synced())
         if (auto const lack = body_->waits().lack_of_data()) throw boost::system::system_error(lack);
     return {body_, &body()->objects().open_now(body()->type_of(type), key)};
 }
@@ -95,11 +116,14 @@ static bool may_open_at_once(space_body& body, std::weak_ptr<node_body> const& w
     return node && node->context.state.has_started() && !atomic_now && body.turns().may_seal();
 }
 
-space::opening::opening(space const& in, struct_ops const& type, std::string key, std::chrono::nanoseconds deadline)
-    : body_(in.body()), node_(in.node_), type_(&body_->type_of(type)), key_(std::move(key)), deadline_(deadline) {}
+space::opening::opening(space const& in, struct_ops const& type, std::string key, std::chrono::nanoseconds deadline,
+                        bool is_of_program)
+    : body_(in.body()), node_(in.node_), type_(&body_->type_of(type)), key_(std::move(key)), deadline_(deadline),
+      may_join_(transaction_mark::now() && is_of_program && type.is_transactional()) {}
 
 std::optional<pinned> space::opening::answer_now() const {
-    auto* const o = may_open_at_once(*body_, node_) ? body_->objects().open_at_once(*type_, key_) : nullptr;
+    auto* const o =
+        !may_join_ && may_open_at_once(*body_, node_) ? body_->objects().open_at_once(*type_, key_) : nullptr;
     if (!o) return std::nullopt;
     return pinned(body_, o);
 }
@@ -107,7 +131,12 @@ std::optional<pinned> space::opening::answer_now() const {
 /// Starts the node, waits for the cluster, then opens the object. The deadline limits only the wait for the cluster.
 /// It posts twice, so the turn ends, and its entry is sent, before the caller goes on.
 call_start<pinned> space::opening::start() const {
-    return [s = space(body_, node_), &t = *type_, key = key_, deadline = deadline_](auto who) {
+    return [s = space(body_, node_), &t = *type_, key = key_, deadline = deadline_, may_join = may_join_](auto who) {
+        if (auto const in = may_join ? service::joined(s, who->executor(), *t.ops, service::use::fetch) : s.scope();
+            in.transaction()) {
+            auto const open = [in, &t, key] { return in.transaction()->open_copy(in, *t.ops, key); };
+            return service::spawned_call<pinned>(in.executor(), open)(std::move(who));
+        }
         auto h = shared_handler_of(std::move(who), s.body_->executor());
         auto node = s.node_.lock();
         // A deadline of min() stands for options.sync_deadline. Other negative values mean 0.
@@ -175,6 +204,17 @@ awaitable<std::vector<pinned>> space::open_all(space in, struct_ops const& type,
         auto loaded = co_await awaited<std::vector<pinned>>(load);
         std::ranges::move(loaded, std::back_inserter(all));
     }
+    co_return all;
+}
+
+awaitable<std::vector<pinned>> space::open_for_program(space in, struct_ops const& type,
+                                                       std::vector<std::string> keys) {
+    auto scope = in.scope().of_program();
+    if (service::may_join(scope)) co_await service::join(scope, type, service::use::fetch);
+    if (!scope.transaction()) co_return co_await open_all(in, type, std::move(keys));
+    std::vector<pinned> all(keys.size());
+    for (std::size_t k = 0; k < keys.size(); ++k)
+        all[k] = co_await scope.transaction()->open_copy(scope, type, keys[k]);
     co_return all;
 }
 

@@ -3,6 +3,7 @@
 // Changes in different spaces have no common order, and no atomic covers two spaces. A space has one executor: use the
 // space and its refs only there. The node's own functions open, atomic, ... work on the space `main`.
 #pragma once
+#include "../crdt/transactional.hpp"
 #include "../net/system/seams.hpp"
 #include "call/prompt_call.hpp"
 #include "drop_options.hpp"
@@ -57,7 +58,7 @@ public:
     template <class T, class Token = default_token>
     auto open(object_key key, time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
         return wait_unless_ready<ref<T>>(std::forward<Token>(token),
-                                         opening(*this, type_here<T>(), std::move(key), deadline));
+                                         opening(*this, type_to_open<T>(), std::move(key), deadline, true));
     }
     /// Opens the object that a key<T> names.
     template <class T, class... A> auto open(key<T> const& k, A&&... a) const {
@@ -66,12 +67,13 @@ public:
     /// Like open() for each key, in their order. The objects that are not in memory are loaded together. If one fails,
     /// the whole call does. Await it on the executor of the space.
     template <class T> awaitable<std::vector<ref<T>>> open_many(std::vector<std::string> keys) const {
-        return as_refs<T>(open_all(*this, type_here<T>(), std::move(keys)));
+        return as_refs<T>(open_for_program(*this, type_to_open<T>(), std::move(keys)));
     }
     /// The object, without waiting. A null ref if open() would have to read the file, or if this copy is not valid.
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(in_memory(type_here<T>(), key)); }
     /// The object, also inside an atomic. If it is not in memory, this blocks the executor while the file is read. It
-    /// does not start the node, and does not wait for the cluster.
+    /// does not start the node. On a new node that lacks the data of its cluster, it fails with timed_out, but
+    /// threaded_node::run() waits for them.
     template <class T> ref<T> open_now(object_key const& key) const { return ref<T>(load_now(type_here<T>(), key)); }
 
     /// create() inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key
@@ -168,17 +170,26 @@ public:
     /// Throws bad_call if this handle is empty.
     std::shared_ptr<space_body> const& body() const { return not_empty(body_, "space or node"); }
 
+    /// For a type that names its sharded space: throws bad_call unless this space is a shard.
+    void require_shard(struct_ops const& type) const;
     /// Calls `then` when the node has started and the space is synced with the cluster, or sync_deadline has passed.
     /// A node that is receiving its first data waits for them, or fails with timed_out.
     void when_synced(std::function<void(boost::system::error_code)> then) const;
 
 private:
     /// Only a shard has the live objects of a type that names its sharded space.
-    template <class T> struct_ops const& type_here() const {
+    template <class T> struct_ops const& type_to_open() const {
         if constexpr (names_its_home<T>) require_shard(struct_of<T>());
         return struct_of<T>();
     }
-    void require_shard(struct_ops const& type) const;
+    /// The same, for a call that cannot join a transaction.
+    template <class T> struct_ops const& type_here() const {
+        if constexpr (holds<transactional, T>()) refuse_in_transaction(struct_of<T>());
+        return type_to_open<T>();
+    }
+    void refuse_in_transaction(struct_ops const& type) const;
+    /// For update(): throws bad_call unless it is an object of this space, or the copy of a running transaction.
+    void require_own(struct_ops const& type, pinned const& object) const;
     /// The atomic lasts as long as this object. If the object is destroyed without commit(), all changes are undone.
     class atomic_scope {
         std::shared_ptr<space_body> const& body_;
@@ -199,15 +210,18 @@ private:
         object_type* type_;
         std::string key_;
         std::chrono::nanoseconds deadline_; // min(): options.sync_deadline
+        bool may_join_;                     // a transaction, see service/joining.hpp
 
     public:
         using value = pinned;
         opening(space const& in, struct_ops const& type, std::string key,
-                std::chrono::nanoseconds deadline = std::chrono::nanoseconds::min());
+                std::chrono::nanoseconds deadline = std::chrono::nanoseconds::min(), bool is_of_program = false);
         std::optional<pinned> answer_now() const;
         call_start<pinned> start() const;
     };
     static awaitable<std::vector<pinned>> open_all(space in, struct_ops const& type, std::vector<std::string> keys);
+    static awaitable<std::vector<pinned>> open_for_program(space in, struct_ops const& type,
+                                                           std::vector<std::string> keys);
     call_start<listed_keys> listing(struct_ops const& type, page_cursor cursor, std::size_t limit) const;
     call_start<nothing> wait_ready() const;
     call_start<nothing> reaching(std::string token, std::chrono::nanoseconds deadline) const;

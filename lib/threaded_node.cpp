@@ -1,27 +1,17 @@
 #include "threaded_node.hpp"
 #include "../net/explain.hpp"
-#include "../net/system.hpp"
 #include "call/context_watch.hpp"
-#include "call/run_on.hpp"
-#include "locked_loop.hpp"
 #include "service/rules/places.hpp"
 #include "space/space_body.hpp"
-#include <boost/asio/co_spawn.hpp>
-#include <future>
+#include "threads/node_thread.hpp"
+#include "transact/call.hpp"
 
 namespace dunlin {
 
+using blocking::node_thread;
+using boost::asio::use_awaitable;
+
 namespace {
-/// It counts for all nodes, because two that call each other could each wait for the other.
-thread_local constinit bool is_inside_node = false;
-
-awaitable<void> tell_end(awaitable<void> work, std::exception_ptr& thrown, std::promise<void> ended) {
-    try {
-        co_await std::move(work);
-    } catch (...) { thrown = std::current_exception(); }
-    ended.set_value();
-}
-
 /// Empty if open() would wait.
 pinned object_at_hand(space const& in, struct_ops const& type, std::string_view key) {
     auto& body = *in.body();
@@ -31,153 +21,283 @@ pinned object_at_hand(space const& in, struct_ops const& type, std::string_view 
     return {in.body(), body.objects().open_at_once(body.type_of(type), name, false)};
 }
 
-awaitable<void> change_later(space in, struct_ops const& type, std::string key,
-                             std::function<bool(pinned const&)> const& f) {
-    using namespace std::chrono_literals;
-    auto const object = co_await rules::insider::open(in, type, key);
-    auto const& context = in.body()->context();
-    for (auto const end = context.now() + 10s;
-         in.body()->turns().overloaded() && !context.ended() && context.now() < end;)
-        co_await rules::pause(in, 2ms);
-    in.atomic([&] { return f(object); });
+/// Inside an atomic: the live object, or nothing.
+pinned existing(space const& in, struct_ops const& type, char const* home, std::string_view key) {
+    if (home) in.require_shard(type);
+    std::string const name(key);
+    auto object = rules::can_be_key(name) ? rules::insider::open_now(in, type, name) : pinned();
+    return !object.is_empty() && object.exists() ? std::move(object).tied() : pinned();
 }
 
-awaitable<void> find_later(space in, struct_ops const& type, std::string key, pinned& to) {
-    auto const object = co_await rules::unless_missing(rules::get(in, type, std::move(key)));
-    if (!object.is_empty() && object.exists()) to = object.frozen();
+bool is_another_life(pinned const& object, std::optional<std::uint64_t> life) {
+    return object.is_empty() || (life && object.life() != life);
+}
+
+void freeze_one(pinned* object) { blocking::freeze(*object); }
+
+/// A function that switches something off and returns the new value undoes its own change.
+void warn_of_undone_switch(space_body& in, object const& o) {
+    for (auto const& m : o.made_by->members()) {
+        auto const* const at = static_cast<char const*>(o.value()) + m.offset;
+        auto const& kind = m.type->kind();
+        if ((kind != "F" && kind != "Rb") || !static_cast<field const*>(static_cast<void const*>(at))->is_dirty())
+            continue;
+        boost::json::value shown;
+        m.type->to_json(at, shown);
+        if (shown != false) continue;
+        in.turns().warn_once("the function of change() has set " + printable(o.type->name + "." + m.name) +
+                             " to false and has returned false, which undoes that; to keep it, return "
+                             "dunlin::keep_changes(false)");
+    }
+}
+
+/// Destroys a node only where that cannot wait for itself.
+void destroy(node_thread* one) {
+    if (one->is_forked() || thread_check::held || blocking::worker_pool::is_here()) return keep_until_exit(one);
+    delete one;
 }
 } // namespace
 
-struct threaded_node::state {
-    unsigned const forks_before = forks();
-    locked_loop loop;
-    std::optional<node> its_node;
-    space main;
-    std::map<boost::asio::cancellation_signal*, purpose> waiting; // calls
-    std::condition_variable_any call_ended;
-    std::thread thread = thread_without_signals([this] {
-        is_inside_node = true;
-        loop.run();
-    });
-
-    explicit state(options const& o) : its_node(std::in_place, loop.executor(), o), main(its_node->space("main")) {}
-    ~state() {
-        loop.stop();
-        thread.join();
-    }
-    state(state const&) = delete;
-    state& operator=(state const&) = delete;
-};
-
 threaded_node::threaded_node(options const& o, std::function<void(node&)> const& prepare)
-    : state_(std::make_unique<state>(o)) {
-    if (prepare) run(prepare);
-    run([](node& n) { return n.start(); });
+    : node_(new node_thread(o), destroy) {
+    if (prepare) node_->call(prepare);
+    node_->wait([](node& n) { return n.start(use_awaitable); });
 }
 
 threaded_node::~threaded_node() {
-    bool const is_forked = forks() != state_->forks_before; // then all belongs to the parent
+    if (node_->is_forked()) return; // all belongs to the parent
     try {
-        if (!is_forked) stop();
+        stop();
     } catch (std::exception const& e) {
         log_to_standard_error(severity::error, "a node could not stop, and its last changes may be lost",
                               {{"error", e.what()}});
     }
-    if (is_forked || is_inside_node) keep_until_exit(state_.release());
+    if (!thread_check::held && !blocking::worker_pool::is_here()) node_->close_pools();
 }
 
-threaded_node::access::access(threaded_node const& db, bool may_change) : of_(*db.state_) {
-    if (is_inside_node)
-        throw_bad_call("this call would wait for itself (a deadlock), because it is made by a function or a handler "
-                       "that a node runs; use the node that run() passes, or make the call afterwards");
-    if (forks() != of_.forks_before) throw boost::system::system_error(node_errc::forked);
-    of_.loop.give_way();
-    of_.loop.lock();
-    is_inside_node = true;
-    locked_loop::is_changing = may_change;
+blocking::link threaded_node::link() const { return blocking::link(node_); }
+void threaded_node::refuse_in_transaction(char const* call) const { node_->refuse_in_transaction(call); }
+
+query_scope threaded_node::scope_for(char const* home) const {
+    auto in = node_->main().scope();
+    if (home) node_->locked([&] { in = in.at_home(home); });
+    return in;
 }
 
-threaded_node::access::~access() {
-    is_inside_node = locked_loop::is_changing = false;
-    of_.loop.unlock();
+// ---- objects
+
+pinned threaded_node::fetch(named_type type, std::string_view key, bool needed) const {
+    auto& at = *node_;
+    auto const checked = [&](pinned found) {
+        if (needed && found.is_empty()) throw_not_found(type.ops.name(), std::string(key));
+        return found;
+    };
+    if (at.is_in_atomic()) return checked(existing(at.main(), type.ops, type.home, key));
+    if (!type.home && !at.transaction()) {
+        node_thread::access const locked(at, true);
+        if (auto const object = object_at_hand(at.main(), type.ops, key); !object.is_empty())
+            return checked(snapshot_or_nothing(object));
+    }
+    auto const finding = [&] {
+        return rules::unless_missing(rules::get(in_transaction(at, scope_for(type.home)), type.ops, std::string(key)));
+    };
+    return checked(at.result(finding, freeze_one));
 }
 
-node& threaded_node::access::its_node() const { return *of_.its_node; }
+pinned threaded_node::fetch(named_type type, std::size_t offset, std::string value, bool needed) const {
+    auto const finding = [&] {
+        auto getting = rules::get(in_transaction(*node_, scope_for(type.home)), type.ops,
+                                  type.ops.at_offset(offset).name, std::move(value));
+        return needed ? std::move(getting) : rules::unless_missing(std::move(getting));
+    };
+    return node_->result(finding, freeze_one);
+}
 
-void threaded_node::wait(std::function<awaitable<void>(node&)> const& make, purpose of) const {
-    auto& loop = state_->loop;
-    std::exception_ptr thrown;
-    boost::asio::cancellation_signal cancel;
-    std::promise<void> ends;
-    auto const ended = ends.get_future();
+std::vector<pinned> threaded_node::load(named_type type, std::vector<std::string> keys) const {
+    if (!node_->is_in_atomic())
+        return node_->result(
+            [&] { return rules::load(in_transaction(*node_, scope_for(type.home)), type.ops, std::move(keys)); });
+    std::vector<pinned> all;
+    all.reserve(keys.size());
+    for (auto const& key : keys) all.push_back(fetch(type, key, false));
+    return all;
+}
+
+pinned threaded_node::create(named_type type, std::string key, rules::filler fill) const {
+    auto& at = *node_;
+    auto const creating = [&] {
+        return rules::create(in_transaction(at, scope_for(type.home)), type.ops, std::move(key), std::move(fill));
+    };
+    if (!at.is_in_atomic()) return at.result(creating, freeze_one);
+    if (!existing(at.main(), type.ops, type.home, key).is_empty()) // the program may catch this, and go on
+        throw boost::system::system_error(node_errc::taken, printable(type.ops.name()) + " '" + printable(key) + "'");
+    pinned made;
+    try {
+        at.main().atomic([&] { made = rules::create_now(at.main(), type.ops, key, fill); });
+    } catch (rules::declined const&) { return {}; }
+    return made;
+}
+
+pinned threaded_node::update(named_type type, std::string_view key, rules::filler f,
+                             std::optional<std::uint64_t> life) const {
+    auto& at = *node_;
+    auto const updating = [&] {
+        return rules::update(in_transaction(at, scope_for(type.home)), type.ops, std::string(key), std::move(f),
+                             {.life = life});
+    };
+    if (!at.is_in_atomic()) return at.result(updating, freeze_one);
+    auto object = existing(at.main(), type.ops, type.home, key);
+    if (is_another_life(object, life)) throw_not_found(type.ops.name(), std::string(key));
+    try {
+        at.main().atomic([&] { f(object); });
+    } catch (rules::declined const&) { return {}; }
+    return object;
+}
+
+bool threaded_node::erase(named_type type, std::string_view key, std::optional<std::uint64_t> life) const {
+    auto& at = *node_;
+    auto const erasing = [&] {
+        return rules::erase(in_transaction(at, scope_for(type.home)), type.ops, std::string(key), {.life = life});
+    };
+    if (!at.is_in_atomic()) return at.result(erasing);
+    auto const object = existing(at.main(), type.ops, type.home, key);
+    if (is_another_life(object, life)) return false;
+    object.erase();
+    return true;
+}
+
+void threaded_node::change(struct_ops const& type, std::string_view key, function_view<bool(pinned const&)> f,
+                           function_view<void()> after) const {
+    auto& at = *node_;
+    auto const& main = at.main();
+    auto const make = [&](pinned const& object) {
+        main.atomic([&] {
+            if (f(object)) return true;
+            warn_of_undone_switch(*main.body(), object_in(object));
+            return false;
+        });
+    };
+    if (at.is_in_atomic()) return make(rules::insider::open_now(main, type, std::string(key)));
+    if (at.transaction()) {
+        auto const on_copy = [&](pinned const& copy) {
+            if (!f(copy)) throw rules::declined();
+        };
+        update({type, nullptr}, key, on_copy, {});
+        return;
+    }
     {
-        std::optional<access> locked(std::in_place, *this, false);
-        auto work = tell_end(make(locked->its_node()), thrown, std::move(ends));
-        state_->waiting.emplace(&cancel, of);
-        auto const has_ended = [&] { return ended.wait_for(std::chrono::seconds(0)) == std::future_status::ready; };
-        locked_loop::helper here(loop, has_ended, of == purpose::saving);
-        run_on(loop.executor(), std::move(work),
-               boost::asio::bind_cancellation_slot(cancel.slot(), [](std::exception_ptr const&) {}));
-        if (here.run()) {
-            locked.reset();
-            is_inside_node = true;
-            here.use_disk();
-            is_inside_node = false;
+        node_thread::access const locked(at, true);
+        if (auto const object = object_at_hand(main, type, key); !object.is_empty() && !main.body()->overloaded()) {
+            make(object);
+            return after();
         }
     }
-    ended.wait();
-    access const after_its_frames(*this, false); // their destructors may still use variables of the caller
-    state_->waiting.erase(&cancel);
-    state_->call_ended.notify_all();
-    try {
-        if (thrown) std::rethrow_exception(thrown);
-    } catch (boost::system::system_error const& e) {
-        if (e.code() != boost::asio::error::operation_aborted || !state_->main.body()->stopped()) throw;
-        throw boost::system::system_error(node_errc::stopped);
+    auto const object = at.result([&] { return rules::insider::open(main, type, std::string(key)); });
+    at.with_room([&] {
+        make(object);
+        after();
+    });
+}
+
+void threaded_node::atomic(function_view<bool()> f, function_view<void()> after) const {
+    auto& at = *node_;
+    auto const& main = at.main();
+    if (at.is_in_atomic()) return void(main.atomic(f));
+    if (at.transaction()) throw_bad_call("a transaction is atomic already, so call the function without atomic()");
+    bool is_ready = false;
+    auto const make = [&] {
+        is_ready = is_ready || rules::serves_at_once(main);
+        if (!is_ready) return;
+        main.atomic(f);
+        after();
+    };
+    at.with_room(make);
+    if (std::exchange(is_ready, true)) return;
+    at.wait([&](node&) { return service::ready(main); });
+    at.with_room(make);
+}
+
+// ---- transactions
+
+std::optional<std::string> threaded_node::transact(transaction_terms const& terms, function_view<bool(std::string&)> f,
+                                                   function_view<void()> after) const {
+    auto& at = *node_;
+    auto const run_once = [&] {
+        std::optional<std::string> kept(std::in_place);
+        return f(*kept) ? kept : std::nullopt;
+    };
+    if (auto const outer = thread_check::held ? nullptr : at.transaction()) {
+        transacting::attempt::part inner(outer, terms.id.has_value(), terms.is_read_only);
+        if (run_once()) inner.keep();
+        return std::nullopt;
+    }
+    auto const destroy_call = [&](transacting::call const* one) {
+        thread_check::borrowed_lock const locked(*at.threads());
+        delete one;
+    };
+    std::unique_ptr<transacting::call, decltype(destroy_call)> call(nullptr, destroy_call);
+    auto const beginning = [&] {
+        if (!call) call.reset(new transacting::call(at.main(), terms.id, terms.deadline, {terms.is_read_only}));
+        return call->begin();
+    };
+    for (;;) {
+        if (auto earlier = at.result(beginning)) return earlier;
+        std::optional<std::string> result;
+        std::exception_ptr failure;
+        try {
+            node_thread::running const here(at, call->present());
+            result = run_once();
+        } catch (...) { failure = std::current_exception(); }
+        auto const finish = [&](bool const* has_ended) {
+            if (*has_ended && !failure) after();
+        };
+        if (!at.result([&] { return call->end(std::move(result)); }, finish, {.uses_disk = true})) continue;
+        if (failure) std::rethrow_exception(failure);
+        return std::nullopt;
     }
 }
 
-pinned threaded_node::find(struct_ops const& type, std::string_view key) const {
-    {
-        access const locked(*this, true);
-        if (auto const object = object_at_hand(state_->main, type, key); !object.is_empty())
-            return object.exists() ? object.frozen() : pinned();
-    }
-    pinned found;
-    wait([&](node&) { return find_later(state_->main, type, std::string(key), found); });
-    return found;
+// ---- the node
+
+threaded_queue threaded_node::queue(std::string name) const {
+    std::optional<job_queue> made;
+    node_->locked([&] { made = node_->its_node().queue(std::move(name)); });
+    return {link(), std::move(*made)};
 }
 
-void threaded_node::change(struct_ops const& type, std::string_view key,
-                           std::function<bool(pinned const&)> const& f) const {
-    auto const& main = state_->main;
-    {
-        access const locked(*this, true);
-        if (auto const object = object_at_hand(main, type, key);
-            !object.is_empty() && !main.body()->turns().overloaded())
-            return void(main.atomic([&] { return f(object); }));
-    }
-    wait([&](node&) { return change_later(main, type, std::string(key), f); });
+void threaded_node::repeat(std::string name, std::chrono::milliseconds period, std::function<void()> work) const {
+    refuse_in_transaction("every()");
+    node_->locked([&] {
+        auto const kept = std::make_shared<decltype(work) const>(std::move(work));
+        node_->its_node().every(std::move(name), period,
+                                [&pool = node_->add_pool(1), kept] { return pool.run([kept] { (*kept)(); }); });
+    });
 }
 
 void threaded_node::saved() const {
-    wait([](node& n) { return n.seal().saved(boost::asio::use_awaitable); }, purpose::saving);
+    refuse_in_transaction("saved()");
+    node_->wait([](node& n) { return n.seal().saved(use_awaitable); }, {.uses_disk = true, .outlasts_stop = true});
+}
+
+void threaded_node::replicated(time_span<std::chrono::nanoseconds> deadline) const {
+    refuse_in_transaction("replicated()");
+    node_->wait([&](node& n) { return n.seal().replicated(deadline, use_awaitable); });
+}
+
+std::string threaded_node::address() const {
+    std::string own;
+    node_->locked([&] { own = node_->its_node().address(); });
+    return own;
 }
 
 void threaded_node::prepare_stop() const {
-    run([](node& n) { n.prepare_stop(); });
+    node_->call([](node& n) { n.prepare_stop(); });
 }
 
 void threaded_node::prepare_restart() const {
-    run([](node& n) { n.prepare_restart(); });
+    node_->call([](node& n) { n.prepare_restart(); });
 }
 
-void threaded_node::stop() const {
-    wait([](node& n) { return n.stop(boost::asio::use_awaitable); }, purpose::stopping);
-    access const locked(*this, false);
-    for (auto const& [call, of] : state_->waiting)
-        if (of == purpose::any) call->emit(boost::asio::cancellation_type::terminal);
-    state_->call_ended.wait_for(state_->loop, std::chrono::seconds(10), [&] { return state_->waiting.empty(); });
-}
+void threaded_node::stop() const { node_->stop(); }
 
 } // namespace dunlin

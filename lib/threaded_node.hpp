@@ -4,13 +4,13 @@
 //   db.change<page>("home", [](page& p) { p.visits += 1; });
 //   if (auto home = db.find<page>("home")) std::cout << home->visits;
 //
-// Calls block. Their functions run under the lock of the node: on the caller's thread if nothing must wait, and
-// otherwise on the node's. So keep them short.
-// Errors   A call throws what its function throws. Inside such a function, or in a handler of the node, each call
-//          throws bad_call, because it would wait for itself.
+// Calls block. The functions of transactions, jobs and watches run without the lock of the node, and may block too.
+// All others run under that lock, so keep them short.
+// Errors   A call throws what its function throws. Under the lock, a call that would wait for itself throws bad_call.
 // Threads  Any thread may make any call. None may begin after the destructor has.
 #pragma once
-#include "transaction.hpp"
+#include "threaded_query.hpp"
+#include "threaded_queue.hpp"
 
 namespace dunlin {
 
@@ -18,86 +18,171 @@ class threaded_node {
 public:
     /// Starts the node, and throws if that fails. `prepare` runs before: it can set handlers, or name sharded spaces.
     explicit threaded_node(options const& o = {}, std::function<void(node&)> const& prepare = {});
-    /// Calls stop(), and writes its error to standard error.
+    /// Calls stop(), and writes its error to standard error. Then waits for the running functions of jobs and watches.
     ~threaded_node();
     threaded_node(threaded_node const&) = delete;
     threaded_node& operator=(threaded_node const&) = delete;
 
-    /// Calls f(node&), and returns its result. If that is a coroutine or a deferred call, this waits for its result. A
-    /// ref becomes a snapshot, also in a vector, an optional, a pair or a tuple. Keep all other handles inside.
-    template <class F> auto run(F&& f) const {
-        using result = std::invoke_result_t<F&, node&>;
-        if constexpr (boost::asio::is_deferred<result>::value) {
-            return run([&](node& n) { return f(n)(boost::asio::use_awaitable); });
-        } else if constexpr (boost::mp11::mp_similar<result, awaitable<void>>::value) {
-            outcome<typename result::value_type> made;
-            wait([&](node& n) { return made.await(f(n)); });
+    // ---- reading. An object comes as a snapshot, but inside an atomic or a transaction you can change it
+
+    ///@{
+    /// The object with this key, or with this value of a unique field. Throws not_found.
+    template <class T> ref<T> get(key_view key) const { return ref<T>(fetch(type_of<T>(), key, true)); }
+    template <class T = void, class M, class B>
+    ref<named_or<T, B>> get(M B::*member, typename M::value_type const& value) const {
+        return fetch_by<named_or<T, B>, M>(member, value, true);
+    }
+    ///@}
+    ///@{
+    /// Like get(), but a missing object gives an empty ref.
+    template <class T> ref<T> find(key_view key) const { return ref<T>(fetch(type_of<T>(), key, false)); }
+    template <class T = void, class M, class B>
+    ref<named_or<T, B>> find(M B::*member, typename M::value_type const& value) const {
+        return fetch_by<named_or<T, B>, M>(member, value, false);
+    }
+    ///@}
+    /// Like find() for each key, but the objects are loaded together.
+    template <class T> std::vector<ref<T>> load(std::vector<std::string> keys) const {
+        auto found = load(type_of<T>(), std::move(keys));
+        std::vector<ref<T>> all;
+        all.reserve(found.size());
+        for (auto& one : found) all.emplace_back(std::move(one));
+        return all;
+    }
+    /// The objects of a type, for loops, queries and calls on many objects: see threaded_query.hpp.
+    template <class T> threaded_query<T> all() const { return {link(), objects_of<T>(scope_for(home_of<T>))}; }
+
+    // ---- writing. If a function throws or returns false, nothing is changed
+
+    /// Calls f(T&) in an atomic, and returns its result. A missing object is empty, and the change creates it. In a
+    /// transaction, this is update().
+    template <class T, class F> auto change(key_view key, F&& f) const {
+        static_assert(!names_its_home<T>, "the objects of this type are on other nodes: use create() or update()");
+        if constexpr (can_fill<T, F>()) {
+            blocking::outcome<std::remove_cvref_t<std::invoke_result_t<F&, T&>>> made;
+            auto const call = [&](pinned const& object) {
+                ref<T> const typed{pinned(object)};
+                return made.call(f, *typed);
+            };
+            change(struct_of<T>(), key, call, [&] { made.freeze(); });
             return made.take();
-        } else {
-            outcome<std::remove_cvref_t<result>> made;
-            access const locked(*this, true);
-            made.call(f, locked.its_node());
+        }
+    }
+    ///@{
+    /// Makes an object, and calls fill(T&), see object_calls::create(). Without a key, it makes one.
+    template <class T, class F> ref<T> create(F fill) const {
+        return ref<T>(create(type_of<T>(), {}, rules::filler_of<T>(std::move(fill))));
+    }
+    template <class T, class F> ref<T> create(object_key key, F fill) const {
+        return ref<T>(create(type_of<T>(), rules::given_key(std::move(key)), rules::filler_of<T>(std::move(fill))));
+    }
+    ///@}
+    ///@{
+    /// The same with a completion token.
+    template <class T, class F, class Token>
+    requires(!std::convertible_to<F, object_key>) auto create(F fill, Token&& token) const {
+        return run([&](node& n) { return n.create<T>(std::move(fill), std::forward<Token>(token)); });
+    }
+    template <class T, class F, class Token> auto create(object_key key, F fill, Token&& token) const {
+        return run([&](node& n) { return n.create<T>(std::move(key), std::move(fill), std::forward<Token>(token)); });
+    }
+    ///@}
+    ///@{
+    /// Changes an object that exists, also its unique fields. Returns it, or an empty ref if f returns false.
+    template <class T, class F> ref<T> update(key_view key, F f) const {
+        return ref<T>(update(type_of<T>(), key, rules::updater_of<T>(std::move(f)), {}));
+    }
+    template <class T, class F> ref<T> update(ref<T> const& object, F f) const {
+        return ref<T>(update(type_of<T>(), object.key(), rules::updater_of<T>(std::move(f)), object.life()));
+    }
+    ///@}
+    ///@{
+    /// Returns false if there was no such object.
+    template <class T> bool erase(key_view key) const { return erase(type_of<T>(), key, {}); }
+    template <class T> bool erase(ref<T> const& object) const {
+        return erase(type_of<T>(), object.key(), object.life());
+    }
+    ///@}
+
+    /// Calls f() under the lock, and returns its result. All its changes are made, here and on every peer, or none.
+    /// Inside, you can fetch and write objects by their keys, and push jobs. It first waits for the cluster as get()
+    /// does, and for up to ten seconds if the disk is behind.
+    template <class F> auto atomic(F&& f) const {
+        if constexpr (blocking::is_plain_function<F>()) {
+            blocking::outcome<std::remove_cvref_t<std::invoke_result_t<F&>>> made;
+            atomic([&] { return made.call(f); }, [&] { made.freeze(); });
             return made.take();
         }
     }
 
-    /// Opens the object, calls f(T&) in an atomic, and returns its result. If f throws or returns false, nothing is
-    /// changed. If the disk is behind, the call first waits for up to ten seconds.
-    template <class T, class F> auto change(std::string_view key, F&& f) const {
-        static_assert(!names_its_home<T>, "the objects of this type are on other nodes: use create() or update()");
-        using result = std::remove_cvref_t<std::invoke_result_t<F&, T&>>;
-        outcome<result> made;
-        change(struct_of<T>(), key, [&](pinned const& object) {
-            ref<T> const typed{pinned(object)};
-            made.call(f, *typed);
-            if constexpr (std::same_as<result, bool>) return *made.value;
-            return true;
-        });
-        return made.take();
-    }
-
     ///@{
-    /// A snapshot of the object with this key, or with this value of a unique field. An empty ref if there is none.
-    template <class T> ref<T> find(std::string_view key) const {
-        if constexpr (names_its_home<T>) return run([&](node& n) { return n.find<T>(key); });
-        return ref<T>(find(struct_of<T>(), key));
+    /// Calls f() on this thread as a transaction, and returns its result: see transaction.hpp. Each call of this node
+    /// that `f` makes is a part of it, or throws bad_call. `f` may also be a coroutine that takes a transaction.
+    template <class F>
+    auto transact(F&& f, time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const {
+        return transacted<false>(std::forward<F>(f), {std::nullopt, deadline, false});
     }
-    template <class T = void, class M, class B> auto find(M B::*member, typename M::value_type const& value) const {
-        return run([&](node& n) { return n.find<T>(member, value); });
+    template <class F>
+    auto transact_read_only(F&& f, time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const {
+        return transacted<false>(std::forward<F>(f), {std::nullopt, deadline, true});
+    }
+    template <class F>
+    auto transact_once(std::string id, F&& f,
+                       time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const {
+        return transacted<true>(std::forward<F>(f), {std::move(id), deadline, false});
     }
     ///@}
 
-    /// As node::create(), with or without a key. Returns a snapshot.
-    template <class T, class... A> ref<T> create(A&&... a) const {
-        return run([&](node& n) { return n.create<T>(std::forward<A>(a)...); });
-    }
-    /// Changes an object that exists, also its unique fields. Returns a snapshot, or an empty ref if f returns false.
-    template <class T, class F> ref<T> update(std::string_view key, F f) const {
-        return run([&](node& n) {
-            return rules::as_ref<T>(
-                rules::update(n.scope_for<T>(), struct_of<T>(), std::string(key), rules::updater_of<T>(std::move(f))));
-        });
-    }
-    /// Returns false if there was no such object.
-    template <class T> bool erase(std::string_view key) const {
-        return run([&](node& n) { return rules::erase(n.scope_for<T>(), struct_of<T>(), std::string(key)); });
-    }
+    // ---- watches and jobs
 
     ///@{
-    /// As the functions of the node.
-    template <class... A> auto transact(A&&... a) const {
-        return run([&](node& n) { return n.transact(std::forward<A>(a)...); });
+    /// Watches all objects of a type from now on, or one object. For one object, the first report comes at once.
+    template <class T> threaded_watch<dunlin::change<T>> watch(object_watch::when w = applied) const {
+        return threaded_watch<dunlin::change<T>>({link(), struct_of<T>(), home_of<T>, std::nullopt, w});
     }
-    template <class... A> auto transact_read_only(A&&... a) const {
-        return run([&](node& n) { return n.transact_read_only(std::forward<A>(a)...); });
-    }
-    template <class... A> auto transact_once(A&&... a) const {
-        return run([&](node& n) { return n.transact_once(std::forward<A>(a)...); });
+    template <class T> threaded_watch<dunlin::change<T>> watch(key_view key, object_watch::when w = applied) const {
+        return threaded_watch<dunlin::change<T>>({link(), struct_of<T>(), home_of<T>, key, w});
     }
     ///@}
+    ///@{
+    /// The same for a function, which takes a snapshot<T> of each changed object, or a change<T>.
+    template <class T, class F>
+    requires(!std::convertible_to<F, key_view> && !std::same_as<F, object_watch::when>) subscription
+        watch(F f, object_watch::when w = applied)
+    const { return subscribe<T>(std::nullopt, std::move(f), w); }
+    template <class T, class F>
+    requires(!std::same_as<F, object_watch::when>) subscription watch(key_view key, F f, object_watch::when w = applied)
+    const { return subscribe<T>(key, std::move(f), w); }
+    ///@}
+    /// The queue of jobs with this name, see threaded_queue.hpp.
+    threaded_queue queue(std::string name) const;
+    /// As node::every(), for a plain function. It runs on a thread of its own.
+    template <class F> void every(std::string name, time_span<std::chrono::milliseconds> period, F work) const {
+        if constexpr (blocking::is_plain_function<F>()) repeat(std::move(name), period, std::move(work));
+    }
 
+    // ---- the node
+
+    /// For all other features: calls f(node&) under the lock, and returns its result. If that is a coroutine or a
+    /// deferred call, this waits for its result. A ref becomes a snapshot, also in a vector, an optional, a pair or a
+    /// tuple. Other handles throw bad_call outside of the lock.
+    template <class F> auto run(F&& f) const {
+        static_assert(std::invocable<F&, node&>, "the function of run() takes the node: write [](dunlin::node& n) {}");
+        if constexpr (std::invocable<F&, node&>) {
+            refuse_in_transaction("run()");
+            return blocking::run(*node_, f);
+        }
+    }
+    /// Makes these types known before their first use. Do that at the start for types with a cascade or an expiry.
+    template <class... T> void declare() const {
+        run([](node& n) { n.declare<T...>(); });
+    }
     /// Waits until all changes that were made so far in the space `main` are on the disk.
     void saved() const;
+    /// The same for the disk of a second machine too, see receipt::replicated().
+    void replicated(time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
+    /// See node::address().
+    std::string address() const;
     /// Saves everything, and closes the links and the file. Calls that still wait are cancelled, and fail with
     /// `stopped`. So do later reads and changes.
     void stop() const;
@@ -106,75 +191,84 @@ public:
     void prepare_restart() const;
 
 private:
-    struct state;
-    std::unique_ptr<state> state_;
+    static constexpr auto applied = object_watch::when::applied;
+    std::shared_ptr<blocking::node_thread> node_;
 
-    /// Holds the lock.
-    class access {
-        state& of_;
-
-    public:
-        access(threaded_node const& db, bool may_change);
-        ~access();
-        access(access const&) = delete;
-        access& operator=(access const&) = delete;
-        node& its_node() const;
+    struct named_type {
+        struct_ops const& ops;
+        char const* home;
+    };
+    template <class T> static named_type type_of() { return {struct_of<T>(), home_of<T>}; }
+    struct transaction_terms {
+        std::optional<std::string> id;
+        std::chrono::nanoseconds deadline;
+        bool is_read_only;
     };
 
-    template <class T> static void freeze(ref<T>* object) {
-        *object = *object && object->exists() ? object->frozen() : ref<T>();
+    template <class T, class M> ref<T> fetch_by(M T::*member, typename M::value_type const& value, bool needed) const {
+        encoder bytes;
+        value_codec<typename M::value_type>::put(bytes, value);
+        return ref<T>(fetch(type_of<T>(), offset_in<T>(member), bytes.take(), needed));
     }
-    template <class T> static void freeze(std::vector<T>* all) {
-        if constexpr (std::is_class_v<T>)
-            for (auto& one : *all) freeze(std::addressof(one));
-    }
-    template <class T> static void freeze(std::optional<T>* one) {
-        if (*one) freeze(std::addressof(**one));
-    }
-    template <class A, class B> static void freeze(std::pair<A, B>* both) {
-        freeze(std::addressof(both->first));
-        freeze(std::addressof(both->second));
-    }
-    template <class... T> static void freeze(std::tuple<T...>* all) {
-        std::apply([](auto&... one) { (freeze(std::addressof(one)), ...); }, *all);
-    }
-    static void freeze(void const*) {}
 
-    /// Carries a result out of the lock.
-    template <class R> struct outcome {
-        static_assert(
-            !std::derived_from<R, any_element> && !requires { R::is_handle; },
-            "an element of a map or a list cannot leave the function: return its value()");
-        using stored = std::conditional_t<std::is_void_v<R>, nothing, R>;
-        std::optional<stored> value;
+    template <bool Keeps, class F> auto transacted(F&& f, transaction_terms const& terms) const {
+        using function = std::decay_t<F>;
+        if constexpr (std::invocable<function&, transaction>) {
+            static_assert(is_coroutine<std::invoke_result_t<function&, transaction>>,
+                          "a plain function needs no transaction parameter: write db.transact([&] { db.get<T>(k) })");
+            if constexpr (is_coroutine<std::invoke_result_t<function&, transaction>>)
+                return run([&](node& n) {
+                    return transacting::run_typed<Keeps>(n.scope().in(), function(std::forward<F>(f)), terms.id,
+                                                         terms.deadline, terms.is_read_only);
+                });
+        } else if constexpr (blocking::is_plain_function<function>()) {
+            using result = std::remove_cvref_t<std::invoke_result_t<function&>>;
+            blocking::outcome<result> made;
+            auto const run_once = [&](std::string& kept) {
+                std::conditional_t<std::copy_constructible<function> && !std::invocable<function const&>, function, F&>
+                    own = f; // see transacting::function_of_run
+                if (!made.call(own)) return false;
+                if constexpr (Keeps && !std::is_void_v<result>) kept = sharding::encoded(*made.value);
+                return true;
+            };
+            [[maybe_unused]] auto const earlier = transact(terms, run_once, [&] { made.freeze(); });
+            if constexpr (Keeps && !std::is_void_v<result>)
+                if (earlier) return std::get<0>(sharding::decoded<result>(*earlier));
+            return made.take();
+        }
+    }
 
-        void set(stored result) {
-            freeze(std::addressof(result));
-            value.emplace(std::move(result));
-        }
-        template <class F, class A> void call(F& f, A& argument) {
-            if constexpr (std::is_void_v<R>)
-                f(argument);
-            else
-                set(f(argument));
-        }
-        awaitable<void> await(awaitable<R> work) {
-            if constexpr (std::is_void_v<R>) {
-                co_await std::move(work);
-            } else {
-                auto result = co_await std::move(work);
-                set(std::move(result));
-            }
-        }
-        R take() {
-            if constexpr (!std::is_void_v<R>) return std::move(*value);
-        }
-    };
+    template <class T, class F>
+    subscription subscribe(std::optional<std::string_view> key, F f, object_watch::when w) const {
+        using report = dunlin::change<T>;
+        static_assert(std::disjunction_v<std::is_invocable<F&, snapshot<T>>, std::is_invocable<F&, report>>,
+                      "the function of watch<T>() takes a dunlin::snapshot<T>, or a dunlin::change<T>");
+        blocking::any_watch const changes(link(), struct_of<T>(), home_of<T>, key, w);
+        auto const kept = std::make_shared<F>(std::move(f));
+        if constexpr (blocking::is_plain_function<F, snapshot<T>>())
+            return changes.follow_objects([kept](pinned now) { (*kept)(snapshot<T>(ref<T>(std::move(now)))); });
+        else if constexpr (blocking::is_plain_function<F, report>())
+            return changes.follow([kept](blocking::watch_report& found) { (*kept)(report(std::move(found.change))); });
+        return {};
+    }
 
-    enum class purpose : std::uint8_t { any, saving, stopping };
-    void wait(std::function<awaitable<void>(node&)> const& make, purpose of = purpose::any) const;
-    pinned find(struct_ops const& type, std::string_view key) const;
-    void change(struct_ops const& type, std::string_view key, std::function<bool(pinned const&)> const& f) const;
+    blocking::link link() const;
+    query_scope scope_for(char const* home) const;
+    void refuse_in_transaction(char const* call) const;
+    pinned fetch(named_type type, std::string_view key, bool needed) const;
+    pinned fetch(named_type type, std::size_t offset, std::string value, bool needed) const;
+    std::vector<pinned> load(named_type type, std::vector<std::string> keys) const;
+    pinned create(named_type type, std::string key, rules::filler fill) const;
+    pinned update(named_type type, std::string_view key, rules::filler f, std::optional<std::uint64_t> life) const;
+    bool erase(named_type type, std::string_view key, std::optional<std::uint64_t> life) const;
+    /// These three call `after` under the lock, when the changes are made or undone.
+    void change(struct_ops const& type, std::string_view key, function_view<bool(pinned const&)> f,
+                function_view<void()> after) const;
+    void atomic(function_view<bool()> f, function_view<void()> after) const;
+    /// `f` sets what a repeat should get. Returns that of the earlier call with this id, if there was one.
+    std::optional<std::string> transact(transaction_terms const& terms, function_view<bool(std::string&)> f,
+                                        function_view<void()> after) const;
+    void repeat(std::string name, std::chrono::milliseconds period, std::function<void()> work) const;
 };
 
 } // namespace dunlin

@@ -49,6 +49,17 @@ using body = std::function<awaitable<std::optional<std::string>>(transaction)>;
 /// Returns the result of the earlier call with this id, if there was one. `in` is any space of the node.
 awaitable<std::optional<std::string>> run(query_scope in, body f, std::optional<std::string> id,
                                           std::chrono::nanoseconds deadline, bool is_read_only = false);
+/// The same, but the calls of the node that `f` awaits join the transaction. Inside of another one, it is a part of it.
+awaitable<std::optional<std::string>> run_for_program(space in, body f, std::optional<std::string> id,
+                                                      std::chrono::nanoseconds deadline, bool is_read_only);
+
+/// True if F can be the function of a node's transaction. Otherwise it stops the compiler, with the reason.
+template <class F> constexpr bool can_run() {
+    constexpr bool can = requires { requires is_coroutine<std::invoke_result_t<F&, transaction>>; };
+    static_assert(can, "node.transact() takes a coroutine: write [&](dunlin::transaction t) -> dunlin::awaitable<void> "
+                       "{ ... }; only a threaded_node takes a plain function");
+    return can;
+}
 
 /// A function that may change what it has captured runs as a copy, so that a later run finds that as it was.
 template <class F> using function_of_run =
@@ -74,7 +85,7 @@ template <bool Keeps, class F> std::invoke_result_t<F&, transaction>
 run_typed(space in, F f, std::optional<std::string> id, std::chrono::nanoseconds deadline, bool is_read_only = false) {
     using value = typename std::invoke_result_t<F&, transaction>::value_type;
     std::optional<std::conditional_t<std::is_void_v<value>, nothing, value>> result;
-    auto running = run(
+    auto running = run_for_program(
         in, [&](transaction t) { return run_once<Keeps>(f, std::move(t), result); }, std::move(id), deadline,
         is_read_only);
     auto const earlier = co_await std::move(running);
@@ -88,13 +99,16 @@ run_typed(space in, F f, std::optional<std::string> id, std::chrono::nanoseconds
 } // namespace transacting
 
 template <class F> auto node::transact(F f, time_span<std::chrono::nanoseconds> deadline) const {
-    return transacting::run_typed<false>(main_, std::move(f), std::nullopt, deadline);
+    if constexpr (transacting::can_run<F>())
+        return transacting::run_typed<false>(main_, std::move(f), std::nullopt, deadline);
 }
 template <class F> auto node::transact_read_only(F f, time_span<std::chrono::nanoseconds> deadline) const {
-    return transacting::run_typed<false>(main_, std::move(f), std::nullopt, deadline, true);
+    if constexpr (transacting::can_run<F>())
+        return transacting::run_typed<false>(main_, std::move(f), std::nullopt, deadline, true);
 }
 template <class F> auto node::transact_once(std::string id, F f, time_span<std::chrono::nanoseconds> deadline) const {
-    return transacting::run_typed<true>(main_, std::move(f), std::move(id), deadline);
+    if constexpr (transacting::can_run<F>())
+        return transacting::run_typed<true>(main_, std::move(f), std::move(id), deadline);
 }
 
 } // namespace dunlin

@@ -60,20 +60,43 @@ public:
 
 call_start<std::optional<reported_change>> next_change(std::shared_ptr<space_body> const& space, object_watch& of);
 
+/// The part of a watch that does not depend on its type. A call shares the watch, so it may begin after its handle is
+/// gone.
+class shared_watch {
+public:
+    shared_watch(std::shared_ptr<space_body> space, std::unique_ptr<object_watch> w);
+    shared_watch(shared_watch&&) noexcept;
+    shared_watch& operator=(shared_watch&& other) noexcept;
+    shared_watch(shared_watch const&) = delete;
+    shared_watch& operator=(shared_watch const&) = delete;
+    /// Cancels a call that waits, unless it was made for a temporary.
+    ~shared_watch();
+
+    call_start<std::optional<reported_change>> next(bool is_temporary) const;
+
+private:
+    struct state;
+    std::shared_ptr<state> state_;
+};
+
 template <class T> class watch {
-    std::shared_ptr<space_body> space_;
-    std::unique_ptr<object_watch> watch_;
+    using signature = void(boost::system::error_code, std::optional<change<T>>);
+    shared_watch watch_;
 
 public:
     watch(std::shared_ptr<space_body> space, std::unique_ptr<object_watch> w)
-        : space_(std::move(space)), watch_(std::move(w)) {}
+        : watch_(std::move(space), std::move(w)) {}
 
+    ///@{
     /// Waits for the next change. The result is empty when the node has stopped. Only one next() may wait at a time.
-    template <class Token = default_token> auto next(Token&& token = Token()) {
-        auto& changes = *not_empty(watch_, "watch");
-        return wait_for<void(boost::system::error_code, std::optional<change<T>>)>(std::forward<Token>(token),
-                                                                                   next_change(space_, changes));
+    /// A temporary watch lives as long as its call.
+    template <class Token = default_token> auto next(Token&& token = Token()) & {
+        return wait_for<signature>(std::forward<Token>(token), watch_.next(false));
     }
+    template <class Token = default_token> auto next(Token&& token = Token()) && {
+        return wait_for<signature>(std::forward<Token>(token), watch_.next(true));
+    }
+    ///@}
 };
 
 } // namespace dunlin

@@ -89,6 +89,7 @@ public:
         to_->error = ec;
         to_->call();
     }
+    boost::asio::any_io_executor executor() const override { return to_->executor(); }
     void dispatch(answered_waiter who) override { to_->dispatch(std::move(who)); }
     void post(answered_waiter who, boost::asio::any_io_executor const& home) override {
         to_->post(std::move(who), home);

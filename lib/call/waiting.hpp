@@ -40,6 +40,8 @@ public:
     waiter() = default;
     waiter(waiter const&) = delete;
     virtual ~waiter();
+    /// That of the handler, if it is an any_io_executor, as for a coroutine. Otherwise it is empty.
+    virtual boost::asio::any_io_executor executor() const;
     /// Calls the handler with the answer. Call it once, on the handler's executor.
     virtual void call() = 0;
     /// Runs call() on the handler's executor. `who` owns this waiter. It may run before this function returns.
@@ -75,6 +77,12 @@ template <class Handler, class Value, class... Result> class waiter_with final :
 public:
     explicit waiter_with(Handler&& h) : handler_(std::move(h)) {
         this->slot = boost::asio::get_associated_cancellation_slot(handler_);
+    }
+    boost::asio::any_io_executor executor() const override {
+        if constexpr (std::is_same_v<boost::asio::associated_executor_t<Handler>, boost::asio::any_io_executor>)
+            return boost::asio::get_associated_executor(handler_);
+        else
+            return waiter::executor();
     }
     void call() override { std::move(handler_)(this->error.code(), Result(std::move(this->value))...); }
     // These copy the executor, because `who` owns this object and may destroy it.

@@ -1,6 +1,7 @@
 #include "with_token.hpp"
 #include "../../net/explain.hpp"
 #include "run_on.hpp"
+#include "transaction_mark.hpp"
 
 namespace dunlin {
 
@@ -21,7 +22,9 @@ void answer_after(any_io_executor const& executor, awaitable<void> work, std::un
     auto answer = [&waiting, executor, who = std::move(who)](std::exception_ptr const&) mutable {
         waiting.post({std::move(who)}, executor);
     };
-    run_on(executor, noting_error(executor, std::move(work), waiting.error),
+    auto* const mark = transaction_mark::now() ? transaction_mark::of(waiting.executor()) : nullptr;
+    auto const own = mark && mark->running_on == executor ? mark->executor() : executor;
+    run_on(own, noting_error(own, std::move(work), waiting.error),
            boost::asio::bind_cancellation_slot(waiting.slot, std::move(answer)));
 }
 

@@ -1,5 +1,6 @@
 #include "duty.hpp"
 #include "../../net/explain.hpp"
+#include "../locked_loop.hpp"
 #include "decisions_body.hpp"
 #include "pause.hpp"
 #include "voter_poll.hpp"
@@ -167,7 +168,7 @@ void duty::run(std::function<awaitable<void>()> work, std::chrono::nanoseconds l
         release_if_resigning();
     };
     // Asio calls `work` inside of the new coroutine, so an exception of that call arrives here too.
-    boost::asio::co_spawn(executor, std::move(work),
+    boost::asio::co_spawn(locked_loop::for_program(executor), std::move(work),
                           boost::asio::bind_cancellation_slot(signal->slot(), while_alive(weak_from_this(), ended)));
 }
 

@@ -19,7 +19,10 @@ bool tenure::is_valid() {
 }
 
 void tenure::release() {
-    if (auto const alive = has_ended ? nullptr : body.lock()) alive->owned().release(*this);
+    auto const alive = body.lock();
+    if (!alive) return;
+    thread_check::borrowed_lock const for_destructor(alive->context().threads());
+    if (!has_ended) alive->owned().release(*this);
 }
 
 void tenure::when_ended(done_handler handler) {

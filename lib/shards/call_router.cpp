@@ -2,6 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
 #include "../call/while_alive.hpp"
+#include "../locked_loop.hpp"
 #include "call_outcome.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
@@ -64,7 +65,8 @@ template <class Report> void spawn_call(queued_call c, Report report) {
         if (!c.ticket->may_begin(now)) throw boost::system::system_error(node_errc::timed_out);
         return c.code(c.shard, std::move(c.arguments), c.ticket);
     };
-    boost::asio::co_spawn(executor, std::move(work), boost::asio::bind_cancellation_slot(slot, std::move(ended)));
+    boost::asio::co_spawn(locked_loop::for_program(executor), std::move(work),
+                          boost::asio::bind_cancellation_slot(slot, std::move(ended)));
 }
 
 awaitable<std::string> run_stream(stream_code code, space here, std::string arguments, sink send) {

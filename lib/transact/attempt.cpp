@@ -28,8 +28,13 @@ void attempt::will_change(private_copy& one) {
         throw_bad_call("this transaction is read-only, so it cannot change " + printable(one.type.name) + " '" +
                        printable(one.get().key) + "'");
     has_changed_ = true;
+    ++first_changes_;
     if (terms_.report) lose({loss::cause::change});
     if (one.class_name) changes_[one.class_name].note(one);
+}
+
+bool attempt::is_at_node_of(space const& any) const {
+    return rules::insider::node_of(any).lock() == rules::living_node(main_);
 }
 
 // ---- what was read
@@ -129,8 +134,8 @@ std::shared_ptr<copied_space> const& attempt::space_of(query_scope const& in, st
     auto& found = spaces_[name];
     if (found) return found;
     note_place(in);
-    return found = std::make_shared<copied_space>(
-               copied_space{name, shared_->spaces[name].schema, is_closed_ ? nullptr : this});
+    return found = std::make_shared<copied_space>(copied_space{
+               name, shared_->spaces[name].schema, main_.body()->context().setup.threads, is_closed_ ? nullptr : this});
 }
 
 pinned attempt::copy_from(std::shared_ptr<copied_space> const& from, struct_ops const& type, std::string const& key,
@@ -191,7 +196,7 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
                                            std::string key) {
     constexpr int fetches_max = 3;
     auto const kept = shared_from_this();
-    if (rules::insider::node_of(rules::space_beside(in)).lock() != rules::living_node(main_))
+    if (!is_at_node_of(rules::space_beside(in)))
         throw_bad_call("this space belongs to a different node than the transaction");
     if (!in.shards() && in.in().body()->context().setup.is_shard) in = co_await rules::scope_of(in.in());
     auto const name = name_in(place_of(in), type, 'o', key);

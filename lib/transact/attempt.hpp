@@ -67,8 +67,7 @@ public:
     // ---- objects (attempt.cpp)
     /// Without a struct, the copy has only the fields of the schema.
     awaitable<copy*> copy_of(query_scope in, std::string type, struct_ops const* declared, std::string key);
-    /// Its private copy of the object, which need not exist.
-    awaitable<pinned> open_copy(query_scope in, struct_ops const& type, std::string key);
+    awaitable<pinned> open_copy(query_scope in, struct_ops const& type, std::string key) override;
     awaitable<pinned> find(query_scope in, struct_ops const& type, std::string key) override;
     awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type,
                                         std::vector<std::string> keys) override {
@@ -87,6 +86,7 @@ public:
     void close();
 
     any_io_executor executor() const override { return main_.executor(); }
+    bool is_at_node_of(space const& any) const override;
     std::optional<loss> const& lost() const { return lost_; }
     /// That of the name, or empty.
     std::string type_of(std::uint64_t name) const;
@@ -96,6 +96,28 @@ public:
     bool has_changed() const { return has_changed_; }
     /// The undecided commits whose results it has read.
     std::vector<std::shared_ptr<flight>> const& followed() const { return followed_; }
+
+    /// A transaction inside of this one (part.cpp). It cannot be undone alone. So if it is destroyed without keep()
+    /// after it has changed something, the whole attempt fails.
+    class part {
+    public:
+        /// Throws bad_call if it has an id.
+        part(std::shared_ptr<attempt> of, bool has_id, bool is_read_only);
+        ~part();
+        part(part const&) = delete;
+        part& operator=(part const&) = delete;
+        /// Throws bad_call if it is read-only, and has changed something.
+        void keep();
+
+    private:
+        std::shared_ptr<attempt> of_;
+        std::size_t first_changes_;
+        std::optional<std::string> content_;
+        bool is_read_only_;
+
+        std::optional<std::string> content() const;
+        bool may_have_changed() const;
+    };
 
     // ---- queries (queries.cpp)
     awaitable<std::vector<std::string>> keys_with(rules::scoped_field where, std::string value,
@@ -153,7 +175,7 @@ private:
     std::vector<std::pair<copied_space const*, struct_ops const*>> described_;
     std::optional<loss> lost_;
     std::exception_ptr spoiled_by_;
-    std::size_t erased_children_ = 0, counted_reads_ = 0, outline_bytes_ = 0;
+    std::size_t erased_children_ = 0, counted_reads_ = 0, first_changes_ = 0, outline_bytes_ = 0;
     bool is_closed_ = false, is_cascading_ = false, has_changed_ = false, leaves_children_ = false;
 
     void will_change(private_copy& one) override;

@@ -3,6 +3,8 @@
 #include "../../net/system/rare_path.hpp"
 #include "../call/awaited.hpp"
 #include "../call/change_token.hpp"
+#include "../call/run_on.hpp"
+#include "../call/transaction_mark.hpp"
 #include "../decide/names.hpp"
 #include "../decide/node_decisions.hpp"
 #include "../decide/reservations.hpp"
@@ -312,6 +314,36 @@ awaitable<std::optional<std::string>> run(query_scope in, body f, std::optional<
         if (has_ended && failure) std::rethrow_exception(failure);
         if (has_ended) co_return std::nullopt;
     }
+}
+
+namespace {
+using maybe_result = std::optional<std::string>;
+
+awaitable<maybe_result> with_mark(transaction_mark& mark, body const& f, transaction t) {
+    auto const unmark = [](transaction_mark* of) { of->running.reset(); };
+    std::unique_ptr<transaction_mark, decltype(unmark)> const marked(&mark, unmark);
+    mark.running = t.scope().transaction();
+    auto running = f(std::move(t));
+    co_return co_await std::move(running);
+}
+} // namespace
+
+/// All attempts run on the marked executor, because a change of executor between a run and its commit would let other
+/// transactions of this node get in between.
+awaitable<maybe_result> run_for_program(space in, body f, maybe_result id, std::chrono::nanoseconds deadline,
+                                        bool is_read_only) {
+    any_io_executor const caller = co_await boost::asio::this_coro::executor;
+    if (auto const* const outer = transaction_mark::of(caller); outer && outer->running->is_at_node_of(in)) {
+        attempt::part inner(std::static_pointer_cast<attempt>(outer->running), id.has_value(), is_read_only);
+        auto running = f(transaction(in.scope().within(outer->running)));
+        auto const result = co_await std::move(running);
+        if (result) inner.keep();
+        co_return std::nullopt;
+    }
+    boost::intrusive_ptr const mark(new transaction_mark(caller, in.executor()));
+    body marking = [mark, f = std::move(f)](transaction t) { return with_mark(*mark, f, std::move(t)); };
+    auto running = run_on(mark->executor(), run(in, std::move(marking), std::move(id), deadline, is_read_only));
+    co_return co_await std::move(running);
 }
 
 } // namespace dunlin::transacting

@@ -1,9 +1,17 @@
 #include "private_copy.hpp"
 #include "../../crdt/erase_wins.hpp"
+#include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../space/core/object/object_state.hpp"
+#include <boost/json/value.hpp>
 
 namespace dunlin::transacting {
+
+std::string fingerprint(object const& o) {
+    boost::json::value all;
+    o.made_by->to_json(o.value(), all);
+    return json_text(all);
+}
 
 pinned private_copy::make(std::shared_ptr<copied_space> from, struct_ops const& type, std::string const& key,
                           std::string const& state, std::int64_t now_ms) {
@@ -50,6 +58,7 @@ void private_copy::create(std::uint64_t life) {
 
 /// It is flushed at once, so that later changes are refused. The end of a life names no entries.
 void private_copy::erase(object& o) {
+    thread_check::borrowed_lock const for_schema(*from_->threads);
     if (is_open() && o.made_by->is_blank(o.value()) && !is_dirty()) return;
     announce_change();
     if (!type.is_transactional)

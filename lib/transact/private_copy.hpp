@@ -1,6 +1,7 @@
 // Private copy: an object as one run of a transaction sees and changes it. Its changes become deltas of the common
 // writer.
 #pragma once
+#include "../call/thread_check.hpp"
 #include "../pinned.hpp"
 #include "../space/core/object/snapshots.hpp"
 #include "../space/core/object/type_registry.hpp"
@@ -9,6 +10,9 @@ namespace dunlin::transacting {
 
 /// Entries get their numbers from the decider. Until then, copies use numbers from here on.
 constexpr std::uint64_t provisional_numbers = dot::number_max / 2;
+
+/// It changes with each field, also with a secret one.
+std::string fingerprint(object const& o);
 
 class private_copy;
 
@@ -27,6 +31,7 @@ protected:
 struct copied_space {
     std::string name;
     std::shared_ptr<type_registry> schema; // as far as its holders have told this node
+    std::shared_ptr<thread_check> threads; // a thread uses its copies without the lock, but shares the schema
     copy_listener* listener = nullptr;     // null when the run has ended
     writers table{};
     std::optional<writer_id> common{}; // nothing until an object was read

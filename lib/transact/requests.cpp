@@ -1,7 +1,6 @@
 // Requests: write requests, imports, cascades and expiries of transactional objects. Outside of a transaction, each
 // becomes one.
 #include "../../crdt/bytes/digits.hpp"
-#include "../../crdt/json/json_text.hpp"
 #include "../../crdt/type/description.hpp"
 #include "../../net/explain.hpp"
 #include "../call/awaited.hpp"
@@ -30,13 +29,6 @@ void change_copy(attempt::copy const& one, write_request const& r) {
                            " is unique or has a cascade; set it at a node whose program has the type");
         dunlin::apply(o.fields(), o.value(), change, &one->kinds());
     });
-}
-
-/// It changes with each field, also with a secret one.
-std::string fingerprint(object const& o) {
-    boost::json::value all;
-    o.made_by->to_json(o.value(), all);
-    return json_text(all);
 }
 
 /// It leaves a later request that fails to the next transaction. So it does with those that might not fit into the

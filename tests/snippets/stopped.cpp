@@ -1,17 +1,12 @@
-// Wrapper `stopped` for a program of the manual that runs until SIGTERM. A thread sends that signal as soon as the
-// program has installed its handler.
+// Wrapper `stopped` for a program of the manual that waits for SIGTERM. The signal is pending from its start.
 #include <csignal>
-#include <thread>
 #include <unistd.h>
 
-static void stop_when_waited_for() {
-    struct sigaction now = {};
-    while (now.sa_handler == SIG_DFL) {
-        std::this_thread::yield();
-        ::sigaction(SIGTERM, nullptr, &now);
-    }
-    ::kill(::getpid(), SIGTERM);
-}
-static bool const stopped_later = (std::thread(stop_when_waited_for).detach(), true);
+static bool const is_stopped = [] {
+    sigset_t term;
+    sigemptyset(&term);
+    sigaddset(&term, SIGTERM);
+    return ::pthread_sigmask(SIG_BLOCK, &term, nullptr) == 0 && ::kill(::getpid(), SIGTERM) == 0;
+}();
 
 //@fragment

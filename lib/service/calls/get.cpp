@@ -2,12 +2,14 @@
 #include "../../../net/explain.hpp"
 #include "../../space/features/cleanups.hpp"
 #include "../../space/features/indexes.hpp"
+#include "../joining.hpp"
 #include "../rules/steps.hpp"
 
 namespace dunlin::rules {
 
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key) {
     pinned object;
+    if (service::may_join(in)) co_await service::join(in, type, service::use::fetch);
     if (can_be_key(key)) object = co_await in.place().find(in, type, key);
     if (!object.is_empty()) co_return object;
     co_await require_first_data(space_beside(in));
@@ -15,6 +17,7 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string key) {
 }
 
 awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field, std::string value) {
+    if (service::may_join(in)) co_await service::join(in, type, service::use::fetch);
     auto const m = std::ranges::find(type.members(), field, &struct_ops::member::name);
     if (m == type.members().end() || !m->rules || !m->rules->is_unique || !m->rules->partners.empty())
         throw_bad_call("the field " + printable(field) + " of " + printable(type.name()) +
@@ -41,6 +44,7 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
 }
 
 awaitable<pinned> get_only(query_builder of, std::string fields) {
+    if (service::may_join(of.scope())) co_await service::join(of);
     of.limit(1);
     of.wish.page.wants_total = false;
     auto const query = of.body();
@@ -65,7 +69,14 @@ awaitable<pinned> unless_missing(awaitable<pinned> getting) {
     co_return pinned();
 }
 
+static awaitable<std::vector<pinned>> join_and_load(query_scope in, struct_ops const& type,
+                                                    std::vector<std::string> keys) {
+    co_await service::join(in, type, service::use::fetch);
+    co_return co_await load(in, type, std::move(keys));
+}
+
 awaitable<std::vector<pinned>> load(query_scope in, struct_ops const& type, std::vector<std::string> keys) {
+    if (service::may_join(in)) return join_and_load(std::move(in), type, std::move(keys));
     return in.place().load(in, type, std::move(keys));
 }
 

@@ -2,6 +2,7 @@
 // of its scope.
 #include "../../../net/explain.hpp"
 #include "../../call/awaited.hpp"
+#include "../joining.hpp"
 #include "../rules/key_sequence.hpp"
 #include "joins.hpp"
 
@@ -170,7 +171,14 @@ pinned created(query_scope const& in, bool has_given_key, service::write_result 
 
 } // namespace
 
+filler filler_of(void* f, void (*destroy)(void*), bool (*call)(void* f, pinned const& object)) {
+    return [kept = std::shared_ptr<void>(f, destroy), call](pinned const& object) {
+        if (!call(kept.get(), object)) throw declined();
+    };
+}
+
 awaitable<pinned> create(query_scope in, struct_ops const& type, std::string key, filler fill, write_options how) {
+    if (service::may_join(in)) co_await service::join(in, type, service::use::write);
     try {
         auto done = co_await service::write(in, request_for(type, key, write_action::create, std::move(fill), how));
         co_return created(in, how.is_of_program && !key.empty(), std::move(done));
@@ -178,6 +186,7 @@ awaitable<pinned> create(query_scope in, struct_ops const& type, std::string key
 }
 
 awaitable<pinned> update(query_scope in, struct_ops const& type, std::string key, filler change, write_options how) {
+    if (service::may_join(in)) co_await service::join(in, type, service::use::write);
     auto r = request_for(type, std::move(key), write_action::update, std::move(change), how);
     try {
         auto done = co_await service::write(in, std::move(r));
@@ -189,7 +198,8 @@ awaitable<pinned> update(query_scope in, struct_ops const& type, std::string key
 awaitable<receipt> update_for_receipt(space in, struct_ops const& type, std::string key, filler change,
                                       write_options how) {
     auto r = request_for(type, std::move(key), write_action::update, std::move(change), how);
-    query_scope const scope(in);
+    auto scope = in.scope().of_program();
+    if (service::may_join(scope)) co_await service::join(scope, type, service::use::write);
     try {
         auto const done = co_await service::write(scope, std::move(r));
         co_return done.made ? done.made : in.seal();
@@ -197,6 +207,7 @@ awaitable<receipt> update_for_receipt(space in, struct_ops const& type, std::str
 }
 
 awaitable<bool> erase(query_scope in, struct_ops const& type, std::string key, write_options how) {
+    if (service::may_join(in)) co_await service::join(in, type, service::use::write);
     auto r = request_for(type, std::move(key), write_action::erase, nullptr, how);
     auto const done = co_await service::write(in, std::move(r));
     co_return done.existed;
@@ -204,6 +215,7 @@ awaitable<bool> erase(query_scope in, struct_ops const& type, std::string key, w
 
 awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, struct_ops const& type, getter getting,
                                                  std::string key, filler fill) {
+    if (service::may_join(in)) co_await service::join(in, type, service::use::fetch);
     auto r = request_for(type, key, write_action::create, std::move(fill), {});
     try {
         auto done = co_await service::write_unless_found(in, std::move(r), std::move(getting));
@@ -213,6 +225,7 @@ awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, struct_ops cons
 }
 
 awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at) {
+    if (service::may_join(in)) co_await service::join(in, type, service::use::write);
     std::size_t made = 0;
     for (std::size_t first = 0; first < count; first += service::batch_max) {
         std::vector<write_request> rows;
@@ -236,6 +249,7 @@ awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::
 }
 
 awaitable<std::size_t> change_selected(query_builder of, filler change) {
+    if (service::may_join(of.scope())) co_await service::join(of, service::use::write);
     auto const action = change ? write_action::update : write_action::erase;
     auto const model = request_for(of.type(), {}, action, std::move(change), {});
     auto const count = co_await service::write_selected_at_once(of, model);

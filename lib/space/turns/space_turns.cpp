@@ -4,6 +4,7 @@
 #include "../../../crdt/type/origins.hpp"
 #include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
+#include "../../call/transaction_mark.hpp"
 #include "../context/space_texts.hpp"
 #include "../core/entries/entry_delta.hpp"
 #include "atomic_now.hpp"
@@ -54,6 +55,7 @@ void space_turns::touched(object& o) {
     if (!context_.state.allows(activity::change))
         refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason.code(), o);
     if (o.type->is_transactional) refuse_direct_change(o);
+    if (transaction_mark::now() && !o.type->name.starts_with("dunlin")) warn_of_write_in_transaction(o.type->name);
     require_own_atomic();
     // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
@@ -63,6 +65,25 @@ void space_turns::touched(object& o) {
     }
     if (o.has_lives() && &o != with_new_lives_ && !o.live()) throw_not_found(o.type->name, o.key);
     take_in_turn(o);
+}
+
+void space_turns::warn_in_transaction(std::string const& text) {
+    auto const* const mark = transaction_mark::now();
+    if (mark && mark->running_on == context_.setup.executor) warn_once("the function of a transaction " + text);
+}
+
+void space_turns::warn_once(std::string const& text) {
+    constexpr std::size_t warnings_max = 1000;
+    if (warnings_.size() == warnings_max || !warnings_.insert(text).second) return;
+    node_alarm warning(text, severity::warning, text);
+    warning.kind = alarm_kind::setting;
+    context_.setup.alarm(warning);
+}
+
+void space_turns::warn_of_write_in_transaction(std::string const& type) {
+    warn_in_transaction("changes the ordinary type '" + printable(type) +
+                        "'. That is done in each run, and is never undone; declare the type as transactional, or "
+                        "change it afterwards");
 }
 
 void space_turns::require_own_atomic() const {

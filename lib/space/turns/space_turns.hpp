@@ -106,6 +106,13 @@ public:
     std::shared_ptr<outer_atomic> nested;
     /// For a procedure that may have been spawned inside an atomic. It must not report a change that can be undone.
     void require_no_atomic() const;
+    /// For a mistake of the program.
+    void warn_once(std::string const& text);
+    ///@{
+    /// If the function of a transaction runs: warns once of something that it does outside of that transaction.
+    void warn_in_transaction(std::string const& text);
+    void warn_of_write_in_transaction(std::string const& type);
+    ///@}
     void begin_atomic();
     /// The objects that the running turn has changed.
     turn const& changed() const { return turn_; }
@@ -131,6 +138,7 @@ private:
     turn turn_;
     entry_maker maker_;
     std::optional<thread_check::scope> inside_atomic_;
+    std::set<std::string> warnings_;           // those of warn_once()
     series sent_;                              // our last entry; kept here so that turns reuse its buffer
     std::vector<ephemeral_update> ephemerals_; // the values that the object being flushed has set
     std::size_t tombstones_ = 0;

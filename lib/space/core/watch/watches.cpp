@@ -46,6 +46,7 @@ object_watch::object_watch(std::shared_ptr<space_body> space, object* of, object
 }
 
 object_watch::~object_watch() {
+    thread_check::borrowed_lock const locked(space_->context().threads());
     space_->features().watches.remove(*this, object_, type_);
     cancel();
 }
@@ -64,6 +65,7 @@ void object_watch::next(change_handler handler) {
 }
 
 void object_watch::cancel() {
+    thread_check::borrowed_lock const locked(space_->context().threads());
     if (!waiting_) return;
     auto h = std::make_shared<change_handler>(std::move(*waiting_));
     waiting_.reset();

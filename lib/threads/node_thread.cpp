@@ -1,0 +1,225 @@
+#include "node_thread.hpp"
+#include "../../net/explain.hpp"
+#include "../../net/system.hpp"
+#include "../call/run_on.hpp"
+#include "../service/rules/places.hpp"
+#include "../space/space_body.hpp"
+#include "../space/turns/atomic_now.hpp"
+#include "../transact/attempt.hpp"
+
+namespace dunlin::blocking {
+
+namespace {
+constexpr std::size_t watch_threads_max = 64;
+thread_local constinit node_thread::running const* running_here = nullptr;
+
+/// Tells a waiting thread that its coroutine has ended, or will never run.
+class ending {
+public:
+    std::exception_ptr thrown;
+
+    void set() {
+        std::lock_guard const locked(mutex_);
+        has_come_ = true;
+        changed_.notify_one();
+    }
+    bool has_come() const { return has_come_; }
+    /// Returns false if the terms have ended the wait.
+    bool await(wait_terms const& terms) {
+        constexpr std::chrono::nanoseconds longest = std::chrono::hours(24 * 365 * 100); // no overflow in a sum
+        if (has_come_) return true;
+        std::stop_callback const on_stop(terms.stop, [this] {
+            std::lock_guard const locked(mutex_);
+            changed_.notify_one();
+        });
+        std::unique_lock locked(mutex_);
+        changed_.wait_for(locked, std::min(terms.limit.value_or(longest), longest),
+                          [&] { return has_come_ || terms.stop.stop_requested(); });
+        return has_come_;
+    }
+
+private:
+    std::mutex mutex_;
+    std::condition_variable changed_;
+    std::atomic<bool> has_come_ = false;
+};
+
+awaitable<void> noting_exception(awaitable<void> work, std::exception_ptr& thrown) {
+    try {
+        co_await std::move(work);
+    } catch (...) { thrown = std::current_exception(); }
+}
+
+/// Sets a variable of this thread for a while.
+template <class T> class setting {
+    T& variable_;
+    T const before_;
+
+public:
+    setting(T& variable, std::type_identity_t<T> value)
+        : variable_(variable), before_(std::exchange(variable, value)) {}
+    ~setting() { variable_ = before_; }
+    setting(setting const&) = delete;
+    setting& operator=(setting const&) = delete;
+};
+} // namespace
+
+node_thread::node_thread(options const& o)
+    : forks_before_(forks()), node_(loop_.executor(), o), main_(node_.space("main")),
+      threads_(main_.body()->context().setup.threads) {
+    threads_->lock = loop_.mutex();
+    loop_.note_program_mask();
+    add_pool(watch_threads_max);
+    thread_ = thread_without_signals([this] {
+        thread_check::held = threads_->lock.get(); // whenever it runs a handler
+        loop_.run();
+    });
+}
+
+node_thread::~node_thread() {
+    close_pools();
+    loop_.stop();
+    thread_.join();
+    last_lock_.emplace(*threads_);
+}
+
+bool node_thread::is_forked() const { return forks() != forks_before_; }
+
+void node_thread::close_pools() {
+    std::vector<worker_pool*> all;
+    {
+        thread_check::borrowed_lock const locked(*threads_);
+        for (auto& one : pools_) all.push_back(&one);
+    }
+    for (auto* const one : all) one->close();
+}
+
+// ---- under the lock
+
+node_thread::access::access(node_thread& of, bool may_change) : of_(of) {
+    if (thread_check::held)
+        throw_bad_call(of_.is_in_atomic()
+                           ? "this call may wait, so it is not possible inside an atomic; make it before or after"
+                           : "this call would wait for itself (a deadlock), because it is made by a function or a "
+                             "handler that runs under the lock of a node; use the node that run() passes, or make the "
+                             "call afterwards");
+    if (of_.is_forked()) throw boost::system::system_error(node_errc::forked);
+    of_.loop_.give_way();
+    of_.loop_.lock();
+    thread_check::held = of_.threads_->lock.get();
+    locked_loop::is_changing = may_change;
+}
+
+node_thread::access::~access() {
+    thread_check::held = nullptr;
+    locked_loop::is_changing = false;
+    of_.loop_.unlock();
+}
+
+void node_thread::locked(function_view<void()> f) {
+    if (has_lock()) return f();
+    access const locked(*this, true);
+    f();
+}
+
+bool node_thread::is_in_atomic() const { return has_lock() && atomic_now == &main_.body()->context(); }
+
+void node_thread::with_room(function_view<void()> f) {
+    using namespace std::chrono_literals;
+    auto& body = *main_.body();
+    for (std::optional<instant> end;; wait([&](node&) { return rules::pause(main_, 2ms); })) {
+        access const locked(*this, true);
+        if (!body.overloaded() || body.context().ended()) return f();
+        if (!end) end = body.context().now() + 10s;
+        if (body.context().now() >= *end) return f();
+    }
+}
+
+void node_thread::call(function_view<void(node&)> f) {
+    std::optional<access> locked(std::in_place, *this, true);
+    auto const wait_for_data = [&](std::shared_ptr<space_body> const& body) {
+        setting const not_again(thread_check::blocking_wait, nullptr);
+        auto const in = node_.space(body->name());
+        std::exception_ptr failure;
+        locked.reset();
+        try {
+            wait([&](node&) { return service::ready(in); });
+        } catch (...) { failure = std::current_exception(); }
+        locked.emplace(*this, true);
+        if (failure) std::rethrow_exception(failure);
+    };
+    function_view<void(std::shared_ptr<space_body> const&)> const view(wait_for_data);
+    setting const may_wait(thread_check::blocking_wait, &view);
+    f(node_);
+}
+
+// ---- waiting
+
+void node_thread::wait(function_view<awaitable<void>(node&)> make, wait_terms const& terms) {
+    ending end;
+    boost::asio::cancellation_signal cancel;
+    {
+        std::optional<access> locked(std::in_place, *this, false);
+        loop_.note_program_mask();
+        auto work = noting_exception(make(node_), end.thrown);
+        waiting_.emplace(&cancel, terms.outlasts_stop);
+        locked_loop::helper here(
+            loop_, [&] { return end.has_come(); }, terms.uses_disk);
+        auto const ended = [&end](std::exception_ptr const& before_it_began) {
+            if (before_it_began) end.thrown = before_it_began;
+            end.set();
+        };
+        run_on(locked_loop::for_program(loop_.executor()), std::move(work),
+               boost::asio::bind_cancellation_slot(cancel.slot(), ended));
+        if (here.run()) {
+            locked.reset();
+            setting const for_handlers(thread_check::held, threads_->lock.get());
+            here.use_disk();
+        }
+    }
+    if (!end.await(terms)) {
+        locked([&] { cancel.emit(boost::asio::cancellation_type::terminal); });
+        end.await({});
+    }
+    access const after_its_frames(*this, false); // their destructors may still use variables of the caller
+    waiting_.erase(&cancel);
+    call_ended_.notify_all();
+    try {
+        if (end.thrown) std::rethrow_exception(end.thrown);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != boost::asio::error::operation_aborted || !main_.body()->stopped()) throw;
+        throw boost::system::system_error(node_errc::stopped);
+    }
+}
+
+void node_thread::stop() {
+    wait([](node& n) { return n.stop(boost::asio::use_awaitable); }, {.outlasts_stop = true});
+    access const locked(*this, false);
+    for (auto const& [call, outlasts] : waiting_)
+        if (!outlasts) call->emit(boost::asio::cancellation_type::terminal);
+    call_ended_.wait_for(loop_, std::chrono::seconds(10), [&] { return waiting_.empty(); });
+}
+
+// ---- transactions
+
+node_thread::running::running(node_thread const& at, std::shared_ptr<transacting::attempt> const& attempt)
+    : at_(at), attempt_(attempt) {
+    running_here = this;
+}
+
+node_thread::running::~running() { running_here = nullptr; }
+
+std::shared_ptr<transacting::attempt> node_thread::transaction() const {
+    if (!running_here) return nullptr;
+    if (&running_here->at_ != this)
+        throw_bad_call("this call is made inside a transaction of another node; make it before or after");
+    return running_here->attempt_;
+}
+
+void node_thread::refuse_in_transaction(char const* call) const {
+    if (running_here && !thread_check::held && transaction())
+        throw_bad_call(std::string(call) + " cannot be a part of a transaction, which may run several times; call it "
+                                           "before or after");
+}
+
+} // namespace dunlin::blocking
