@@ -104,7 +104,7 @@ std::size_t map_body::in_order(bytes_view from, bool past, bytes_view const* to,
 }
 
 std::size_t map_body::size() const {
-    if (!rows_ || (!rows_->may_end && rows_->unknown_.empty())) return live_count();
+    if (!rows_ || frozen() || (!rows_->may_end && rows_->unknown_.empty())) return live_count();
     std::size_t n = 0;
     for (std::uint32_t p = 0; p < rows_->table_.size(); ++p) n += rows_->shows(p);
     return n;

@@ -18,7 +18,7 @@ bool map_ops::may_erase(body& x, std::uint32_t at) const {
 
 bool map_ops::shows(void const* v, std::int64_t now_ms) const {
     auto r = at(v).rows_.get();
-    if (!r || (!r->may_end && r->unknown_.empty())) return live(v);
+    if (!r || at(v).frozen() || (!r->may_end && r->unknown_.empty())) return live(v);
     for (std::uint32_t p = 0; p < r->table_.size(); ++p)
         if (r->live(p) && (!r->ends(p) || child_.shows(r->value(p), now_ms))) return true;
     return false;

@@ -88,6 +88,8 @@ public:
 
 private:
     static constexpr auto row_none = table<header*>::none;
+    frozen_rows freeze_rows(rows& r, owner& refusing) const;
+    frozen_rows freeze_timed_rows(rows& r, owner& refusing) const;
     inline bool flush_child(rows& r, std::uint32_t p, delta_writer& f) const;
     /// Calls f(child) for all children, and deletes those that are vacant afterwards.
     template <class F> static void trim(body& x, F f) {

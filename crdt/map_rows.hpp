@@ -9,6 +9,7 @@
 // Private to map_ops.hpp. A child follows its header in one block of memory: [header][value].
 #pragma once
 #include "map.hpp"
+#include "map_clock.hpp"
 #include "type/struct.hpp"
 #include "type/undeclared_fields.hpp"
 #include <atomic>
@@ -46,6 +47,7 @@ public:
     /// Of the children that handles point into. Null until there is one.
     std::unique_ptr<boost::unordered_flat_map<header*, std::shared_ptr<bool>>> lifetimes_;
     bool is_copy = false;
+    std::shared_ptr<map_clock> clock; // of the rows of the last snapshot, if they may end
 
     rows(map_body& m, type_ops const& c) : of(&m), child(c), may_end(c.may_end()) {}
     ~rows() {
@@ -174,8 +176,13 @@ public:
         key.bytes(table_[h.place].key.view());
         return key.size() + (of->is_attached() ? of->head().up->path_bytes(of->head()) : 0);
     }
-    std::int64_t lease_ms(header&, std::uint32_t writer, std::uint64_t stamp) override {
+    std::int64_t lease_ms(std::uint32_t writer, std::uint64_t stamp) const {
         return of->is_attached() ? of->head().up->lease_ms(of->head(), writer, stamp) : never_ms;
+    }
+    std::int64_t lease_ms(header&, std::uint32_t writer, std::uint64_t stamp) override {
+        auto const end_ms = lease_ms(writer, stamp);
+        if (clock && clock->is_copying) clock->note_lease(writer, stamp, end_ms);
+        return end_ms;
     }
     void announced(header&) override {
         if (of->is_attached()) of->head().up->announced(of->head());

@@ -35,17 +35,51 @@ void map_ops::sweep(void* v, tombstone_walk& w) const {
     trim(at(v), [&](void* child) { child_.sweep(child, w); });
 }
 
-/// Which elements with deadlines are shown depends on the time, so snapshots cannot share those.
-void map_ops::freeze(void const* from, void* to, owner& refusing) const {
-    if (!live(from)) return;
-    auto& r = *at(from).rows_;
-    if (r.may_end || r.table_.has_alikes() || !r.unknown_.empty()) return copy_field(*this, from, to);
-    auto const& all = r.table_.frozen([&](std::uint32_t p) -> std::optional<frozen_rows::row> {
+/// True if an element of this type has collections whose own elements may expire.
+static bool may_end_inside(type_ops const& element) {
+    auto const is_collection = [](type_ops const& type) { return type.kind()[0] == 'M' || type.kind()[0] == 'L'; };
+    if (element.nested() != &element) return element.may_end() && is_collection(element);
+    return std::ranges::any_of(element.nested()->members(), [](auto const& m) { return may_end_inside(*m.type); });
+}
+
+frozen_rows map_ops::freeze_rows(rows& r, owner& refusing) const {
+    return r.table_.frozen([&](std::uint32_t p) -> std::optional<frozen_rows::row> {
         if (!r.live(p)) return std::nullopt;
         auto const copy = make_element(child_, refusing);
         child_.freeze(r.value(p), copy.get() + 1, refusing);
         return frozen_rows::row{short_bytes(r.table_[p].key.view()), copy.get(), {}, copy};
     });
+}
+
+/// The clock does not know the deadlines inside an element. So such elements are copied for each snapshot, and only
+/// their own maps are shared.
+frozen_rows map_ops::freeze_timed_rows(rows& r, owner& refusing) const {
+    auto const now = r.now_ms();
+    auto const lease_ms = [&](std::uint32_t writer, std::uint64_t stamp) { return r.lease_ms(writer, stamp); };
+    if (!r.table_.snapshot || !r.clock->advance_to(now, lease_ms)) {
+        r.table_.snapshot.forget();
+        r.clock = std::make_shared<map_clock>(refusing, now);
+    }
+    r.clock->is_copying = true;
+    auto all = r.table_.frozen([&](std::uint32_t p) -> std::optional<frozen_rows::row> {
+        if (!r.live(p) || !child_.shows(r.value(p), now)) return std::nullopt;
+        r.clock->note_deadline(child_.deadline_ms(r.value(p)));
+        auto const copy = make_element(child_, *r.clock);
+        child_.freeze(r.value(p), copy.get() + 1, refusing);
+        auto const both = std::make_shared<std::pair<std::shared_ptr<owner>, std::shared_ptr<header>>>(r.clock, copy);
+        return frozen_rows::row{short_bytes(r.table_[p].key.view()), copy.get(), {}, both};
+    });
+    r.clock->is_copying = false;
+    if (may_end_inside(child_)) r.table_.snapshot.forget();
+    return all;
+}
+
+void map_ops::freeze(void const* from, void* to, owner& refusing) const {
+    if (!live(from)) return;
+    auto& r = *at(from).rows_;
+    if (r.table_.has_alikes() || !r.unknown_.empty()) return copy_field(*this, from, to);
+    auto const all = r.may_end && !at(from).frozen() ? freeze_timed_rows(r, refusing) : freeze_rows(r, refusing);
+    if (all.size() == 0) return;
     rows_of(at(to)).table_.snapshot.set(all);
     at(to).size_ = all.size();
     at(to).set_type_flag(true);

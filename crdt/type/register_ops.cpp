@@ -173,7 +173,13 @@ void register_ops::decode(void* v, state_reader& l) const {
 }
 
 void register_ops::freeze(void const* from, void* to, owner& refusing) const {
-    if (at(from).beside() || !access_.copy) return type_ops::freeze(from, to, refusing);
+    if (at(from).beside() || !access_.copy) {
+        type_ops::freeze(from, to, refusing);
+        // A snapshot knows no leases, so it gets the value that they select now.
+        if (auto const shown = view_ == register_view::presence ? at(from).shown_by_lease() : std::nullopt)
+            access_.get(to, *shown);
+        return;
+    }
     at(to).at_ = at(from).at_;
     at(to).shown_stamp() = at(from).shown_stamp();
     access_.copy(from, to);
