@@ -63,7 +63,30 @@ std::optional<decimal_parts> parts_in_text(std::string_view text) {
     parts.digits.erase(parts.digits.find_last_not_of('0') + 1);
     return parts.digits.empty() || parts.is_valid() ? std::optional(std::move(parts)) : std::nullopt;
 }
+
+decimal decimal_sum(decimal const& x, decimal const& y, bool subtracts) {
+    auto a = parts_in_bytes(x.bytes()).value_or(decimal_parts());
+    auto b = parts_in_bytes(y.bytes()).value_or(decimal_parts());
+    b.is_negative = b.is_negative != subtracts;
+    // Both get the same places, and one more in front for the carry.
+    auto const high = std::max(a.exponent, b.exponent) + 1;
+    for (auto* const one : {&a, &b}) one->digits.insert(0, std::size_t(high - one->exponent), '0');
+    auto const size = std::max(a.digits.size(), b.digits.size());
+    for (auto* const one : {&a, &b}) one->digits.resize(size, '0');
+    if (a.digits < b.digits) std::swap(a, b);
+    int const sign = a.is_negative == b.is_negative ? 1 : -1;
+    int carry = 0;
+    for (auto k = size; k--;) {
+        int const digit = a.digits[k] - '0' + sign * (b.digits[k] - '0') + carry;
+        carry = digit < 0 ? -1 : digit / 10;
+        a.digits[k] = char('0' + digit - 10 * carry);
+    }
+    return decimal((a.is_negative ? "-0." : "0.") + a.digits + "e" + std::to_string(high));
+}
 } // namespace
+
+decimal decimal::plus(decimal const& other) const { return decimal_sum(*this, other, false); }
+decimal decimal::minus(decimal const& other) const { return decimal_sum(*this, other, true); }
 
 decimal::decimal(std::string_view text) {
     auto const read = from_text(text);

@@ -3,7 +3,7 @@
 //   dunlin::latest<dunlin::decimal> price;
 //   price = dunlin::decimal("12.50");         price->text() is "12.5"
 //
-// It has no arithmetic. Its kind is n, and its bytes sort like the numbers:
+// Its only arithmetic is plus() and minus(). Its kind is n, and its bytes sort like the numbers:
 //   decimal := 0x80 | 0xC0 size | 0x40 size, with all bits inverted       zero, positive, negative
 //   size    := exponent + 256 in 2 bytes, big-endian | digits in ASCII | 0x00      it means 0.digits * 10^exponent
 // The first and the last digit are not 0.
@@ -28,6 +28,9 @@ public:
 
     /// Without an exponent, and without zeros at the end of a fraction.
     std::string text() const;
+    /// These two are exact. They throw out_of_bound if the result has too many digits.
+    decimal plus(decimal const& other) const;
+    decimal minus(decimal const& other) const;
     std::string const& bytes() const { return bytes_; }
     auto operator<=>(decimal const&) const = default;
     template <class Traits>

@@ -9,12 +9,15 @@
 // Source  LWW register: Shapiro et al. 2011 (RR-7506), here over a multi-value register (causal).
 #pragma once
 #include "type/register.hpp"
+#include "type/sums.hpp"
 #include <compare>
 #include <utility>
 
 namespace dunlin {
 
-template <class T> class latest : public register_body, public for_sums_use_dunlin_counter {
+template <class T> class latest
+    : public register_body,
+      public std::conditional_t<summable_value<T>, sums_of<latest<T>, T>, for_sums_use_dunlin_counter> {
     friend class register_body;
     checked<T> value_{};
     void reset_without_permit() { reset_of(value_); }

@@ -71,6 +71,10 @@ bool list_body::record::schema_has(header&, std::string_view type, std::uint32_t
 }
 writers const* list_body::record::writer_ids(header&) { return of.writer_ids(); }
 
+void list_body::record::adds_to_value(header&) {
+    if (auto h = above()) h->up->adds_to_value(*h);
+}
+
 void list_body::record::announced(header&) {
     if (auto h = above()) h->up->announced(*h);
 }

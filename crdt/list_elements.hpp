@@ -68,6 +68,7 @@ struct list_body::record final : owner {
     std::int64_t now_ms(header&) override;
     std::int64_t lease_ms(header&, std::uint32_t writer, std::uint64_t stamp) override;
     void announced(header&) override;
+    void adds_to_value(header&) override;
     bool schema_has(header&, std::string_view type, std::uint32_t id) override;
     writers const* writer_ids(header&) override;
     std::size_t path_bytes(header&) override;

@@ -174,7 +174,7 @@ public:
     }
     template <class X>
     requires(std::derived_from<V, for_sums_use_dunlin_counter> && !requires(V & v, X&& x) { v += x; }) void
-    operator+=(X&&) const = delete; // for sums use dunlin::counter
+    operator+=(X&&) const = delete; // assign the new value, or for sums use dunlin::counter
     element const& operator++() const requires requires(V& v) { ++v; }
     {
         ++reach();

@@ -165,6 +165,9 @@ public:
     void changes_sequence(header&) override {
         if (of->is_attached()) of->head().up->changes_sequence(of->head());
     }
+    void adds_to_value(header&) override {
+        if (of->is_attached()) of->head().up->adds_to_value(of->head());
+    }
     bool schema_has(header&, std::string_view type, std::uint32_t id) override {
         return of->is_attached() && of->head().up->schema_has(of->head(), type, id);
     }

@@ -34,19 +34,25 @@ class field;
 template <class U>
 concept not_a_field = !std::derived_from<U, field> && !std::derived_from<U, any_element>;
 
-/// Base of latest<T>. It forbids += and ++, because latest<T> keeps only one of two concurrent writes, so additions
-/// would be lost. The compiler's error tells the user what to do: g++ prints the name of this struct, and clang prints
-/// the line of the operator with its comment. Operators that a program defines itself are preferred to these.
+/// A set, or a class that derives from one.
+template <class F>
+concept assignable_set = requires {
+    typename F::braced_list;
+};
+
+/// Base of a latest<T> whose T has no sums (sums.hpp). It forbids += and ++. The compiler's error tells the user what
+/// to do: it prints the line of the operator with its comment. Operators that a program defines itself are preferred to
+/// these.
 struct for_sums_use_dunlin_counter {
     struct any_number { // needs a conversion, so that the program's own operator is the better match
         template <class X> any_number(X const&);
     };
-    void operator+=(any_number) = delete; // for sums use dunlin::counter
-    void operator-=(any_number) = delete; // for sums use dunlin::counter
-    void operator++() = delete;           // for sums use dunlin::counter
-    void operator++(int) = delete;        // for sums use dunlin::counter
-    void operator--() = delete;           // for sums use dunlin::counter
-    void operator--(int) = delete;        // for sums use dunlin::counter
+    void operator+=(any_number) = delete; // assign the new value, or for sums use dunlin::counter
+    void operator-=(any_number) = delete; // assign the new value, or for sums use dunlin::counter
+    void operator++() = delete;           // assign the new value, or for sums use dunlin::counter
+    void operator++(int) = delete;        // assign the new value, or for sums use dunlin::counter
+    void operator--() = delete;           // assign the new value, or for sums use dunlin::counter
+    void operator--(int) = delete;        // assign the new value, or for sums use dunlin::counter
 };
 
 struct header;
@@ -97,6 +103,8 @@ public:
     virtual void changes_sequence(header&) {}
     /// Called before a guarded field is set (field_rules.hpp). Throws outside of create() and update().
     virtual void changes_guarded(header&, std::string_view /*name*/) {}
+    /// Called before += or -= on a latest in the struct. Throws if a concurrent write could undo the sum.
+    virtual void adds_to_value(header&) {}
     /// For messages: the name of the member with this number, with that of its struct.
     virtual std::string name_of_member(unsigned /*number*/) const { return "a field of an element"; }
     /// True if some program of the cluster has the field with this id in the struct with this name.

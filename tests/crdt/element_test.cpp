@@ -159,7 +159,7 @@ TEST(element, a_number_is_counted_up_and_gives_the_value_before) {
 /// Generic code can detect operations with `requires`. So an operation that is forbidden must not appear to exist.
 template <class F> constexpr bool adds = requires(F& f) { f += 1; };
 template <class F> constexpr bool has_keys = requires(F& f) { f[1]; };
-static_assert(adds<dunlin::counter> && !adds<dunlin::latest<int>> && !std::is_assignable_v<dunlin::counter&, int>);
+static_assert(adds<dunlin::counter> && !adds<dunlin::latest<bool>> && !std::is_assignable_v<dunlin::counter&, int>);
 static_assert(has_keys<dunlin::map<int, dunlin::flag>> && !has_keys<dunlin::set<int>>);
 static_assert(!std::is_assignable_v<dunlin::maximum<int>&, int>);
 

@@ -1,5 +1,6 @@
 #include "object.hpp"
 #include "../../../../crdt/erase_wins.hpp"
+#include "../../../error.hpp"
 #include "../../../store/store_rows.hpp"
 
 namespace dunlin {
@@ -48,6 +49,13 @@ std::int64_t object::lease_ms(header&, std::uint32_t writer, std::uint64_t stamp
 void object::announced(header&) { host.announced(); }
 void object::changes_sequence(header&) { host.changes_sequence(); }
 void object::changes_guarded(header&, std::string_view name) { host.changes_guarded(*this, name); }
+/// Outside of a transaction, a transactional object refuses the assignment itself. So does a snapshot.
+void object::adds_to_value(header&) {
+    if (made_by->is_transactional() || read_only()) return;
+    throw_bad_call("+= and -= on a single value of " + type->name +
+                   " would lose concurrent changes; use a dunlin::counter, or give the struct a "
+                   "dunlin::transactional member and change it in a transaction");
+}
 std::string object::name_of_member(unsigned number) const {
     return type->name + "." + std::ranges::find(made_by->members(), number, &struct_ops::member::number)->name;
 }

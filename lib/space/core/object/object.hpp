@@ -171,6 +171,7 @@ public:
     void announced(header& of) override;
     void changes_sequence(header& of) override;
     void changes_guarded(header& of, std::string_view name) override;
+    void adds_to_value(header& of) override;
     std::string name_of_member(unsigned number) const override;
     bool schema_has(header& of, std::string_view of_type, std::uint32_t id) override;
     writers const* writer_ids(header& of) override;
