@@ -196,6 +196,11 @@ public:
     /// scores["ann"] = scores["bob"] writes the value.
     void operator=(element const& other) const&& requires requires(V& v) { v = v.value(); }
     { reach() = (*other).value(); }
+    void operator=(element const& other) const&& requires assignable_set<V> { reach() = *other; }
+    template <assignable_set Set = V> element const& operator=(typename Set::braced_list all) const {
+        reach() = all;
+        return *this;
+    }
     template <class X = typename braces<V>::type> element const& operator=(X&& x) const
         requires(!std::same_as<std::remove_cvref_t<X>, element> && requires(V & v) { v = std::forward<X>(x); }) {
         reach() = std::forward<X>(x);

@@ -55,6 +55,7 @@ template <class T, on_erase Then = on_erase::nothing> using optional_reference =
 
 template <class T, on_erase Then> class keys_of : public set<std::string> {
 public:
+    using set<std::string>::operator=;
     static std::string rule_words() { return key_of<T, Then>::rule_words(); }
     static field_rules const& rules() requires(Then != on_erase::nothing) {
         static_assert(Then == on_erase::set_none, "the only rule of a set of references is set_none");

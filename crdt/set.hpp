@@ -128,6 +128,31 @@ public:
     set() = default;
     set(set&&) = default;
 
+    using braced_list = std::initializer_list<std::remove_cvref_t<argument>>;
+    /// Erases and inserts only the difference, so concurrent changes of other elements stay. An error changes nothing.
+    template <class Range>
+    requires(!grows_only && std::convertible_to<decltype(*std::ranges::begin(std::declval<Range&>())), argument>) set&
+    operator=(Range&& all) {
+        std::vector<std::string> wanted, unwanted;
+        for (auto&& one : all) {
+            argument x = one;
+            check_times(x);
+            if (wanted.emplace_back(value_bytes<T>(x).view()).size() > value_bytes_max)
+                throw_out_of_bound("set: an element is at most 1 MiB");
+        }
+        std::ranges::sort(wanted);
+        for (std::uint32_t at = 0; at < body::row_count(); ++at)
+            if (body::shown(at) && !std::binary_search(wanted.begin(), wanted.end(), body::bytes(at)))
+                unwanted.emplace_back(body::bytes(at));
+        for (auto const& one : unwanted) body::erase_bytes(one);
+        for (auto const& one : wanted)
+            if (!body::contains_bytes(one)) body::insert_bytes(one);
+        return *this;
+    }
+    set& operator=(braced_list all) requires(!grows_only) { return operator=<braced_list&>(all); }
+    set& operator=(set const& other) requires(!grows_only) { return operator=<set const&>(other); }
+    void operator=(braced_list) requires grows_only = delete; // a grow_only set cannot lose elements: use insert(x)
+
     /// Returns true if the element was not in the set. Otherwise the element is inserted again, and so survives erases
     /// that have not seen this insert.
     bool insert(argument x) {

@@ -44,8 +44,14 @@ public:
     }
     /// For a text, a flag, or the object that a reference names.
     template <class V>
-    requires(!has_one_value || requires(V const& v) { v.key(); }) field_with_rules& operator=(V const& v) {
+    requires((!has_one_value && !assignable_set<F>) || requires(V const& v) { v.key(); }) field_with_rules&
+    operator=(V const& v) {
         F::operator=(v);
+        return *this;
+    }
+    template <assignable_set Set = F, class Range = typename Set::braced_list>
+    field_with_rules& operator=(Range&& all) {
+        F::operator=(all);
         return *this;
     }
     field_with_rules& operator=(field_with_rules const& other) { // NOLINT(cert-oop54-cpp): it copies the value first
@@ -71,6 +77,11 @@ public:
     }
 };
 template <class F, rule_text Rules> constexpr bool has_own_value<field_with_rules<F, Rules>> = has_own_value<F>;
+template <class F, rule_text Rules> constexpr bool is_set_field<field_with_rules<F, Rules>> = is_set_field<F>;
+template <class F, rule_text Rules>
+requires is_set_field<F>
+struct field_value<field_with_rules<F, Rules>> : field_value<F> {
+};
 
 /// Queries look for `indexed` on the outside.
 template <class F, rule_text Rules> struct rules_inside_index { using type = field_with_rules<F, Rules>; };
