@@ -8,11 +8,12 @@
 //
 // On the wire and on disk, structs and fields are identified by these names, never by position. So you can add and move
 // fields; a rename needs stored_as.hpp. Use the macros in the namespace of the struct. The compiler reports a member
-// that is not a field, and a field or a base that is not listed.
+// that is not a field, and a field or a base that is not listed. The macros take up to 200 fields.
 //
 // Folder crdt/: the types that a user names, one header each. You can read the files of one type without those of
 // the others. Read next: flag.hpp, the shortest, and counter.hpp.
 #pragma once
+#include "type/member_list.hpp"
 #include "type/struct.hpp"
 #include "type/type_words.hpp"
 #include <boost/describe/bases.hpp>
@@ -23,7 +24,7 @@
 #include <tuple>
 
 #define DUNLIN_OBJECT_AS(NAME, TYPE, ...)                                                                              \
-    BOOST_DESCRIBE_STRUCT(TYPE, (), (__VA_ARGS__))                                                                     \
+    DUNLIN_DESCRIBE(TYPE, __VA_ARGS__)                                                                                 \
     [[maybe_unused]] constexpr char const* dunlin_public_name(TYPE const*) { return NAME; }
 #define DUNLIN_OBJECT(TYPE, ...) DUNLIN_OBJECT_AS(#TYPE, TYPE, __VA_ARGS__)
 
@@ -47,8 +48,16 @@ template <class T> inline constexpr auto fields_of = nullptr;
 /// What the keys of a type are. Calls take their text: "42", or a UUID in lower case and with hyphens. New
 /// `integer` keys are random. A `sequence` gives 1, 2, 3 and so on, and needs a majority of the voters.
 enum class key_form : std::uint8_t { string, integer, uuid, sequence };
-/// Specialise this variable to let create() make such keys, and refuse others.
-template <class T> inline constexpr key_form keys_of_type = key_form::string;
+/// For `using key_type = ...` in a struct. Integer keys are std::int64_t.
+struct uuid_key {};
+struct sequence_key {};
+template <class T, class Key>
+concept has_key_type = std::same_as<typename T::key_type, Key>;
+/// create() makes such keys, and refuses others. Specialise this variable for a struct without a key_type.
+template <class T> inline constexpr key_form keys_of_type = has_key_type<T, std::int64_t>   ? key_form::integer
+                                                            : has_key_type<T, uuid_key>     ? key_form::uuid
+                                                            : has_key_type<T, sequence_key> ? key_form::sequence
+                                                                                            : key_form::string;
 
 /// The logical type of the keys; empty for any string.
 template <class T> constexpr char const* key_words() {
@@ -71,11 +80,14 @@ concept base_of = std::derived_from<T, B>;
 /// The struct of a call that takes a member of B. The caller may name a derived one.
 template <class Named, class B> using named_or = std::conditional_t<std::is_void_v<Named>, B, Named>;
 
+/// False for a described struct only after an error in its DUNLIN_OBJECT. Further errors would hide that one.
+template <class T> constexpr bool has_member_list = is_listed<T> || boost::describe::has_describe_members<T>::value;
+
 /// Calls f(name, member pointer) for each listed field, in order.
 template <class T, class F> constexpr void for_each_field(F f) {
     if constexpr (is_listed<T>)
         std::apply([&](auto... x) { (f(x.name, x.pointer), ...); }, fields_of<T>.all);
-    else
+    else if constexpr (has_member_list<T>)
         boost::mp11::mp_for_each<boost::describe::describe_members<T, boost::describe::mod_public>>(
             [&](auto d) { f(d.name, d.pointer); });
 }
@@ -83,32 +95,31 @@ template <class T, class F> constexpr void for_each_field(F f) {
 template <class T> constexpr char const* public_name() {
     if constexpr (is_listed<T>)
         return fields_of<T>.public_name;
-    else
+    else if constexpr (described<T>)
         return dunlin_public_name(static_cast<T const*>(nullptr));
+    else
+        static_assert(described<T>, "this struct is not described: write DUNLIN_OBJECT(type, field, ...) after it");
+    return "";
 }
 
 template <class T> constexpr std::size_t size_of_fields() {
     std::size_t size = 0;
     for_each_field<T>([&](char const*, auto pointer) {
         using member = std::remove_reference_t<decltype(std::declval<T&>().*pointer)>;
-        size = (size + alignof(member) - 1) / alignof(member) * alignof(member) + sizeof(member);
+        size = (size + alignof(member) - 1) / alignof(member) * alignof(member);
+        if constexpr (described<member>)
+            size += size_of_fields<member>();
+        else
+            size += sizeof(member);
     });
     return (size + alignof(T) - 1) / alignof(T) * alignof(T);
 }
 
 template <class T>
 void add_members(std::vector<struct_ops::member>& to, std::string const& prefix, std::size_t offset) {
-    static_assert(described<T>, "this struct is not described: write DUNLIN_OBJECT(type, field, ...) after it");
-    static_assert(
-        size_of_fields<T>() == sizeof(T),
-        "a member or a base of this struct is not listed in DUNLIN_OBJECT: list every field; state that is not "
-        "replicated lives outside the struct");
     alignas(T) static char place[sizeof(T)];
     for_each_field<T>([&](char const* name, auto pointer) {
         using member = std::remove_reference_t<decltype(std::declval<T&>().*pointer)>;
-        static_assert(
-            field_type<member> || described<member>,
-            "a member of this struct is no field of dunlin: use latest<T>, counter, flag, set<T> or map<K, V>");
         auto at = offset + std::size_t(reinterpret_cast<char*>(&(reinterpret_cast<T*>(place)->*pointer)) - place);
         if constexpr (requires { member::stored_name; }) name = member::stored_name;
         if constexpr (described<member>)
@@ -137,13 +148,57 @@ template <class Field, class T> constexpr bool holds() {
     return any;
 }
 
+template <class T>
+concept field_of_whole_object = field_type<T> && requires {
+    { T::rules() } -> std::same_as<field_rules const&>;
+};
+
+/// The types of the members of T and of its nested structs, in an mp_list.
+template <class T> auto member_types();
+template <class M, class B> auto types_at(M B::*) -> decltype(member_types<M>());
+template <class... P> auto types_in(field_list<P...> const*) -> boost::mp11::mp_append<decltype(types_at(P()))...>;
+template <template <class...> class List, class... D> auto types_in(List<D...>)
+    -> boost::mp11::mp_append<decltype(types_at(D::pointer))...>;
+template <class T> auto member_types() {
+    if constexpr (is_listed<T>)
+        return decltype(dunlin::types_in(&fields_of<T>))();
+    else if constexpr (described<T>)
+        return decltype(dunlin::types_in(boost::describe::describe_members<T, boost::describe::mod_public>()))();
+    else
+        return boost::mp11::mp_list<T>();
+}
+template <class M> using is_field_member = std::bool_constant<field_type<M>>;
+template <class M> struct has_fit_elements : std::true_type {};
+template <class M>
+requires std::is_base_of_v<map_body, M> && std::is_object_v<typename M::mapped_type>
+struct has_fit_elements<M> {
+    using element = typename M::mapped_type;
+    static constexpr bool value = !field_of_whole_object<element> && !holds<bounded_counter, element>() &&
+                                  has_fit_elements<element>::value && (field_type<element> || described<element>);
+};
+
+/// All checks stand here, because g++ prints a line for each call that leads to an error.
 template <class T> struct_ops const& struct_of() {
+    using namespace boost::mp11;
+    static_assert(described<T>, "this struct is not described: write DUNLIN_OBJECT(type, field, ...) after it");
+    if constexpr (described<T> && has_member_list<T>) {
+        using types = decltype(member_types<T>());
+        static_assert(std::is_same_v<mp_remove_if<types, is_field_member>, mp_list<>>,
+                      "a member of this struct is no field of dunlin: use latest<T>, counter, flag, set<T>, map<K, V> "
+                      "or a struct with DUNLIN_OBJECT");
+        static_assert(size_of_fields<T>() == sizeof(T),
+                      "a member or a base of this struct is not listed in DUNLIN_OBJECT: list every field; state that "
+                      "is not replicated lives outside the struct");
+        static_assert(std::is_same_v<mp_remove_if<types, has_fit_elements>, mp_list<>>,
+                      "a map cannot hold these elements: use a field such as latest<T> or a struct with DUNLIN_OBJECT, "
+                      "and keep unique, cascade, changed_from and bounded_counter in objects of their own");
+    }
     static_assert(!holds<bounded_counter, T>() || !holds<expiry, T>(),
                   "an object with a bounded_counter cannot end by an expiry: rights to spend may be at nodes that are "
-                  "unreachable");
+                  "unreachable, so move the counter to an object without an expiry");
     static auto const& one = *new struct_ops([] {
         std::vector<struct_ops::member> members;
-        add_members<T>(members, "", 0);
+        if constexpr (described<T>) add_members<T>(members, "", 0);
         return struct_ops(
             public_name<T>(), sizeof(T), [](void* at) { new (at) T; }, [](void* v) { static_cast<T*>(v)->~T(); },
             std::move(members),
@@ -153,11 +208,6 @@ template <class T> struct_ops const& struct_of() {
     }());
     return one;
 }
-
-template <class T>
-concept field_of_whole_object = field_type<T> && requires {
-    { T::rules() } -> std::same_as<field_rules const&>;
-};
 
 template <class T> type_ops const& ops_of() {
     static_assert(!field_of_whole_object<T>, "unique, a cascade and changed_from have no effect on an element of a map "

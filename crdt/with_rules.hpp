@@ -5,19 +5,44 @@
 //
 // It has the bytes and the kind of F, so you can add, change or remove rules at any time. Stored values and the changes
 // of peers are not checked.
-// Errors  Writing a value that is not allowed throws invalid_value, and changes nothing. Wrong rules throw bad_struct
-//         at the first use of the struct.
+// Errors  Writing a value that is not allowed throws invalid_value, and changes nothing. An unknown word does not
+//         compile. Other wrong rules throw bad_struct at the first use of the struct; field_of.hpp finds them sooner.
 #pragma once
 #include "indexed.hpp"
 
 namespace dunlin {
 
-template <std::size_t N> struct rule_text {
-    std::array<char, N> text{};
-    constexpr rule_text(char const (&given)[N]) { std::ranges::copy(given, text.begin()); }
-};
+/// False if description_reader.hpp would not know a word. It leaves the values of the rules to that reader.
+constexpr bool has_known_rule_words(std::string_view text) {
+    constexpr std::string_view signs = "<>, ():";
+    constexpr std::string_view with_value[] = {"min",        "max",        "above",  "below",
+                                               "min_length", "max_length", "places", "target"};
+    constexpr std::string_view others[] = {"required", "secret", "choices",  "uuid",    "digits",
+                                           "json",     "date",   "duration", "sequence"};
+    int depth = 0;
+    bool is_value = false;
+    for (std::size_t at = 0, end = 0; at < text.size(); at = end) {
+        end = at + 1;
+        depth += (text[at] == '(' || text[at] == '<') - (text[at] == ')' || text[at] == '>');
+        if (signs.find(text[at]) != signs.npos) continue;
+        if (text[at] == '"')
+            while (end < text.size() && text[end++] != '"') end += text[end - 1] == '\\';
+        else
+            end = std::min(text.find_first_of(signs, at), text.size());
+        auto const word = text.substr(at, end - at);
+        if (depth > 0 || std::exchange(is_value, false)) continue;
+        if (word == "=") break;
+        is_value = std::ranges::count(with_value, word) > 0;
+        if (!is_value && !std::ranges::count(others, word)) return false;
+    }
+    return true;
+}
 
 template <class F, rule_text Rules> class field_with_rules : public F {
+    static_assert(
+        has_known_rule_words(Rules.text.data()),
+        "with_rules does not know a word: use required, secret, min X, max X, above X, below X, "
+        "min_length N, max_length N, places N, choices(A, B), uuid, json, digits, date, duration or target T");
     static constexpr bool has_one_value = std::derived_from<F, register_body>;
     using value_in_field = std::conditional_t<has_one_value, value_of_field<F>, std::nullptr_t>;
 
@@ -29,7 +54,7 @@ template <class F, rule_text Rules> class field_with_rules : public F {
 public:
     field_with_rules() {
         if constexpr (has_one_value) {
-            static auto const number = register_body::number_for(check);
+            static auto const number = F::number_for(check);
             this->check_values_with(number);
         }
     }
