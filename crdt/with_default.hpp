@@ -13,6 +13,7 @@ namespace dunlin {
 /// Lets a string literal be the argument of a template too.
 template <class V> struct default_argument {
     V value{};
+    constexpr default_argument() = default;
     constexpr default_argument(V const& given) {
         if constexpr (std::is_array_v<V>)
             std::ranges::copy(given, value);

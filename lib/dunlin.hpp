@@ -21,6 +21,7 @@
 #include "../crdt/disable_wins_flag.hpp"
 #include "../crdt/ephemeral.hpp"
 #include "../crdt/expiry.hpp"
+#include "../crdt/field_of.hpp"
 #include "../crdt/flag.hpp"
 #include "../crdt/indexed.hpp"
 #include "../crdt/joined.hpp"
