@@ -14,6 +14,16 @@
 #pragma push_macro("emit")
 #undef slots
 #undef emit
+// Before an error in a header, g++ prints the includes that have led to it. This order keeps them few.
+// clang-format off
+#include "../crdt/type/field.hpp"
+#include "../crdt/bytes/value.hpp"
+#include "../crdt/type/member_list.hpp"
+#include "../crdt/type/sums.hpp"
+#include "../crdt/maximum.hpp"
+#include "../crdt/object.hpp"
+// clang-format on
+
 #include "../crdt/bounded_counter.hpp"
 #include "../crdt/changed_from.hpp"
 #include "../crdt/counter.hpp"
@@ -28,8 +38,6 @@
 #include "../crdt/latest.hpp"
 #include "../crdt/list.hpp"
 #include "../crdt/map.hpp"
-#include "../crdt/maximum.hpp"
-#include "../crdt/object.hpp"
 #include "../crdt/once.hpp"
 #include "../crdt/presence.hpp"
 #include "../crdt/reference.hpp"
