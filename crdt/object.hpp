@@ -179,7 +179,7 @@ struct has_fit_elements<M> {
 
 /// All checks stand here, because g++ prints a line for each call that leads to an error.
 template <class T> struct_ops const& struct_of() {
-    using namespace boost::mp11;
+    using boost::mp11::mp_list, boost::mp11::mp_remove_if;
     static_assert(described<T>, "this struct is not described: write DUNLIN_OBJECT(type, field, ...) after it");
     if constexpr (described<T> && has_member_list<T>) {
         using types = decltype(member_types<T>());
