@@ -174,7 +174,7 @@ public:
     }
     template <class X>
     requires(std::derived_from<V, for_sums_use_dunlin_counter> && !requires(V & v, X&& x) { v += x; }) void
-    operator+=(X&&) const = delete; // for sums use dunlin::counter
+    operator+=(X&&) const = delete; // assign the new value, or for sums use dunlin::counter
     element const& operator++() const requires requires(V& v) { ++v; }
     {
         ++reach();
@@ -196,6 +196,11 @@ public:
     /// scores["ann"] = scores["bob"] writes the value.
     void operator=(element const& other) const&& requires requires(V& v) { v = v.value(); }
     { reach() = (*other).value(); }
+    void operator=(element const& other) const&& requires assignable_set<V> { reach() = *other; }
+    template <assignable_set Set = V> element const& operator=(typename Set::braced_list all) const {
+        reach() = all;
+        return *this;
+    }
     template <class X = typename braces<V>::type> element const& operator=(X&& x) const
         requires(!std::same_as<std::remove_cvref_t<X>, element> && requires(V & v) { v = std::forward<X>(x); }) {
         reach() = std::forward<X>(x);
