@@ -104,12 +104,9 @@ template <class F> class searchable : public F {
 public:
     using F::operator=;
     static field_rules const& rules() {
-        static auto const& one = *new field_rules([] {
-            field_rules all;
-            if constexpr (requires { F::rules(); }) all = F::rules();
-            all.is_searchable = true;
-            return all;
-        }());
+        field_rules const* inner = nullptr;
+        if constexpr (requires { F::rules(); }) inner = &F::rules();
+        static auto const& one = new_searchable_rules(inner);
         return one;
     }
 };

@@ -67,11 +67,13 @@ public:
         return x.value_ <=> y;
     }
 
-    static type_ops const& of() {
-        static auto const& one = *new auto(make_register_ops(access(value_codec<T>::kind), register_view::latest));
-        return *one;
-    }
+    static type_ops const& of();
     static value_access access(char kind) { return access_of<latest, T>(kind); }
 };
+
+template <class T> type_ops const& latest<T>::of() {
+    static auto const& one = *new auto(make_register_ops(access(value_codec<T>::kind), register_view::latest));
+    return *one;
+}
 
 } // namespace dunlin

@@ -116,6 +116,15 @@ template <class T> constexpr std::size_t size_of_fields() {
 }
 
 template <class T>
+concept field_of_whole_object = field_type<T> && requires {
+    { T::rules() } -> std::same_as<field_rules const&>;
+};
+template <class Field> field_rules const* rules_of() {
+    if constexpr (field_of_whole_object<Field>) return &Field::rules();
+    return nullptr;
+}
+
+template <class T>
 void add_members(std::vector<struct_ops::member>& to, std::string const& prefix, std::size_t offset) {
     alignas(T) static char place[sizeof(T)];
     for_each_field<T>([&](char const* name, auto pointer) {
@@ -124,15 +133,12 @@ void add_members(std::vector<struct_ops::member>& to, std::string const& prefix,
         if constexpr (requires { member::stored_name; }) name = member::stored_name;
         if constexpr (described<member>)
             add_members<member>(to, prefix + name + ".", at);
-        else if constexpr (requires {
-                               { member::rules() } -> std::same_as<field_rules const&>;
-                           })
-            add_member(to, prefix, name, at, member::of(), sizeof(member), &member::rules());
         else if constexpr (field_type<member>)
-            add_member(to, prefix, name, at, member::of(), sizeof(member));
-        if constexpr (field_type<member> && !described<member>) describe_member(to.back(), field_words::of<member>());
-        if constexpr (requires { &member::put_value; }) to.back().is_indexed = true;
-    });
+            add_member(to, prefix,
+                       {name, at, sizeof(member), member::of(), rules_of<member>(), field_words::of<member>,
+                        requires { &member::put_value; }
+});
+});
 }
 
 class bounded_counter;
@@ -147,11 +153,6 @@ template <class Field, class T> constexpr bool holds() {
         });
     return any;
 }
-
-template <class T>
-concept field_of_whole_object = field_type<T> && requires {
-    { T::rules() } -> std::same_as<field_rules const&>;
-};
 
 /// The types of the members of T and of its nested structs, in an mp_list.
 template <class T> auto member_types();
@@ -196,16 +197,9 @@ template <class T> struct_ops const& struct_of() {
     static_assert(!holds<bounded_counter, T>() || !holds<expiry, T>(),
                   "an object with a bounded_counter cannot end by an expiry: rights to spend may be at nodes that are "
                   "unreachable, so move the counter to an object without an expiry");
-    static auto const& one = *new struct_ops([] {
-        std::vector<struct_ops::member> members;
-        if constexpr (described<T>) add_members<T>(members, "", 0);
-        return struct_ops(
-            public_name<T>(), sizeof(T), [](void* at) { new (at) T; }, [](void* v) { static_cast<T*>(v)->~T(); },
-            std::move(members),
-            *key_words<T>()
-                ? read_description(keys_of_type<T> == key_form::sequence ? "digits sequence" : key_words<T>())
-                : nullptr);
-    }());
+    static auto const& one = new_struct_ops(
+        public_name<T>(), sizeof(T), [](void* at) { new (at) T; }, [](void* v) { static_cast<T*>(v)->~T(); },
+        add_members<T>, keys_of_type<T> == key_form::sequence ? "digits sequence" : key_words<T>());
     return one;
 }
 

@@ -52,10 +52,7 @@ public:
         return other;
     }
 
-    static type_ops const& of() {
-        static auto const& one = *new auto(make_register_ops(access(value_codec<T>::kind), register_view::presence));
-        return *one;
-    }
+    static type_ops const& of();
     static value_access access(char kind) { return access_of<present, T>(kind); }
 };
 
@@ -77,5 +74,10 @@ public:
     void operator[](argument) = delete;
     void erase(argument) = delete;
 };
+
+template <class T> type_ops const& present<T>::of() {
+    static auto const& one = *new auto(make_register_ops(access(value_codec<T>::kind), register_view::presence));
+    return *one;
+}
 
 } // namespace dunlin

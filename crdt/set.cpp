@@ -362,4 +362,6 @@ std::unique_ptr<type_ops const> make_set_ops(char letter, char element_kind, val
     return std::make_unique<set_ops>(letter, element_kind, element);
 }
 
+void sort_values(std::vector<std::string>& all) { std::ranges::sort(all); }
+
 } // namespace dunlin

@@ -26,6 +26,9 @@
 
 namespace dunlin {
 
+/// It is not inline, because a sort is slow to compile.
+void sort_values(std::vector<std::string>& all);
+
 /// A set whose elements are bytes. set_ops works on it; set<T> and set<T, grow_only> add the C++ type.
 class set_body : public field {
     friend class set_ops;
@@ -140,7 +143,7 @@ public:
             if (wanted.emplace_back(value_bytes<T>(x).view()).size() > value_bytes_max)
                 throw_out_of_bound("set: an element is at most 1 MiB");
         }
-        std::ranges::sort(wanted);
+        sort_values(wanted);
         for (std::uint32_t at = 0; at < body::row_count(); ++at)
             if (body::shown(at) && !std::binary_search(wanted.begin(), wanted.end(), body::bytes(at)))
                 unwanted.emplace_back(body::bytes(at));

@@ -14,10 +14,7 @@ namespace dunlin {
 
 class transactional : public erase_wins {
 public:
-    static field_rules const& rules() {
-        static auto const& one = *new field_rules{.is_transactional = true};
-        return one;
-    }
+    static field_rules const& rules() { return rules_of_transactional(); }
 };
 
 } // namespace dunlin

@@ -30,10 +30,7 @@ public:
 template <class T> class unique_value : public guarded_latest<T> {
 public:
     using guarded_latest<T>::operator=;
-    static field_rules const& rules() {
-        static auto const& one = *new field_rules{.is_unique = true};
-        return one;
-    }
+    static field_rules const& rules() { return rules_of_unique(); }
 };
 template <class T> constexpr bool has_own_value<unique_value<T>> = false;
 

@@ -15,6 +15,8 @@ struct keep_changes {
 
 namespace blocking {
 
+template <class...> constexpr bool never = false;
+
 class node_thread; // threads/node_thread.hpp
 
 /// What a handle has of its node. It may outlive the node.

@@ -48,12 +48,20 @@
 #include "../crdt/unique_together.hpp"
 #include "../crdt/with_default.hpp"
 #include "../crdt/with_rules.hpp"
+
+// The same holds for this order.
+// clang-format off
 #include "node.hpp"
 #include "query.hpp"
 #include "rules.hpp"
-#include "threaded_node.hpp"
 #include "transaction.hpp"
+#include "blocking.hpp"
+#include "threaded_query.hpp"
+#include "threaded_queue.hpp"
+#include "threaded_node.hpp"
 #include "type_check.hpp"
+#include "compiled_once.hpp"
+// clang-format on
 
 // These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.
 #include <atomic>

@@ -130,6 +130,12 @@ job_queue::job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::str
     main_.body()->type_of(struct_of<job_entry>(), true);
 }
 
+job_queue::job_queue(job_queue const&) = default;
+job_queue::job_queue(job_queue&&) noexcept = default;
+job_queue& job_queue::operator=(job_queue const&) = default;
+job_queue& job_queue::operator=(job_queue&&) noexcept = default;
+job_queue::~job_queue() = default;
+
 job_queue job_queue::within(std::shared_ptr<transaction_view> of) const {
     auto other = *this;
     other.transaction_ = std::move(of);

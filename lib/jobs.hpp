@@ -88,6 +88,12 @@ public:
 
     /// node::queue() calls this.
     job_queue(dunlin::space main, std::weak_ptr<node_body> node, std::string name);
+    job_queue(job_queue const&);
+    job_queue(job_queue&&) noexcept;
+    job_queue& operator=(job_queue const&);
+    job_queue& operator=(job_queue&&) noexcept;
+    ~job_queue();
+
     std::string const& name() const { return name_; }
     /// transaction::push() calls this.
     job_queue within(std::shared_ptr<transaction_view> of) const;

@@ -36,8 +36,10 @@ public:
     template <std::convertible_to<std::string_view> T> // NOLINTNEXTLINE(*-forwarding-reference-overload)
     requires(!std::same_as<std::remove_cvref_t<T>, key_view>) key_view(T&& text) : text_(std::forward<T>(text)) {}
     key_view(char const* text, std::size_t size) : text_(text, size) {}
-    template <integer_key N> key_view(N number)
-        : count_(std::size_t(std::to_chars(digits_.begin(), digits_.end(), number).ptr - digits_.data())) {}
+    template <integer_key N> key_view(N number) {
+        count_ =
+            std::size_t(std::to_chars(digits_.data(), digits_.data() + digits_.size(), number).ptr - digits_.data());
+    }
 
     operator std::string_view() const { return count_ ? std::string_view(digits_.data(), count_) : text_; }
 };

@@ -3,6 +3,13 @@
 
 namespace dunlin {
 
+options::options() = default;
+options::options(options const&) = default;
+options::options(options&&) noexcept = default;
+options& options::operator=(options const&) = default;
+options& options::operator=(options&&) noexcept = default;
+options::~options() = default;
+
 options& options::join(std::string const& addresses) {
     constexpr char const* between = ", \t\r\n"; // no address has one of these
     for (auto at = addresses.find_first_not_of(between); at != addresses.npos;) {

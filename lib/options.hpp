@@ -12,7 +12,12 @@ namespace dunlin {
 
 class options {
 public:
-    options() {}
+    options();
+    options(options const&);
+    options(options&&) noexcept;
+    options& operator=(options const&);
+    options& operator=(options&&) noexcept;
+    ~options();
 
     /// The path of the SQLite file. The node's identity is stored in a second file beside it. Default, or ":memory:":
     /// no file, everything stays in memory.

@@ -55,10 +55,7 @@ template <class V> class ranking {
 
 public:
     ranking() = default;
-    explicit ranking(index_page const& p) : json_(p.objects), first_(p.first), total_(p.total), exact_(p.exact) {
-        rows_.reserve(p.rows.size());
-        for (auto& r : p.rows) rows_.push_back({r.key, index_value_in<V>(r.value)});
-    }
+    explicit ranking(index_page const& p);
     ///@{
     /// The rows, in order.
     auto begin() const { return rows_.begin(); }
@@ -84,16 +81,20 @@ public:
     friend bool operator==(ranking const& a, ranking const& b) { return a.rows_ == b.rows_; }
 };
 
+template <class V> ranking<V>::ranking(index_page const& p)
+    : json_(p.objects), first_(p.first), total_(p.total), exact_(p.exact) {
+    rows_.reserve(p.rows.size());
+    for (auto& r : p.rows) rows_.push_back({r.key, index_value_in<V>(r.value)});
+}
+
 /// Snapshots of the objects of one page. It lacks those that were erased or have left the selection meanwhile.
 template <class T, class V> struct snapshot_page : std::vector<ref<T>> {
     /// They have the total, and the last row for after().
     ranking<V> rows;
 };
 
-template <class T, class V> snapshot_page<T, V> typed_page(loaded_page&& found) {
-    snapshot_page<T, V> page;
-    page.rows = ranking<V>(found.rows);
-    page.resize(found.objects.size());
+template <class T, class V> snapshot_page<T, V> typed_page(loaded_page& found) {
+    snapshot_page<T, V> page{std::vector<ref<T>>(found.objects.size()), ranking<V>(found.rows)};
     for (std::size_t k = 0; k < page.size(); ++k) page[k] = ref<T>(std::move(found.objects[k]));
     return page;
 }
@@ -359,9 +360,9 @@ public:
 template <class T, class F> class query : public basic_object_group<T> {
     mutable std::shared_ptr<query_body const> planned_; // at its first use
     using page_of_objects = snapshot_page<T, typename query_value<F>::type>;
-    static awaitable<page_of_objects> read_page(awaitable<loaded_page> loading) {
-        auto found = co_await std::move(loading);
-        co_return typed_page<T, typename query_value<F>::type>(std::move(found));
+    static awaitable<page_of_objects> read_page(awaitable<std::shared_ptr<loaded_page>> loading) {
+        auto const found = co_await std::move(loading);
+        co_return typed_page<T, typename query_value<F>::type>(*found);
     }
 
     query_body const& what() const {

@@ -161,10 +161,10 @@ awaitable<loaded_page> load_page(query_body of) {
     co_return page;
 }
 
-awaitable<loaded_page> load_page_or_warn(query_body of) {
+awaitable<std::shared_ptr<loaded_page>> load_page_or_warn(query_body of) {
     auto page = co_await load_page(of);
     if (!of.has_limit && page.rows.has_more()) of.warn_of_cut();
-    co_return page;
+    co_return std::make_shared<loaded_page>(std::move(page));
 }
 
 void query_body::warn_of_cut() const {

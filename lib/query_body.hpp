@@ -111,8 +111,9 @@ private:
 };
 
 awaitable<loaded_page> load_page(query_body of);
-/// The same, but without a limit it raises an alarm if more rows follow.
-awaitable<loaded_page> load_page_or_warn(query_body of);
+/// The same, but without a limit it raises an alarm if more rows follow. The pointer spares programs compiling the
+/// destructor of a page.
+awaitable<std::shared_ptr<loaded_page>> load_page_or_warn(query_body of);
 /// Leaves out the snapshots that are empty, or do not meet the conditions.
 awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading);
 

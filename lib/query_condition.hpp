@@ -109,13 +109,13 @@ template <class T> struct query_condition {
     query_expression expression{};
 
     friend query_condition operator&&(query_condition const& a, query_condition const& b) {
-        return {query_expression::combined(query_expression::form::all, {a.expression, b.expression})};
+        return {query_expression::combined(query_expression::form::all, a.expression, &b.expression)};
     }
     friend query_condition operator||(query_condition const& a, query_condition const& b) {
-        return {query_expression::combined(query_expression::form::any, {a.expression, b.expression})};
+        return {query_expression::combined(query_expression::form::any, a.expression, &b.expression)};
     }
     friend query_condition operator!(query_condition const& a) {
-        return {query_expression::combined(query_expression::form::none, {a.expression})};
+        return {query_expression::combined(query_expression::form::none, a.expression, nullptr)};
     }
 };
 
@@ -127,7 +127,7 @@ template <class T, auto* Field> class field_tests {
     indexed_field field_;
 
     condition test(char const* lookup, value const& v) const {
-        return {query_expression::test(field_, lookup, {index_bytes_of<field_in<M>>(v)})};
+        return {query_expression::test_with(field_, lookup, index_bytes_of<field_in<M>>(v))};
     }
     template <class V> condition test(char const* lookup, any_number<V> const& n) const {
         if (n.other.empty()) return test(lookup, n.value);
@@ -140,7 +140,7 @@ template <class T, auto* Field> class field_tests {
     condition of_text(char const* lookup, std::string_view text) const {
         static_assert(std::is_constructible_v<value, std::string> && !std::same_as<value, decimal>,
                       "this test needs a field with strings");
-        return {query_expression::test(field_, lookup, {std::string(text)})};
+        return {query_expression::test_with(field_, lookup, text)};
     }
 
 public:

@@ -190,6 +190,26 @@ public:
     void prepare_stop() const;
     void prepare_restart() const;
 
+    ///@{
+    /// Usual mistakes. Each stops the compiler with its cure.
+    template <class T> void open(key_view) const {
+        static_assert(blocking::never<T>,
+                      "a threaded_node has no open(): use change<T>(key, f) to write, or find<T>(key)");
+    }
+    template <int..., std::convertible_to<key_view> Key> void get(Key const&) const {
+        static_assert(blocking::never<Key>, "name the type: write get<T>(key)");
+    }
+    template <int..., std::convertible_to<key_view> Key> void find(Key const&) const {
+        static_assert(blocking::never<Key>, "name the type: write find<T>(key)");
+    }
+    template <int..., class... A> void create(A const&...) const {
+        static_assert(blocking::never<A...>, "name the type: write create<T>(key, [&](T& object) { ... })");
+    }
+    template <int..., class F> void change(key_view, F const&) const {
+        static_assert(blocking::never<F>, "name the type: write change<T>(key, [&](T& object) { ... })");
+    }
+    ///@}
+
 private:
     static constexpr auto applied = object_watch::when::applied;
     std::shared_ptr<blocking::node_thread> node_;

@@ -32,7 +32,7 @@ index_page rows_of(link const& db, query_builder const& query) {
     return at->result([&] { return body_of(*at, query).reading(); });
 }
 
-loaded_page page_of(link const& db, query_builder const& query) {
+std::shared_ptr<loaded_page> page_of(link const& db, query_builder const& query) {
     auto const at = db.get();
     return at->result([&] { return load_page_or_warn(body_of(*at, query)); });
 }

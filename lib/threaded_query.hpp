@@ -14,7 +14,7 @@ namespace blocking {
 ///@{
 /// The results that do not depend on a type.
 index_page rows_of(link const& db, query_builder const& query);
-loaded_page page_of(link const& db, query_builder const& query);
+std::shared_ptr<loaded_page> page_of(link const& db, query_builder const& query);
 std::size_t count_of(link const& db, query_builder const& query);
 pinned first_of(link const& db, query_builder const& query);
 ///@}
@@ -89,6 +89,11 @@ public:
     template <class... A> auto where(A const&... a) const {
         return then([&] { return query_.where(a...); });
     }
+    template <class Other>
+    requires(!std::same_as<Other, T>) void where(query_condition<Other> const&) const {
+        static_assert(blocking::never<Other>,
+                      "name a field of the query's own type; for an inherited one, write the<T>(&T::field)");
+    }
     template <class M, class B, class Values = std::initializer_list<value_for_query<M>>>
     auto where_any(M B::*member, Values const& values) const {
         return then([&] { return query_.where_any(member, values); });
@@ -106,7 +111,8 @@ public:
         return then([&] { return query_.where_below(member, v); });
     }
     template <class M, class B> auto order_by(M B::*member, order by = ascending) const {
-        return then([&] { return query_.order_by(member, by); });
+        static_assert(base_of<B, T>, "name a field of the query's own type");
+        if constexpr (base_of<B, T>) return then([&] { return query_.order_by(member, by); });
     }
     template <class M, class B> auto then_by(M B::*member, order by = ascending) const {
         return then([&] { return query_.then_by(member, by); });
@@ -157,11 +163,14 @@ public:
     };
     iterator begin() const { return iterator(blocking::cursor(db_, builder_of(query_))); }
     iterator end() const { return {}; }
+    template <class U = T> void objects() const {
+        static_assert(blocking::never<U>, "on threads, loop over the query itself: for (auto const& one : query)");
+    }
 
     /// A snapshot_page. Without limit(), it raises an alarm if more than its 100 rows follow.
     auto page() const {
         using rows = decltype(as_query(query_));
-        return typed_page<T, typename rows::value_type>(blocking::page_of(db_, builder_of(query_)));
+        return typed_page<T, typename rows::value_type>(*blocking::page_of(db_, builder_of(query_)));
     }
     /// The keys and the values of the rows.
     auto read() const { return typename decltype(as_query(query_))::rows(blocking::rows_of(db_, builder_of(query_))); }

@@ -3,12 +3,13 @@
 //
 //   bool const paid = co_await node.transact([&](dunlin::transaction t) -> dunlin::awaitable<bool> {
 //       auto ada = co_await t.get<account>("ada");
-//       if (ada->balance.value() < price) co_return false;
-//       ada->balance = ada->balance.value() - price;
+//       if (ada->balance < price) co_return false;
+//       ada->balance -= price;
 //       co_return true;
 //   });
 //
 // The function may run several times, so it must have no other effects. An exception or `false` undoes its changes.
+// Calls of the node that it awaits join it too (docs/reference/cpp_calls.md).
 // Errors   After unknown_outcome or a cancellation, the transaction may have taken effect. After any other, it has not.
 // Threads  Use it on the executor of the node.
 #pragma once

@@ -37,6 +37,8 @@ public:
 class version_vector {
     by_slot<std::uint64_t> numbers_;
 
+    void grow(std::uint32_t slot);
+
 public:
     std::uint64_t operator[](std::uint32_t slot) const { return slot < numbers_.size() ? numbers_[slot] : 0; }
     bool covers(dot d) const { return d.number() <= (*this)[d.slot()]; }
@@ -48,7 +50,7 @@ public:
     /// Marks all entries of the dot's writer up to this dot as seen.
     void see(dot d) { raise(d.slot(), d.number()); }
     void raise(std::uint32_t slot, std::uint64_t number) {
-        if (slot >= numbers_.size()) numbers_.resize(slot + 1);
+        if (slot >= numbers_.size()) grow(slot);
         numbers_[slot] = std::max(numbers_[slot], number);
     }
     void join(version_vector const& other) {

@@ -90,4 +90,6 @@ void dot_set::join(dot_set const* theirs, version_vector const& my_vector, versi
         word_ = reinterpret_cast<std::uint64_t>(new many(std::move(result))) | 1;
 }
 
+void version_vector::grow(std::uint32_t slot) { numbers_.resize(slot + 1); }
+
 } // namespace dunlin

@@ -122,6 +122,21 @@ void complete_description(field_description& of, std::string const& where, type_
     of.default_json = json_text(json);
 }
 
+void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, declared_member const& m) {
+    add_member(to, prefix, m.name, m.offset, m.type, m.size, m.rules);
+    describe_member(to.back(), m.words());
+    to.back().is_indexed = m.is_indexed;
+}
+
+struct_ops const& new_struct_ops(char const* name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
+                                 void (*add)(std::vector<struct_ops::member>&, std::string const&, std::size_t),
+                                 char const* key_words) {
+    std::vector<struct_ops::member> members;
+    add(members, "", 0);
+    return *new struct_ops(name, size, maker, destroyer, std::move(members),
+                           *key_words ? read_description(key_words) : nullptr);
+}
+
 void describe_member(struct_ops::member& m, std::string_view text) {
     auto const where = "the field " + m.name;
     auto made = description_reader(text, where).description();

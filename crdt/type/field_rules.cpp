@@ -61,4 +61,20 @@ register_ops const& raw_register(char kind) {
     return *static_cast<register_ops const*>(all.at(std::size_t(kind - 'a')).second);
 }
 
+field_rules const& rules_of_unique() {
+    static auto const& one = *new field_rules{.is_unique = true};
+    return one;
+}
+
+field_rules const& rules_of_transactional() {
+    static auto const& one = *new field_rules{.is_transactional = true};
+    return one;
+}
+
+field_rules const& new_searchable_rules(field_rules const* inner) {
+    auto* const all = new field_rules(inner ? *inner : field_rules());
+    all->is_searchable = true;
+    return *all;
+}
+
 } // namespace dunlin

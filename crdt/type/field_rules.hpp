@@ -61,6 +61,11 @@ struct field_rules {
     void add_partners(std::string_view names);
 };
 
+// The usual rules, so that a program need not compile their constructors. They are never freed.
+field_rules const& rules_of_unique();
+field_rules const& rules_of_transactional();
+field_rules const& new_searchable_rules(field_rules const* inner);
+
 /// Converts by way of JSON: 5 becomes "5", 5.0 or an optional 5, and the reverse. `like` is as in value_hint.
 conversion usual_conversion(char from, char to, std::string like);
 

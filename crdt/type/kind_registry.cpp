@@ -193,4 +193,7 @@ type_ops const* kind_registry::parse(std::string_view& rest, unsigned depth) {
     return it->second.get();
 }
 
+bool kind_registry::describes(std::string_view type) const { return descriptions_.contains(type); }
+bool kind_registry::knows(std::string_view type) const { return types_.contains(type); }
+
 } // namespace dunlin

@@ -47,7 +47,7 @@ public:
     /// Ignores an older one, and one whose text it cannot read.
     void describe(std::string_view type, std::uint32_t id, described one);
     described const* description(std::string_view type, std::uint32_t id) const;
-    bool describes(std::string_view type) const { return descriptions_.contains(type); }
+    bool describes(std::string_view type) const;
     /// These two spare most spaces the search for descriptions.
     bool has_rules() const { return has_rules_; }
     bool has_secrets() const { return has_secrets_; }
@@ -63,7 +63,7 @@ public:
     /// True if the type has a field of that name, of any kind.
     bool names(std::string_view type, std::string_view field) const;
     /// True if a field of the type is known.
-    bool knows(std::string_view type) const { return types_.contains(type); }
+    bool knows(std::string_view type) const;
     /// The operations for an object type that this program does not declare. All its fields are undeclared fields.
     type_ops const* object(std::string_view type);
     type_ops const* kind(std::string_view kind);

@@ -110,11 +110,8 @@ class register_body : public field {
     }
     void free_beside();
     void check_bytes(bytes_view value) const;
-    template <class T> [[gnu::noinline]] void check_rules(T const& value) const {
-        encoder bytes;
-        if (rules_ != guarded) value_codec<T>::put(bytes, value);
-        check_bytes(bytes.view());
-    }
+    template <class T> [[gnu::noinline]] void check_rules(T const& value) const;
+    template <class T> static void save_for_undo(undo_log& log, T& value);
 
     template <class T> class step final : public undo_step {
         T& of_;
@@ -197,8 +194,7 @@ protected:
     }
     template <class T> void note(T& value) {
         if (!touch()) return;
-        auto log = undo();
-        if (log) log->push_back(std::make_unique<step<T>>(value));
+        if (auto* const log = undo()) save_for_undo(*log, value);
     }
     /// Makes the value_access for Face, a derived class that has a member `value_` and a function reset().
     template <class Face, class T> static value_access access_of(char kind) {
@@ -220,5 +216,15 @@ protected:
         return all;
     }
 };
+
+template <class T> void register_body::check_rules(T const& value) const {
+    encoder bytes;
+    if (rules_ != guarded) value_codec<T>::put(bytes, value);
+    check_bytes(bytes.view());
+}
+
+template <class T> void register_body::save_for_undo(undo_log& log, T& value) {
+    log.push_back(std::make_unique<step<T>>(value));
+}
 
 } // namespace dunlin

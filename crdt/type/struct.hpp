@@ -223,7 +223,21 @@ void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, 
                 type_ops const& type, std::size_t size, field_rules const* rules = nullptr);
 
 // For the templates that declare fields. description_reader.hpp has the words of `text`.
+// They do little themselves, because each program compiles them for each of its structs.
 void describe_member(struct_ops::member& m, std::string_view text);
+struct declared_member {
+    char const* name;
+    std::size_t offset, size;
+    type_ops const& type;
+    field_rules const* rules;
+    std::string (*words)();
+    bool is_indexed;
+};
+void add_member(std::vector<struct_ops::member>& to, std::string const& prefix, declared_member const& m);
+/// The result is never freed. `key_words` is empty if any string can be a key.
+struct_ops const& new_struct_ops(char const* name, std::size_t size, void (*maker)(void*), void (*destroyer)(void*),
+                                 void (*add)(std::vector<struct_ops::member>&, std::string const&, std::size_t),
+                                 char const* key_words);
 std::shared_ptr<field_description const> read_description(std::string_view text);
 /// Throws invalid_value.
 void check_assigned(field const& to, field_description const& as, bytes_view value);

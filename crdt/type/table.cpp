@@ -56,4 +56,6 @@ std::set<std::string> const& minus_zeros::of(bytes_view plain) const {
     return it == by_plain_.end() ? none : it->second;
 }
 
+void sort_addresses(std::vector<header*>& all) { std::ranges::sort(all); }
+
 } // namespace dunlin

@@ -25,6 +25,9 @@
 
 namespace dunlin {
 
+/// It is not inline, because a sort is slow to compile.
+void sort_addresses(std::vector<header*>& all);
+
 std::uint64_t hash_bytes(bytes_view b);
 
 /// The bytes of a value, with 0.0 in place of each -0.0 at any depth. 0.0 and -0.0 are the same number, so map keys and
@@ -190,7 +193,7 @@ private:
             rows_.push_back({short_bytes(one.key.view()), std::move(one.payload)});
             rows_[at].key.mark(one.key.mark());
         }
-        std::ranges::sort(to.kept->elements);
+        sort_addresses(to.kept->elements);
     }
 
     struct by_key {

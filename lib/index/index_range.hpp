@@ -82,8 +82,9 @@ struct index_page {
 struct index_order {
     bool descending;
     bool operator()(index_row const& a, index_row const& b) const {
-        auto const& [low, high] = descending ? std::tie(b, a) : std::tie(a, b);
-        return std::tie(low.value, low.key) < std::tie(high.value, high.key);
+        auto const &low = descending ? b : a, &high = descending ? a : b;
+        auto const order = low.value.compare(high.value);
+        return order ? order < 0 : low.key < high.key;
     }
 };
 

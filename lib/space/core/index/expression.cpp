@@ -222,6 +222,15 @@ query_expression query_expression::combined(form how, std::vector<query_expressi
     return made;
 }
 
+query_expression query_expression::combined(form how, query_expression const& first, query_expression const* second) {
+    return combined(how, second ? std::vector{first, *second} : std::vector(1, first));
+}
+
+query_expression query_expression::test_with(indexed_field const& field, std::string_view lookup,
+                                             std::string_view value) {
+    return test(field, lookup, {std::string(value)});
+}
+
 query_expression query_expression::joined(form how, indexed_field const& field, struct_ops const& other,
                                           query_expression inner) {
     query_expression made{how, field, {}, {std::move(inner)}, &other};

@@ -56,6 +56,11 @@ struct query_expression {
     static query_expression among(indexed_field const& field, std::vector<std::string> keys);
     /// `how` is all, any or none.
     static query_expression combined(form how, std::vector<query_expression> parts);
+    ///@{
+    /// The same two without a vector, which each program would have to compile.
+    static query_expression combined(form how, query_expression const& first, query_expression const* second);
+    static query_expression test_with(indexed_field const& field, std::string_view lookup, std::string_view value);
+    ///@}
     static query_expression joined(form how, indexed_field const& field, struct_ops const& other,
                                    query_expression inner);
 };

@@ -28,6 +28,9 @@ void change_record::join(change_record const& later) {
     if (later.last) last = later.last;
 }
 
+void changes_by_key::erase(std::string const& key) { records_.erase(key); }
+bool changes_by_key::contains(std::string const& key) const { return records_.contains(key); }
+
 void changes_by_key::add(change_record const& c, thresholds const& t) {
     bool fits = records_.size() < keys_max(c, t) || records_.contains(c.key);
     auto [it, fresh] = records_.try_emplace(fits ? c.key : std::string(), c);

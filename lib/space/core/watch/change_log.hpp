@@ -40,8 +40,8 @@ class changes_by_key {
 
 public:
     void add(change_record const& c, thresholds const& t);
-    void erase(std::string const& key) { records_.erase(key); }
-    bool contains(std::string const& key) const { return records_.contains(key); }
+    void erase(std::string const& key);
+    bool contains(std::string const& key) const;
     auto begin() const { return records_.begin(); }
     auto end() const { return records_.end(); }
 };

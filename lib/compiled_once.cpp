@@ -1,0 +1,2 @@
+#define DUNLIN_INSTANCE template
+#include "compiled_once.hpp"
