@@ -12,6 +12,7 @@ endfunction()
 
 link_test(requirements)
 link_test(subproject) # only runs the configure step
+link_test(preferred) # only runs the configure step
 link_test(headers) # runs the configure step, and compiles the installed headers
 link_test(installed) # this test and the next one compile the layers
 link_test(readme)

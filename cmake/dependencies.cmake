@@ -40,9 +40,9 @@ if(release STREQUAL bookworm) # on Debian 12, those names mean Boost 1.74
 endif()
 
 dunlin_find("Boost 1.81 with Boost.JSON" ${boost_packages} boost/json.hpp Boost 1.81 COMPONENTS json)
-dunlin_find("libsodium" libsodium-dev sodium.h sodium)
+dunlin_find("libsodium" libsodium-dev sodium.h sodium MODULE)
 dunlin_find("SQLite 3.37" libsqlite3-dev sqlite3.h SQLite3 3.37)
-dunlin_find("zstd" libzstd-dev zstd.h zstd)
+dunlin_find("zstd" libzstd-dev zstd.h zstd MODULE)
 dunlin_find("OpenSSL 3, for the gateway and the inspector" libssl-dev openssl/ssl.h OpenSSL 3)
 dunlin_find("CLI11 2.1, for the command `dunlin`" libcli11-dev CLI/CLI.hpp CLI11 2.1)
 

@@ -32,7 +32,8 @@ configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/dunlin-config.cmake.in
 # A program that works with one release works with every later one.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/dunlin-config-version.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/dunlin-config.cmake ${PROJECT_BINARY_DIR}/dunlin-config-version.cmake
-  ${PROJECT_SOURCE_DIR}/cmake/Findsodium.cmake ${PROJECT_SOURCE_DIR}/cmake/Findzstd.cmake DESTINATION ${dunlin_config_dir})
+  ${PROJECT_SOURCE_DIR}/cmake/Findsodium.cmake ${PROJECT_SOURCE_DIR}/cmake/Findzstd.cmake ${PROJECT_SOURCE_DIR}/cmake/find_library.cmake
+  DESTINATION ${dunlin_config_dir})
 
 # Users of the static library must also link its dependencies. The shared library loads them by itself.
 set(dunlin_requires)

@@ -14,6 +14,6 @@ target_compile_options(_native PRIVATE -O0)
 target_link_libraries(_native PRIVATE $<FILTER:$<TARGET_OBJECTS:dunlin_ahead>,EXCLUDE,pch> $<TARGET_FILE:dunlin_gateway>
   $<TARGET_FILE:dunlin_lib> $<TARGET_FILE:OpenSSL::SSL> $<TARGET_FILE:OpenSSL::Crypto>
   $<TARGET_FILE:dunlin_net> $<TARGET_FILE:dunlin_crdt> $<TARGET_FILE:Boost::json>
-  $<TARGET_FILE:sodium::sodium> $<TARGET_FILE:zstd::zstd> ${SQLite3_LIBRARIES})
+  ${sodium_LIBRARY} ${zstd_LIBRARY} ${SQLite3_LIBRARIES})
 ")
 endif()

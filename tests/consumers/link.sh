@@ -5,6 +5,7 @@
 #   link.sh requirements      the packages that docs/guides/install.md names exist, and the Dockerfile names no others
 #   link.sh headers           only the installed headers: the promised ones are there and compile, internal ones are not
 #   link.sh subproject        add_subdirectory: what it brings into a project and what it leaves as it was (`readme` builds one)
+#   link.sh preferred         with CMAKE_FIND_PACKAGE_PREFER_CONFIG, whatever the CMake packages of the libraries call their targets
 #   link.sh readme            docs/tutorials/cpp.md, step by step: FetchContent of a git URL, hello, and a cluster of two nodes
 #   link.sh readme PREFIX     the same with find_package, and the dunlin that is installed in PREFIX
 #   link.sh gateway PREFIX    the example of the gateway with that dunlin, and the requests of docs/reference/gateway.md
@@ -129,6 +130,61 @@ dependencies() {
     [ -n "$depends" ] || die 'the package depends on nothing'
 }
 
+# Writes a CMake package into the folder `packages`. Its target adds a flag, so that link lines show who has used it.
+mock_package() { # NAME TARGET
+    mkdir -p "packages/$1"
+    cat >"packages/$1/$1Config.cmake" <<CMAKE
+if(NOT TARGET $2)
+  add_library($2 INTERFACE IMPORTED)
+  set_target_properties($2 PROPERTIES INTERFACE_LINK_LIBRARIES -lmock_$1)
+endif()
+CMAKE
+    echo 'set(PACKAGE_VERSION_COMPATIBLE TRUE)' >"packages/$1/$1ConfigVersion.cmake"
+}
+
+# Configures dunlin itself, and a project that uses the installation in `prefix`. Their programs must link all LIBRARIES.
+both_link() { # LIBRARIES...
+    local source library
+    for source in "$top" "$top/tests/consumers/find_package"; do
+        rm -rf preferring
+        cmake -S "$source" -B preferring -G Ninja --no-warn-unused-cli -DDUNLIN_TESTS=OFF -DCMAKE_FIND_PACKAGE_PREFER_CONFIG=ON \
+            -DCMAKE_PREFIX_PATH="$work/packages;$work/prefix" >/dev/null
+        for library; do
+            grep -q "LINK_LIBRARIES = .*$library" preferring/build.ninja || die "$source does not link $library"
+        done
+    done
+}
+
+preferred() {
+    say 'an installation with empty files for libraries'
+    cmake -S "$top" -B build -G Ninja -DDUNLIN_TESTS=OFF -DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON &>said || die "$(cat said)"
+    touch build/libdunlin{,_crdt,_net,_gateway}.a
+    cmake --install build --prefix "$work/prefix" >/dev/null
+
+    say "the system's packages"
+    both_link libzstd libsodium libsqlite3
+    local zstd package sodium sqlite
+    while read -r zstd package sodium sqlite; do
+        say "$zstd, $sodium and $sqlite"
+        rm -rf packages
+        mock_package zstd "$zstd"
+        mock_package "$package" "$sodium"
+        mock_package SQLite3 "$sqlite"
+        both_link mock_zstd "mock_$package" mock_SQLite3
+    done <<'TARGETS'
+zstd::libzstd_static libsodium libsodium::libsodium SQLite::SQLite3
+zstd::libzstd_shared unofficial-sodium unofficial-sodium::sodium SQLite3::SQLite3
+zstd::libzstd sodium sodium::sodium SQLite::SQLite3
+zstd::zstd libsodium libsodium::libsodium SQLite::SQLite3
+TARGETS
+
+    say 'packages with unknown targets are passed over'
+    rm -rf packages
+    mock_package zstd other::zstd
+    mock_package sodium other::sodium
+    both_link libzstd libsodium
+}
+
 requirements() {
     local named package
     named=" $(block 'shell: packages' docs/guides/install.md | sed 's/^apt-get install //' | xargs) "
@@ -199,11 +255,12 @@ installed)
     ;;
 requirements) requirements ;;
 headers) headers ;;
+preferred) preferred ;;
 subproject) cmake -S "$top/tests/consumers/add_subdirectory" -B build -DDUNLIN_SOURCE_DIR="$top" ;;
 readme) readme "${2:-}" ;;
 gateway) gateway "$2" ;;
 tool) PATH=$2/bin:$PATH tool_works ;;
 boost) refuses_another_boost "$2" ;;
-*) die "link.sh installed, requirements, headers, subproject, readme [PREFIX], gateway PREFIX, tool PREFIX or boost PREFIX" ;;
+*) die "link.sh installed, requirements, headers, preferred, subproject, readme [PREFIX], gateway PREFIX, tool PREFIX or boost PREFIX" ;;
 esac
 say ok
