@@ -23,6 +23,8 @@ endif()
 
 option(DUNLIN_TESTS "Build tests, benchmarks, examples and snippets" ${PROJECT_IS_TOP_LEVEL})
 option(DUNLIN_INSTALL "Install headers, libraries and the program" ${PROJECT_IS_TOP_LEVEL})
+option(DUNLIN_GATEWAY "Build dunlin::gateway, which needs OpenSSL" ON)
+option(DUNLIN_CLI "Build the program `dunlin`, which needs CLI11" ON)
 option(DUNLIN_FUZZ "Fuzz targets for libFuzzer: everything is compiled with its counters (see the preset fuzz)" OFF)
 set(in_batches ON)
 if(DUNLIN_TESTS) # for somebody who changes dunlin
@@ -34,6 +36,10 @@ mark_as_advanced(DUNLIN_FUZZ DUNLIN_MUTANTS)
 
 if(NOT UNIX OR NOT CMAKE_SIZEOF_VOID_P EQUAL 8)
   message(FATAL_ERROR "dunlin needs a 64-bit POSIX system: it keeps keys and files private by POSIX calls, and counts in 128 bits")
+endif()
+
+if(DUNLIN_TESTS AND NOT (DUNLIN_GATEWAY AND DUNLIN_CLI))
+  message(FATAL_ERROR "The tests need DUNLIN_GATEWAY and DUNLIN_CLI. Turn both on, or add -DDUNLIN_TESTS=OFF.")
 endif()
 
 set(dunlin_optional)
@@ -142,16 +148,6 @@ if(NOT simulator STREQUAL dunlin_lib)
   dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE ${sqlite})
   dunlin_batches(dunlin_simulator)
 endif()
-dunlin_layer(gateway lib/gateway PUBLIC dunlin_lib PRIVATE $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
-set(pages ${layers}/lib/gateway/inspector)
-file(GLOB files CONFIGURE_DEPENDS ${pages}/* ${PROJECT_SOURCE_DIR}/js/src/*.js)
-add_custom_command(OUTPUT ${PROJECT_BINARY_DIR}/inspector_files.cpp
-  COMMAND ${CMAKE_COMMAND} -DFOLDER=${pages} -DCLIENT=${PROJECT_SOURCE_DIR}/js/src -DOUT=${PROJECT_BINARY_DIR}/inspector_files.cpp
-    -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
-  DEPENDS ${files} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
-target_sources(dunlin_gateway PRIVATE ${PROJECT_BINARY_DIR}/inspector_files.cpp)
-add_custom_target(inspector_files DEPENDS ${PROJECT_BINARY_DIR}/inspector_files.cpp)
-add_dependencies(dunlin_gateway inspector_files)
 # A batch has about 30 files. Those on the path of each request come first: see python/optimisation.cmake.
 dunlin_batches(dunlin_crdt "types=crdt/[^/]+$")
 dunlin_batches(dunlin_net)
@@ -168,18 +164,33 @@ dunlin_batches(dunlin_lib
   "node=lib/(node/[a-z]+|figures)/"
   "decisions=lib/(decide|jobs)/"
   "simulator=lib/sim/")
-dunlin_batches(dunlin_gateway "a_to_o=lib/gateway/[a-o]")
 set_target_properties(dunlin_crdt PROPERTIES EXPORT_NAME crdt)
 set_target_properties(dunlin_net PROPERTIES EXPORT_NAME net)
 set_target_properties(dunlin_lib PROPERTIES EXPORT_NAME dunlin OUTPUT_NAME dunlin)
-set_target_properties(dunlin_gateway PROPERTIES EXPORT_NAME gateway)
-if(is_part AND NOT DUNLIN_INSTALL) # the gateway is then compiled only if a program links it
-  set_target_properties(dunlin_gateway PROPERTIES EXCLUDE_FROM_ALL ON)
-endif()
 add_library(dunlin::crdt ALIAS dunlin_crdt)
 add_library(dunlin::net ALIAS dunlin_net)
 add_library(dunlin::dunlin ALIAS dunlin_lib)
-add_library(dunlin::gateway ALIAS dunlin_gateway)
+set(dunlin_libraries dunlin_crdt dunlin_net dunlin_lib)
+
+if(DUNLIN_GATEWAY)
+  dunlin_layer(gateway lib/gateway PUBLIC dunlin_lib PRIVATE $<TARGET_NAME_IF_EXISTS:OpenSSL::SSL>)
+  set(pages ${layers}/lib/gateway/inspector)
+  file(GLOB files CONFIGURE_DEPENDS ${pages}/* ${PROJECT_SOURCE_DIR}/js/src/*.js)
+  add_custom_command(OUTPUT ${PROJECT_BINARY_DIR}/inspector_files.cpp
+    COMMAND ${CMAKE_COMMAND} -DFOLDER=${pages} -DCLIENT=${PROJECT_SOURCE_DIR}/js/src -DOUT=${PROJECT_BINARY_DIR}/inspector_files.cpp
+      -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake
+    DEPENDS ${files} ${PROJECT_SOURCE_DIR}/cmake/embed.cmake VERBATIM)
+  target_sources(dunlin_gateway PRIVATE ${PROJECT_BINARY_DIR}/inspector_files.cpp)
+  add_custom_target(inspector_files DEPENDS ${PROJECT_BINARY_DIR}/inspector_files.cpp)
+  add_dependencies(dunlin_gateway inspector_files)
+  dunlin_batches(dunlin_gateway "a_to_o=lib/gateway/[a-o]")
+  set_target_properties(dunlin_gateway PROPERTIES EXPORT_NAME gateway)
+  if(is_part AND NOT DUNLIN_INSTALL) # the gateway is then compiled only if a program links it
+    set_target_properties(dunlin_gateway PROPERTIES EXCLUDE_FROM_ALL ON)
+  endif()
+  add_library(dunlin::gateway ALIAS dunlin_gateway)
+  list(APPEND dunlin_libraries dunlin_gateway)
+endif()
 
 # Defines one of our own programs. The remaining arguments are its sources.
 function(dunlin_program name)
@@ -188,7 +199,7 @@ function(dunlin_program name)
   dunlin_ahead(${name})
 endfunction()
 
-if(TARGET CLI11::CLI11)
+if(DUNLIN_CLI AND TARGET CLI11::CLI11)
   file(GLOB cli CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cli/*.cpp)
   file(GLOB table CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/cli/table/*.cpp)
   add_library(dunlin_table OBJECT EXCLUDE_FROM_ALL ${table})
@@ -197,7 +208,7 @@ if(TARGET CLI11::CLI11)
   dunlin_program(dunlin ${cli} $<TARGET_OBJECTS:dunlin_table>)
   find_package(Iconv REQUIRED QUIET) # part of the C library on Linux, but not on macOS
   target_link_libraries(dunlin PRIVATE CLI11::CLI11 Iconv::Iconv ${sqlite})
-  if(TARGET OpenSSL::SSL) # for `dunlin serve`
+  if(DUNLIN_GATEWAY AND TARGET OpenSSL::SSL) # for `dunlin serve`
     target_link_libraries(dunlin PRIVATE dunlin_gateway)
   else()
     target_compile_definitions(dunlin PRIVATE DUNLIN_WITHOUT_GATEWAY)
@@ -208,7 +219,7 @@ if(TARGET CLI11::CLI11)
   if(is_part AND NOT DUNLIN_INSTALL)
     set_target_properties(dunlin PROPERTIES EXCLUDE_FROM_ALL ON) # `cmake --build build --target dunlin` makes it
   endif()
-elseif(NOT is_part)
+elseif(DUNLIN_CLI AND NOT is_part)
   message(WARNING "CLI11 2.1 or newer was not found (Debian: libcli11-dev), so the program `dunlin` is left out.")
 endif()
 

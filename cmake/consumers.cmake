@@ -19,10 +19,12 @@ link_test(readme)
 foreach(way wheel git without_options missing npm)
   consumer_test(${way} bash packages.sh ${way})
 endforeach()
+consumer_test(conan_rules bash conan.sh rules)
+consumer_test(conan bash conan.sh create)
 consumer_test(macos bash cross.sh aarch64-macos)
 consumer_test(musl bash cross.sh ${CMAKE_HOST_SYSTEM_PROCESSOR}-linux-musl)
 consumer_test(image python3 -B containers.py image)
 consumer_test(compose python3 -B containers.py compose $<TARGET_FILE:dunlin>)
 # These tests run alone, because each uses all cores.
-set_tests_properties(link_installed link_readme link_wheel link_git link_without_options link_image link_macos link_musl
+set_tests_properties(link_installed link_readme link_wheel link_git link_without_options link_image link_macos link_musl link_conan
   PROPERTIES RUN_SERIAL ON)

@@ -43,8 +43,12 @@ dunlin_find("Boost 1.81 with Boost.JSON" ${boost_packages} boost/json.hpp Boost 
 dunlin_find("libsodium" libsodium-dev sodium.h sodium MODULE)
 dunlin_find("SQLite 3.37" libsqlite3-dev sqlite3.h SQLite3 3.37)
 dunlin_find("zstd" libzstd-dev zstd.h zstd MODULE)
-dunlin_find("OpenSSL 3, for the gateway and the inspector" libssl-dev openssl/ssl.h OpenSSL 3)
-dunlin_find("CLI11 2.1, for the command `dunlin`" libcli11-dev CLI/CLI.hpp CLI11 2.1)
+if(DUNLIN_GATEWAY OR NOT DEFINED DUNLIN_GATEWAY) # the Python package may come here before the options are defined
+  dunlin_find("OpenSSL 3, for the gateway and the inspector" libssl-dev openssl/ssl.h OpenSSL 3)
+endif()
+if(DUNLIN_CLI OR NOT DEFINED DUNLIN_CLI)
+  dunlin_find("CLI11 2.1, for the command `dunlin`" libcli11-dev CLI/CLI.hpp CLI11 2.1)
+endif()
 
 if(SQLite3_LIBRARY MATCHES "\\.tbd$")
   list(APPEND dunlin_missing "another SQLite than Apple's, whose commits do not survive a power cut")

@@ -157,7 +157,7 @@ both_link() { # LIBRARIES...
 
 preferred() {
     say 'an installation with empty files for libraries'
-    cmake -S "$top" -B build -G Ninja -DDUNLIN_TESTS=OFF -DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON &>said || die "$(cat said)"
+    cmake -S "$top" -B build -G Ninja -DDUNLIN_TESTS=OFF -DDUNLIN_CLI=OFF >/dev/null
     touch build/libdunlin{,_crdt,_net,_gateway}.a
     cmake --install build --prefix "$work/prefix" >/dev/null
 
