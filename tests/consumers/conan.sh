@@ -79,7 +79,9 @@ create() {
     # Nothing is optimised. With ccache, the packages share their objects, although Conan builds each in another folder.
     printf '%s\n' '[conf]' "tools.build:jobs=$jobs" \
         'tools.cmake.cmaketoolchain:extra_variables={"CMAKE_CXX_FLAGS_RELEASE": "-O0 -fPIC"}' >fast.profile
-    if command -v ccache >/dev/null; then export CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=$work/objects CCACHE_BASEDIR=$work; fi
+    if command -v ccache >/dev/null; then
+        export CMAKE_CXX_COMPILER_LAUNCHER=ccache CCACHE_DIR=$top/build/conan/objects CCACHE_MAXSIZE=500M CCACHE_BASEDIR=$work
+    fi
     export LC_COLLATE=C
     create_with 'dunlin libdunlin.a libdunlin_crdt.a libdunlin_gateway.a libdunlin_net.a'
     create_with 'dunlin libdunlin.so libdunlin_crdt.so libdunlin_net.so' -o '&:shared=True' -o '&:gateway=False'

@@ -31,8 +31,8 @@ class Consumer(ConanFile):
         if not can_run(self):
             return
         dunlin = self.dependencies["dunlin"]
-        self.run(f'"{Path(self.cpp.build.bindir, "hello")}"', env="conanrun")
+        self.run(f'"{Path(self.build_folder, self.cpp.build.bindir, "hello")}"', env="conanrun")
         if dunlin.options.gateway:
-            self.run(f'"{Path(self.cpp.build.bindir, "gateway")}"', env="conanrun")
+            self.run(f'"{Path(self.build_folder, self.cpp.build.bindir, "gateway")}"', env="conanrun")
         if dunlin.options.tool:
             self.run("dunlin --version", env="conanrun")
