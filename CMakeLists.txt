@@ -192,6 +192,10 @@ if(DUNLIN_GATEWAY)
   list(APPEND dunlin_libraries dunlin_gateway)
 endif()
 
+if(NOT DUNLIN_TESTS AND NOT dunlin_for_python) # the Python package has its own settings
+  include(cmake/size.cmake)
+endif()
+
 # Defines one of our own programs. The remaining arguments are its sources.
 function(dunlin_program name)
   add_executable(${name} ${ARGN} $<$<TARGET_EXISTS:dunlin_ahead>:$<TARGET_OBJECTS:dunlin_ahead>>)

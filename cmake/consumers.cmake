@@ -14,7 +14,8 @@ link_test(requirements)
 link_test(subproject) # only runs the configure step
 link_test(preferred) # only runs the configure step
 link_test(headers) # runs the configure step, and compiles the installed headers
-link_test(installed) # this test and the next one compile the layers
+link_test(installed) # this test and the next two compile the layers
+link_test(size)
 link_test(readme)
 foreach(way wheel git without_options missing npm)
   consumer_test(${way} bash packages.sh ${way})
@@ -26,5 +27,5 @@ consumer_test(musl bash cross.sh ${CMAKE_HOST_SYSTEM_PROCESSOR}-linux-musl)
 consumer_test(image python3 -B containers.py image)
 consumer_test(compose python3 -B containers.py compose $<TARGET_FILE:dunlin>)
 # These tests run alone, because each uses all cores.
-set_tests_properties(link_installed link_readme link_wheel link_git link_without_options link_image link_macos link_musl link_conan
-  PROPERTIES RUN_SERIAL ON)
+set_tests_properties(link_installed link_size link_readme link_wheel link_git link_without_options link_image link_macos link_musl
+  link_conan PROPERTIES RUN_SERIAL ON)

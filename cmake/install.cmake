@@ -40,7 +40,9 @@ set(dunlin_requires)
 if(dunlin_static)
   set(dunlin_requires "libsodium libzstd sqlite3")
 endif()
-if(dunlin_static AND DUNLIN_GATEWAY)
+if(dunlin_static AND DUNLIN_GATEWAY AND APPLE) # its linker has no --as-needed
+  string(APPEND dunlin_requires " libssl libcrypto")
+elseif(dunlin_static AND DUNLIN_GATEWAY)
   set(dunlin_gateway_libs "-Wl,--push-state,--as-needed,-lssl,-lcrypto,--pop-state") # linked only if the gateway is used
 endif()
 file(RELATIVE_PATH dunlin_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})

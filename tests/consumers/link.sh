@@ -2,6 +2,7 @@
 # Links dunlin as its users do, in projects outside of the source tree.
 #
 #   link.sh installed         static libraries in a prefix, a .tar.gz and a .deb; shared ones in a prefix and a .tar.gz
+#   link.sh size [PREFIX]     a static Release installation: a program stays small, and works with each linker that is installed
 #   link.sh requirements      the packages that docs/guides/install.md names exist, and the Dockerfile names no others
 #   link.sh headers           only the installed headers: the promised ones are there and compile, internal ones are not
 #   link.sh subproject        add_subdirectory: what it brings into a project and what it leaves as it was (`readme` builds one)
@@ -111,6 +112,35 @@ installed() { # BUILD_SHARED_LIBS
     tar -xzf packages/*.tar.gz -C tar --strip-components=1
     with_pkg_config tar
     refuses_another_boost "$work/tar"
+}
+
+# The limit is for g++ on x86-64. A program that uses more of dunlin than hello.cpp is larger: see docs/guides/install.md.
+size() { # [PREFIX]
+    local prefix=${1:-$work/prefix} compiler=${CXX:-g++} limit=10900000 linker bytes
+    if [ -z "${1:-}" ]; then
+        . <(block 'shell: package' docs/guides/install.md | sed "s|cmake -B|cmake -S '$top' -B|; s|-j 2|-j $jobs|; s|~/dunlin|'$prefix'|")
+    fi
+    export PKG_CONFIG_PATH=$prefix/lib/pkgconfig
+    "$compiler" -std=c++20 -O2 -c "$top"/tests/consumers/{hello,gateway}.cpp $(pkg-config --cflags dunlin)
+    for linker in bfd gold lld mold; do
+        if ! "$compiler" -fuse-ld=$linker -Wl,--version &>/dev/null; then
+            say "$linker is not installed"
+            continue
+        fi
+        "$compiler" -s -fuse-ld=$linker hello.o -o hello $(pkg-config --libs dunlin)
+        "$compiler" -s -fuse-ld=$linker gateway.o -o gateway -ldunlin_gateway $(pkg-config --libs dunlin)
+        expect 'hello 1' ./hello
+        expect listens ./gateway
+        bytes=$(stat -c %s hello)
+        say "$linker: $bytes bytes, and $(stat -c %s gateway) with the gateway"
+        if [[ $("$compiler" -v 2>&1) = *'Target: x86_64'*'gcc version'* ]] && ((bytes > limit)); then die "that is more than $limit"; fi
+    done
+
+    say 'CMake also drops unused code, and the simulator is left out'
+    consumer find_package -DCMAKE_PREFIX_PATH="$prefix"
+    nm -C consumer/build/hello >symbols
+    grep -qF 'dunlin::node::node(' symbols || die 'the program has no symbols'
+    if grep -E ' T dunlin::(sim::|threaded_node::)' symbols; then die 'the program has code that it does not use'; fi
 }
 
 debian_package() {
@@ -253,6 +283,7 @@ installed)
     debian_package
     installed ON
     ;;
+size) size "${2:-}" ;;
 requirements) requirements ;;
 headers) headers ;;
 preferred) preferred ;;
@@ -261,6 +292,6 @@ readme) readme "${2:-}" ;;
 gateway) gateway "$2" ;;
 tool) PATH=$2/bin:$PATH tool_works ;;
 boost) refuses_another_boost "$2" ;;
-*) die "link.sh installed, requirements, headers, preferred, subproject, readme [PREFIX], gateway PREFIX, tool PREFIX or boost PREFIX" ;;
+*) die "link.sh installed, size [PREFIX], requirements, headers, preferred, subproject, readme [PREFIX], gateway PREFIX, tool PREFIX or boost PREFIX" ;;
 esac
 say ok
