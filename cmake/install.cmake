@@ -12,13 +12,13 @@ else()
   if(APPLE)
     set(origin @loader_path)
   endif()
-  set_target_properties(dunlin_crdt dunlin_net dunlin_lib dunlin_gateway PROPERTIES INSTALL_RPATH "${origin}")
+  set_target_properties(${dunlin_libraries} PROPERTIES INSTALL_RPATH "${origin}")
   file(RELATIVE_PATH to_libraries ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBDIR})
   if(TARGET dunlin)
     set_target_properties(dunlin PROPERTIES INSTALL_RPATH "${origin}/${to_libraries}")
   endif()
 endif()
-install(TARGETS dunlin_crdt dunlin_net dunlin_lib dunlin_gateway EXPORT dunlin)
+install(TARGETS ${dunlin_libraries} EXPORT dunlin)
 if(TARGET dunlin)
   install(TARGETS dunlin)
 endif()
@@ -32,12 +32,17 @@ configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/dunlin-config.cmake.in
 # A program that works with one release works with every later one.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/dunlin-config-version.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/dunlin-config.cmake ${PROJECT_BINARY_DIR}/dunlin-config-version.cmake
-  ${PROJECT_SOURCE_DIR}/cmake/Findsodium.cmake ${PROJECT_SOURCE_DIR}/cmake/Findzstd.cmake DESTINATION ${dunlin_config_dir})
+  ${PROJECT_SOURCE_DIR}/cmake/Findsodium.cmake ${PROJECT_SOURCE_DIR}/cmake/Findzstd.cmake ${PROJECT_SOURCE_DIR}/cmake/find_library.cmake
+  DESTINATION ${dunlin_config_dir})
 
 # Users of the static library must also link its dependencies. The shared library loads them by itself.
 set(dunlin_requires)
 if(dunlin_static)
   set(dunlin_requires "libsodium libzstd sqlite3")
+endif()
+if(dunlin_static AND DUNLIN_GATEWAY AND APPLE) # its linker has no --as-needed
+  string(APPEND dunlin_requires " libssl libcrypto")
+elseif(dunlin_static AND DUNLIN_GATEWAY)
   set(dunlin_gateway_libs "-Wl,--push-state,--as-needed,-lssl,-lcrypto,--pop-state") # linked only if the gateway is used
 endif()
 file(RELATIVE_PATH dunlin_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
@@ -59,6 +64,8 @@ if(PROJECT_IS_TOP_LEVEL)
   set(boost ${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR})
   set(CPACK_DEBIAN_PACKAGE_DEPENDS
     "libboost${boost}-dev, libboost-json${boost}-dev, libsodium-dev, libsqlite3-dev (>= 3.37), libzstd-dev")
-  string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libssl-dev") # for dunlin::gateway
+  if(DUNLIN_GATEWAY)
+    string(APPEND CPACK_DEBIAN_PACKAGE_DEPENDS ", libssl-dev")
+  endif()
   include(CPack)
 endif()
