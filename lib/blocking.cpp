@@ -18,7 +18,10 @@ std::shared_ptr<node_thread> link::get() const {
 void link::locked(function_view<void()> f) const { get()->locked(f); }
 
 void call(node_thread& at, function_view<void(node&)> f) { at.call(f); }
-void wait(node_thread& at, function_view<awaitable<void>(node&)> make) { at.wait(make); }
+void wait(node_thread& at, function_view<awaitable<void>(node&)> make) {
+    at.await_first_contact();
+    at.wait(make);
+}
 
 query_scope in_transaction(node_thread const& at, query_scope const& in) { return in.within(at.transaction()); }
 

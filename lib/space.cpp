@@ -28,7 +28,7 @@ receipt space::seal() const {
 static void await_first_data(std::shared_ptr<space_body> const& body) {
     auto const* const wait = thread_check::blocking_wait;
     if (!wait || !body->context().threads().is_locked_by_program() || body->name().starts_with("dunlin")) return;
-    if (!atomic_now && body->gossip().lacks_first_state()) (*wait)(body);
+    if (!atomic_now && (body->waits().awaits_first_contact() || body->gossip().lacks_first_state())) (*wait)(body);
 }
 
 space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b)
@@ -94,8 +94,14 @@ std::vector<pinned> space::find_all(struct_ops const& type, std::span<std::strin
 }
 pinned space::load_now(struct_ops const& type, std::string const& key) const {
     await_first_data(body());
-    if (!body_->synced())
+    if (!body_->synced()) {
         if (auto const lack = body_->waits().lack_of_data()) throw boost::system::system_error(lack);
+        // A refusal would end the first node of a new cluster, whose peers have not started yet.
+        if (auto const node = node_.lock(); node && body_->waits().awaits_first_contact() &&
+                                            !node->context.settings.join().empty() && !name().starts_with("dunlin"))
+            body_->turns().warn_once("open_now() is called before this new node has heard from its cluster, so an "
+                                     "object may seem empty, and be overwritten; await open() or get() first");
+    }
     return {body_, &body()->objects().open_now(body()->type_of(type), key)};
 }
 std::unique_ptr<object_watch> space::watching(struct_ops const& type, object_watch::when w) const {

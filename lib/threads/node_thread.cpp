@@ -3,6 +3,7 @@
 #include "../../net/system.hpp"
 #include "../call/run_on.hpp"
 #include "../service/rules/places.hpp"
+#include "../space/features/space_waits.hpp"
 #include "../space/space_body.hpp"
 #include "../space/turns/atomic_now.hpp"
 #include "../transact/attempt.hpp"
@@ -48,6 +49,15 @@ awaitable<void> noting_exception(awaitable<void> work, std::exception_ptr& throw
     try {
         co_await std::move(work);
     } catch (...) { thrown = std::current_exception(); }
+}
+
+/// The call that follows may not need the data, and reports their lack itself.
+awaitable<void> first_contact(space in) {
+    try {
+        if (in.body()->waits().awaits_first_contact()) co_await service::ready(in);
+    } catch (boost::system::system_error const& e) {
+        if (e.code() == boost::asio::error::operation_aborted) throw;
+    }
 }
 
 /// Sets a variable of this thread for a while.
@@ -190,6 +200,12 @@ void node_thread::wait(function_view<awaitable<void>(node&)> make, wait_terms co
         if (e.code() != boost::asio::error::operation_aborted || !main_.body()->stopped()) throw;
         throw boost::system::system_error(node_errc::stopped);
     }
+}
+
+void node_thread::await_first_contact() {
+    if (has_had_contact_) return;
+    wait([&](node&) { return first_contact(main_); });
+    has_had_contact_ = true;
 }
 
 void node_thread::stop() {

@@ -57,6 +57,8 @@ public:
         wait([&](node&) { return store(as_coroutine(make()), made, finish); }, terms);
         return std::move(*made);
     }
+    /// A coroutine cannot give up the lock in an atomic, so a new node waits for its cluster before, once.
+    void await_first_contact();
     void stop();
 
     /// While it exists, the calls of this thread are a part of that run of a transaction.
@@ -97,6 +99,7 @@ private:
     std::shared_ptr<thread_check> const threads_;
     std::map<boost::asio::cancellation_signal*, bool> waiting_; // the calls, and their outlasts_stop
     std::condition_variable_any call_ended_;
+    std::atomic<bool> has_had_contact_ = false;
     std::thread thread_;
 
     template <class T> static awaitable<T> as_coroutine(awaitable<T> work) { return work; }

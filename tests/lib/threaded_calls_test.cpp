@@ -204,7 +204,7 @@ TEST(a_threaded_atomic, makes_all_its_changes_and_jobs_or_none) {
     threaded_node const db;
     auto const mails = db.queue("mails");
     mails.work([&](dunlin::queued_job const& job) { sent.put(job.payload); }, dunlin::job_options().concurrency(1));
-    db.create<hall>("a", add_guest), db.create<hall>("gone", add_guest);
+    db.change<hall>("a", add_guest), db.change<hall>("gone", add_guest);
     for (bool const commits : {false, true}) {
         db.atomic([&] {
             db.get<hall>("a")->guests += 1;
@@ -227,17 +227,17 @@ TEST(a_threaded_atomic, makes_all_its_changes_and_jobs_or_none) {
 }
 
 TEST(a_threaded_atomic, of_a_new_node_sees_the_data_of_its_cluster) {
-    for (bool const in_run : {false, true}) {
+    for (int const way : {0, 1, 2}) {
         dunlin::test::temporary_folder const folder;
         threaded_node const old(listening(folder, "a.db"));
         old.change<hall>("h", [](hall& h) { h.guests += 1000; });
         threaded_node const added(listening(folder, "b.db").join(old.address()));
         std::int64_t seen = 0;
-        if (in_run)
-            added.run([&](dunlin::node& n) { n.atomic([&] { seen = n.open_now<hall>("h")->guests; }); });
-        else
-            added.atomic([&] { seen = added.get<hall>("h")->guests; });
-        EXPECT_EQ(seen, 1000);
+        auto const look = [&](dunlin::node& n) { return n.atomic([&] { seen = n.open_now<hall>("h")->guests; }); };
+        if (way == 0) added.atomic([&] { seen = added.get<hall>("h")->guests; });
+        if (way == 1) added.run(look);
+        if (way == 2) added.run([&](dunlin::node& n) { return look(n).saved(); });
+        EXPECT_EQ(seen, 1000) << way;
     }
 }
 

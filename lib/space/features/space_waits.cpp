@@ -94,6 +94,7 @@ void space_waits::look_for_data(nanoseconds pause, instant since, done_handler h
     using namespace std::chrono_literals;
     auto look = [this, since, handler = std::move(handler)](error_code ec) mutable {
         if (ec != node_errc::timed_out) return std::move(handler)(ec);
+        has_waited_in_vain_ = true;
         bool const is_late = context_.now() - since >= (gossip_.contact().links() ? 600s : 10s);
         if (is_late || !gossip_.lacks_first_state()) return std::move(handler)(lack_of_data());
         look_for_data(1s, since, std::move(handler));

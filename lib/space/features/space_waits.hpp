@@ -37,6 +37,8 @@ public:
     void for_data(nanoseconds deadline, done_handler handler);
     /// An error while the first state is missing.
     error_code lack_of_data() const;
+    /// True for a new copy until it is synced, or a call has waited for that in vain. Its peers may have data.
+    bool awaits_first_contact() const { return gossip_.has_never_synced() && !has_waited_in_vain_; }
     void begin_first_wait() { left_of_first_wait({}); }
     void for_room(done_handler handler);
     /// Waits until the space has read from the file what it needs to begin.
@@ -82,6 +84,7 @@ private:
     std::deque<wait> saved_; // waits for this run's entries to be saved, ordered by entry number
     std::vector<wait> copied_, synced_, for_room_, for_entries_, for_start_;
     std::optional<nanoseconds> first_wait_for_sync_;
+    bool has_waited_in_vain_ = false;
     bool is_room_asked_ = false;
 
     nanoseconds left_of_first_wait(nanoseconds length);

@@ -32,7 +32,7 @@ bool gossip_runner::shares_disk(node_id const& member) const {
 }
 
 bool gossip_runner::lacks_first_state() const {
-    if (!is_new_copy_ || !machine_ || synced()) return false;
+    if (!has_never_synced()) return false;
     auto const& setup = context_.setup;
     auto const& members = context_.cluster.members;
     if (setup.expects_cluster && (setup.name == "main" || !context_.cluster.is_founded)) return true;

@@ -30,6 +30,7 @@ public:
     bool synced() const { return machine_ && machine_->synced(); }
     /// Call it before own(), if the file says that this copy has never been synced.
     void set_new_copy() { is_new_copy_ = true; }
+    bool has_never_synced() const { return is_new_copy_ && machine_ && !synced(); }
     /// True if this copy has never been synced, and knows of a node that has the data. It must not answer then.
     bool lacks_first_state() const;
     /// True if this node has all entries that the linked nodes have.

@@ -8,7 +8,7 @@ using namespace decided;
 using dunlin::the, dunlin::transaction;
 
 struct purse {
-    dunlin::unique<std::string> owner;
+    dunlin::unique<std::optional<std::string>> owner;
     dunlin::indexed<dunlin::latest<int>> coins;
     dunlin::set<std::string> marks;
     dunlin::transactional rule;
