@@ -175,7 +175,7 @@ class service {
             for (item const& i : items) {
                 dunlin::ref<shelf> s = co_await shelf_of(t, i.good);
                 if (s->left.value() < i.amount) throw refusal(409, "Nothing was ordered: too little is left.");
-                s->left = s->left.value() - i.amount;
+                s->left -= i.amount;
             }
             t.push(node_.queue("mails"), mail, dunlin::unique_job_id("order-" + number));
             auto fill = [&](order& o) { o.user = user, o.number = number, o.items = describe(items); };
