@@ -21,6 +21,7 @@ namespace dunlin {
 inline constexpr auto cascade = on_erase::cascade;
 
 template <class T> class ref;
+template <class T> class snapshot;
 
 template <class T, on_erase Then, class Key = std::string> class key_of
     : public std::conditional_t<Then != on_erase::nothing, guarded_latest<Key>, latest<Key>> {
@@ -31,6 +32,15 @@ public:
     using base::operator=;
     key_of& operator=(ref<T> const& object) {
         base::operator=(object.key());
+        return *this;
+    }
+    template <std::same_as<snapshot<T>> Snapshot> key_of& operator=(Snapshot const& object) {
+        base::operator=(object.key());
+        return *this;
+    }
+    template <std::integral N>
+    requires(sizeof(N) > 1) key_of& operator=(N key) {
+        base::operator=(std::to_string(key));
         return *this;
     }
     static std::string rule_words() {

@@ -22,6 +22,7 @@ class node_thread; // threads/node_thread.hpp
 /// What a handle has of its node. It may outlive the node.
 class link {
     std::weak_ptr<node_thread> node_;
+    bool volatile is_alive_ = true; // a job may outlive a handle that it has captured by reference
 
 public:
     explicit link(std::shared_ptr<node_thread> const& to);
@@ -120,6 +121,11 @@ template <class F> auto run(node_thread& at, F& f) {
         });
         return made.take();
     }
+}
+
+/// For a std::function, which must be able to copy its function.
+template <class F> auto shared_function(F f) {
+    return [kept = std::make_shared<F>(std::move(f))](auto&&... a) { (*kept)(std::forward<decltype(a)>(a)...); };
 }
 
 /// True if F can run on a thread. Otherwise it stops the compiler, with the reason.

@@ -57,7 +57,8 @@ public:
     void halt();
 
     // ---- the signals of the program's code. These need the lock
-    /// Takes those of this thread. A program may block a signal after it has made its node, so each call does this.
+    /// Takes those of this thread. A program may block a signal after it has made its node, so each call that passes
+    /// code to another thread does this.
     void note_program_mask();
     sigset_t const& program_mask() const { return program_mask_; }
     /// The executor for a coroutine of the program. It differs only for a loop that knows the program's signals.

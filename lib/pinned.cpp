@@ -6,10 +6,13 @@
 #include "../net/explain.hpp"
 #include "call/any_waiter.hpp"
 #include "call/transaction_mark.hpp"
+#include "service/place.hpp"
 #include "snapshot.hpp"
 #include "space/core/object/snapshots.hpp"
 #include "space/features/rights.hpp"
 #include "space/space_body.hpp"
+#include "space/turns/atomic_now.hpp"
+#include "threads/node_thread.hpp"
 #include "transact/private_copy.hpp"
 #include <boost/json/monotonic_resource.hpp>
 #include <boost/json/value.hpp>
@@ -67,16 +70,41 @@ object& pinned::used() const {
     return held();
 }
 
-void pinned::linger() const {
-    static thread_local bool has_ended = false; // destructors of static variables run later
-    struct ring {
-        std::array<pinned, 4> last;
-        std::size_t next = 0;
-        ~ring() { has_ended = true; }
+namespace {
+/// The temporary snapshots that a thread keeps.
+class lingering {
+    struct place {
+        void const* code;
+        std::uintptr_t frame;
+        pinned object;
     };
-    if (has_ended) return;
-    static thread_local ring kept;
-    kept.last[kept.next++ % kept.last.size()] = *this;
+    std::array<pinned, 4> last_; // a coroutine may go on in another frame
+    std::size_t next_ = 0;
+    std::vector<place> places_;
+
+public:
+    static inline thread_local constinit bool has_ended = false; // destructors of static variables run later
+
+    lingering() = default;
+    lingering(lingering const&) = delete;
+    lingering& operator=(lingering const&) = delete;
+    ~lingering() { has_ended = true; }
+
+    /// The stack grows downwards, so lower frames have returned.
+    void keep(pinned const& object, void const* code, std::uintptr_t frame) {
+        constexpr std::size_t places_max = 64;
+        last_[next_++ % last_.size()] = object;
+        std::erase_if(places_, [&](place const& p) { return p.frame < frame || (p.frame == frame && p.code == code); });
+        if (places_.size() == places_max) places_.erase(places_.begin());
+        places_.push_back({code, frame, object});
+    }
+};
+} // namespace
+
+void pinned::linger() const {
+    if (lingering::has_ended) return;
+    static thread_local lingering kept;
+    kept.keep(*this, __builtin_return_address(0), reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)));
 }
 
 std::string const& pinned::key() const { return held().key; }
@@ -140,15 +168,23 @@ static bool is_ending(object const& o) {
     return o.in_turn ? life && life->is_ending() : o.is_over();
 }
 
-static void warn_of_unchecked_read(space_body& in, object const& o) {
-    in.turns().warn_in_transaction("reads a '" + printable(o.type->name) +
-                                   "' that was fetched outside of it, so that read is not checked; get the object "
-                                   "again inside the function");
+/// The function of a transaction reads a transactional object that is not one of its copies. Programs of 0.5 do that in
+/// coroutines, so there it only warns.
+static void note_unchecked_read(object const& o) {
+    auto const reads = "reads a '" + printable(o.type->name) + "' that was fetched outside of it, so that read ";
+    if (blocking::node_thread::runs_plain_function())
+        throw_bad_call("the function of a transaction " + reads +
+                       "could not be checked; get the object again inside the function, or keep it in a "
+                       "dunlin::snapshot<T> to read its old values");
+    transaction_mark::now()->running->warn_once("the function of a transaction " + reads +
+                                                "is not checked; get the object again inside the function");
 }
 
 void* pinned::fields(bool has_expiry) const {
     auto& o = used();
-    if (o.type->is_transactional && space_ && transaction_mark::now()) warn_of_unchecked_read(*space_, o);
+    if ((transaction_mark::now() || blocking::node_thread::runs_plain_function()) && o.made_by->is_transactional() &&
+        o.made_by->is_struct() && !tie_.is_meant_frozen && !is_in_transaction() && !o.type->name.starts_with("dunlin"))
+        note_unchecked_read(o);
     if (o.type->has_lives && (is_replaced() || is_ending(o))) return stand_in_for(o).value();
     if (has_expiry || o.undeclared) o.prepare();
     return o.value();
@@ -184,7 +220,13 @@ pinned pinned::frozen() const {
 
 pinned snapshot_or_nothing(pinned const& object) {
     if (object.is_empty() || (object.is_frozen() && !object_in(object).type->is_transactional)) return object;
-    return object.exists() ? object.frozen() : pinned();
+    if (!object.exists()) return {};
+    if (object.is_in_transaction() && transacting::private_copy::of(object).is_dirty())
+        return transacting::private_copy::of(object).closed_twin().frozen();
+    if (auto const& o = object_in(object); !object.is_frozen() && o.in_turn && atomic_now)
+        throw_bad_call("the running atomic has changed this " + printable(o.type->name) +
+                       ", so it has no snapshot yet; return its ref from the atomic, and convert that");
+    return object.frozen();
 }
 
 bool pinned::synced() const { return is_frozen() || own_space()->synced(); }

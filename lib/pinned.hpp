@@ -22,8 +22,9 @@ protected:
     struct tie {
         std::uint64_t life = 0;
         bool is_tied = false;
-        bool had_values = false;   // without any single value, it has shown its defaults all along
-        bool can_tell_end = false; // see is_gone()
+        bool had_values = false;      // without any single value, it has shown its defaults all along
+        bool can_tell_end = false;    // see is_gone()
+        bool is_meant_frozen = false; // see as_meant_frozen()
     } tie_;
 
 public:
@@ -58,6 +59,11 @@ public:
     /// not_found if the object does not exist. Inside an atomic, it throws bad_call if that has changed the object.
     /// Any thread may copy, read and destroy it.
     pinned frozen() const;
+    /// For a snapshot that the program has asked for by name. A transaction may read it, although it is not checked.
+    pinned as_meant_frozen() && {
+        tie_.is_meant_frozen = true;
+        return std::move(*this);
+    }
     bool is_empty() const { return !object_; }
     bool is_frozen() const { return object_ && !space_; }
     /// True for the private copy of a transaction whose function runs.
@@ -80,8 +86,9 @@ protected:
     /// Throws bad_call if this ref is empty.
     object& held() const { return *not_empty(object_, "ref"); }
     /// In `for (x : snapshot()->field)`, C++20 destroys the snapshot before the loop begins. So each thread keeps the
-    /// last few that it has used in that way. Once the loop has begun, its iterator keeps the elements.
-    void linger() const;
+    /// last few that it has used in that way, and the last one of each place in its running functions. The latter are
+    /// for loops over a plain vector, whose iterators keep nothing. Inline the callers, so that each place differs.
+    [[gnu::noinline]] void linger() const;
     /// Like held(), but it also throws if the object is live, and this thread lacks the lock of its threaded_node.
     object& used() const;
     /// Throws bad_call also for a snapshot.

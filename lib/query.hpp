@@ -32,6 +32,7 @@
 #include "node.hpp"
 #include "query_builder.hpp"
 #include "query_condition.hpp"
+#include "snapshot.hpp"
 #include <charconv>
 #include <map>
 
@@ -222,6 +223,14 @@ public:
 template <class M>
 concept queried_field = indexable<field_in<M>>;
 
+/// The target of a reference, other than by the text of its key.
+template <class T> struct target_key {
+    std::string key;
+    target_key(ref<T> const& object) : key(object.key()) {}
+    target_key(snapshot<T> const& object) : key(object.key()) {}
+    template <integer_key N> target_key(N number) : key(std::to_string(number)) {}
+};
+
 template <class T, class F> class query;
 template <class T, class F> class basic_selection;
 
@@ -273,13 +282,13 @@ public:
         });
     }
     ///@{
-    /// Those of them whose field has this value. A set must have it as an element. A reference takes a ref too.
+    /// Those of them whose field has this value. A set must have it as an element. A reference takes its target too.
     template <queried_field M, base_of<T> B>
     basic_selection<T, field_in<M>> where(M B::*member, compared_with<M> const& value) const {
         return narrowed<field_in<M>>(the<T>(member) == value);
     }
-    template <queried_field M, base_of<T> B> auto where(M B::*member, ref<typename M::target> const& object) const {
-        return where(member, value_for_query<M>(object.key()));
+    template <queried_field M, base_of<T> B> auto where(M B::*member, target_key<typename M::target> const& to) const {
+        return where(member, value_for_query<M>(to.key));
     }
     template <queried_field M, base_of<T> B, std::same_as<std::string_view> V> auto where(M B::*member, V text) const {
         return where(member, value_for_query<M>(text));
@@ -407,8 +416,8 @@ public:
     template <queried_field M, base_of<T> B> query where(M B::*member, compared_with<M> const& value) const {
         return also(the<T>(member) == value);
     }
-    template <queried_field M, base_of<T> B> auto where(M B::*member, ref<typename M::target> const& object) const {
-        return where(member, value_for_query<M>(object.key()));
+    template <queried_field M, base_of<T> B> auto where(M B::*member, target_key<typename M::target> const& to) const {
+        return where(member, value_for_query<M>(to.key));
     }
     template <queried_field M, base_of<T> B, std::same_as<std::string_view> V> auto where(M B::*member, V text) const {
         return where(member, value_for_query<M>(text));

@@ -33,12 +33,12 @@ public:
     T* operator->() const& { return static_cast<T*>(user_struct(holds<expiry, T>())); }
     ///@{
     /// The same. A temporary snapshot lasts until a loop over one of its fields has begun.
-    T* operator->() && {
+    [[gnu::always_inline]] T* operator->() && {
         if (is_frozen()) linger();
         return operator->();
     }
     T& operator*() const& { return *operator->(); }
-    T& operator*() && { return *std::move(*this).operator->(); }
+    [[gnu::always_inline]] T& operator*() && { return *std::move(*this).operator->(); }
     ///@}
     /// These functions do not depend on T. They are described in pinned.hpp.
     using pinned::erase, pinned::exists, pinned::json, pinned::key, pinned::stranded, pinned::synced;
@@ -64,7 +64,7 @@ public:
         return copy;
     }
     /// The same as a ref, which also has the key: see pinned::frozen().
-    ref frozen() const { return ref(pinned::frozen()); }
+    ref frozen() const { return ref(pinned::frozen().as_meant_frozen()); }
     /// Reports the present state first, then every change. Changes that you do not fetch in time are joined into one.
     /// With when::saved it reports a change only when it is on the disk of this node.
     dunlin::watch<T> watch(object_watch::when w = object_watch::when::applied) const {

@@ -47,6 +47,11 @@ void sharding::throw_other_types() {
         "the caller and the holder have other types for this function: give a changed function a new name");
 }
 
+void sharding::throw_other_result() {
+    throw_bad_call("the transaction with this id has taken effect earlier, and its result has another type; use "
+                   "another id for another kind of work");
+}
+
 awaitable<std::string> sharding::call(address in, std::uint32_t shard, std::string function, std::string arguments,
                                       std::chrono::nanoseconds deadline) {
     return call_at(std::nullopt, std::move(in), shard, std::move(function), std::move(arguments), deadline);

@@ -39,6 +39,7 @@ std::uint32_t shard_of(address const& in, std::string_view key);
 awaitable<std::string> call(address in, std::uint32_t shard, std::string function, std::string arguments,
                             std::chrono::nanoseconds deadline);
 [[noreturn]] void throw_other_types();
+[[noreturn]] void throw_other_result();
 
 template <class... T> std::string encoded(T const&... values) {
     encoder all;
@@ -54,7 +55,7 @@ template <class... T> std::string encoded(T const&... values) {
 }
 
 /// A value that does not fit its type is refused, because the nearest one would be another request.
-template <class... T> std::tuple<T...> decoded(bytes_view bytes) {
+template <class... T> std::tuple<T...> decoded(bytes_view bytes, void (*refuse)() = throw_other_types) {
     decoder in(bytes);
     std::tuple<T...> all;
     auto const take = [&]<class V>(V& v) {
@@ -64,7 +65,7 @@ template <class... T> std::tuple<T...> decoded(bytes_view bytes) {
         bool const is_valid = std::is_same_v<V, std::string> || check_value(value_codec<V>::kind, one);
         return is_same && in.ok() && is_valid && value_codec<V>::get(one, v) <= fit::part;
     };
-    if (!std::apply([&](auto&... v) { return (take(v) && ...); }, all) || !in.finished()) throw_other_types();
+    if (!std::apply([&](auto&... v) { return (take(v) && ...); }, all) || !in.finished()) refuse();
     return all;
 }
 } // namespace sharding

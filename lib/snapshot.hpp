@@ -8,7 +8,7 @@
 
 namespace dunlin {
 
-/// Like pinned::frozen(), but an object that does not exist gives an empty result.
+/// Like pinned::frozen(), but an object that does not exist gives an empty result, and a transaction may have changed it.
 pinned snapshot_or_nothing(pinned const& object);
 
 template <class T> class snapshot {
@@ -16,8 +16,8 @@ template <class T> class snapshot {
 
 public:
     snapshot() = default;
-    /// Copies a live object. For a ref that is a snapshot already, this is cheap.
-    snapshot(ref<T> const& object) : object_(snapshot_or_nothing(pinned_in(object))) {}
+    /// Copies a live object or the copy of a transaction. Throws bad_call if the running atomic has changed it.
+    snapshot(ref<T> const& object) : object_(snapshot_or_nothing(pinned_in(object)).as_meant_frozen()) {}
 
     ///@{
     /// False if there was no such object.
@@ -27,9 +27,9 @@ public:
     ///@{
     /// The user's struct.
     T const* operator->() const& { return object_.operator->(); }
-    T const* operator->() && { return std::move(object_).operator->(); }
+    [[gnu::always_inline]] T const* operator->() && { return std::move(object_).operator->(); }
     T const& operator*() const& { return *object_; }
-    T const& operator*() && { return *std::move(object_); }
+    [[gnu::always_inline]] T const& operator*() && { return *std::move(object_); }
     ///@}
     ///@{
     /// As for a ref. A watch reports an erased object as a snapshot that has only its key.

@@ -51,9 +51,12 @@ void warn_of_undone_switch(space_body& in, object const& o) {
     }
 }
 
-/// Destroys a node only where that cannot wait for itself.
+bool would_wait_for_itself() {
+    return thread_check::held || blocking::worker_pool::is_here() || node_thread::runs_plain_function();
+}
+
 void destroy(node_thread* one) {
-    if (one->is_forked() || thread_check::held || blocking::worker_pool::is_here()) return keep_until_exit(one);
+    if (one->is_forked() || would_wait_for_itself()) return keep_until_exit(one);
     delete one;
 }
 } // namespace
@@ -72,7 +75,7 @@ threaded_node::~threaded_node() {
         log_to_standard_error(severity::error, "a node could not stop, and its last changes may be lost",
                               {{"error", e.what()}});
     }
-    if (!thread_check::held && !blocking::worker_pool::is_here()) node_->close_pools();
+    if (!would_wait_for_itself()) node_->await_threads();
 }
 
 blocking::link threaded_node::link() const { return blocking::link(node_); }
@@ -192,6 +195,7 @@ void threaded_node::change(struct_ops const& type, std::string_view key, functio
             return after();
         }
     }
+    node_thread::busy const until_its_end(at);
     auto const object = at.result([&] { return rules::insider::open(main, type, std::string(key)); });
     at.with_room([&] {
         make(object);
@@ -204,6 +208,7 @@ void threaded_node::atomic(function_view<bool()> f, function_view<void()> after)
     auto const& main = at.main();
     if (at.is_in_atomic()) return void(main.atomic(f));
     if (at.transaction()) throw_bad_call("a transaction is atomic already, so call the function without atomic()");
+    node_thread::busy const until_its_end(at);
     bool is_ready = false;
     auto const make = [&] {
         is_ready = is_ready || rules::serves_at_once(main);
@@ -228,9 +233,10 @@ std::optional<std::string> threaded_node::transact(transaction_terms const& term
     };
     if (auto const outer = thread_check::held ? nullptr : at.transaction()) {
         transacting::attempt::part inner(outer, terms.id.has_value(), terms.is_read_only);
-        if (run_once()) inner.keep();
+        inner.end(run_once().has_value());
         return std::nullopt;
     }
+    node_thread::busy const until_its_end(at);
     auto const destroy_call = [&](transacting::call const* one) {
         thread_check::borrowed_lock const locked(*at.threads());
         delete one;
@@ -268,9 +274,8 @@ threaded_queue threaded_node::queue(std::string name) const {
 void threaded_node::repeat(std::string name, std::chrono::milliseconds period, std::function<void()> work) const {
     refuse_in_transaction("every()");
     node_->locked([&] {
-        auto const kept = std::make_shared<decltype(work) const>(std::move(work));
-        node_->its_node().every(std::move(name), period,
-                                [&pool = node_->add_pool(1), kept] { return pool.run([kept] { (*kept)(); }); });
+        node_->note_program_mask();
+        node_->its_node().every(std::move(name), period, [&pool = node_->add_pool(1), work] { return pool.run(work); });
     });
 }
 

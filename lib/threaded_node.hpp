@@ -18,7 +18,8 @@ class threaded_node {
 public:
     /// Starts the node, and throws if that fails. `prepare` runs before: it can set handlers, or name sharded spaces.
     explicit threaded_node(options const& o = {}, std::function<void(node&)> const& prepare = {});
-    /// Calls stop(), and writes its error to standard error. Then waits for the running functions of jobs and watches.
+    /// Calls stop(), and writes its error to standard error. Then waits for the running functions of transactions, jobs
+    /// and watches, whose further calls fail with `stopped`.
     ~threaded_node();
     threaded_node(threaded_node const&) = delete;
     threaded_node& operator=(threaded_node const&) = delete;
@@ -41,7 +42,14 @@ public:
         return fetch_by<named_or<T, B>, M>(member, value, false);
     }
     ///@}
+    ///@{
     /// Like find() for each key, but the objects are loaded together.
+    template <class T, integer_key N> std::vector<ref<T>> load(std::vector<N> const& numbers) const {
+        std::vector<std::string> keys;
+        keys.reserve(numbers.size());
+        for (auto const one : numbers) keys.push_back(std::to_string(one));
+        return load<T>(std::move(keys));
+    }
     template <class T> std::vector<ref<T>> load(std::vector<std::string> keys) const {
         auto found = load(type_of<T>(), std::move(keys));
         std::vector<ref<T>> all;
@@ -49,6 +57,7 @@ public:
         for (auto& one : found) all.emplace_back(std::move(one));
         return all;
     }
+    ///@}
     /// The objects of a type, for loops, queries and calls on many objects: see threaded_query.hpp.
     template <class T> threaded_query<T> all() const { return {link(), objects_of<T>(scope_for(home_of<T>))}; }
 
@@ -95,11 +104,17 @@ public:
     template <class T, class F> ref<T> update(ref<T> const& object, F f) const {
         return ref<T>(update(type_of<T>(), object.key(), rules::updater_of<T>(std::move(f)), object.life()));
     }
+    template <class T, class F> ref<T> update(snapshot<T> const& object, F f) const {
+        return ref<T>(update(type_of<T>(), object.key(), rules::updater_of<T>(std::move(f)), object.life()));
+    }
     ///@}
     ///@{
     /// Returns false if there was no such object.
     template <class T> bool erase(key_view key) const { return erase(type_of<T>(), key, {}); }
     template <class T> bool erase(ref<T> const& object) const {
+        return erase(type_of<T>(), object.key(), object.life());
+    }
+    template <class T> bool erase(snapshot<T> const& object) const {
         return erase(type_of<T>(), object.key(), object.life());
     }
     ///@}
@@ -145,7 +160,9 @@ public:
     }
     ///@}
     ///@{
-    /// The same for a function, which takes a snapshot<T> of each changed object, or a change<T>.
+    /// The same for a function, which takes a snapshot<T> of each changed object, or a change<T>. If the watch cannot
+    /// tell which objects have changed, it gives a snapshot of each, also of the erased ones that it has shown before.
+    /// If others may be erased, it begins with a snapshot without a key.
     template <class T, class F>
     requires(!std::convertible_to<F, key_view> && !std::same_as<F, object_watch::when>) subscription
         watch(F f, object_watch::when w = applied)
@@ -158,7 +175,8 @@ public:
     threaded_queue queue(std::string name) const;
     /// As node::every(), for a plain function. It runs on a thread of its own.
     template <class F> void every(std::string name, time_span<std::chrono::milliseconds> period, F work) const {
-        if constexpr (blocking::is_plain_function<F>()) repeat(std::move(name), period, std::move(work));
+        if constexpr (blocking::is_plain_function<F>())
+            repeat(std::move(name), period, blocking::shared_function(std::move(work)));
     }
 
     // ---- the node
@@ -236,24 +254,28 @@ private:
         if constexpr (std::invocable<function&, transaction>) {
             static_assert(is_coroutine<std::invoke_result_t<function&, transaction>>,
                           "a plain function needs no transaction parameter: write db.transact([&] { db.get<T>(k) })");
-            if constexpr (is_coroutine<std::invoke_result_t<function&, transaction>>)
-                return run([&](node& n) {
+            if constexpr (is_coroutine<std::invoke_result_t<function&, transaction>>) {
+                auto const begin = [&](node& n) {
                     return transacting::run_typed<Keeps>(n.scope().in(), function(std::forward<F>(f)), terms.id,
                                                          terms.deadline, terms.is_read_only);
-                });
+                };
+                return blocking::run(*node_, begin);
+            }
         } else if constexpr (blocking::is_plain_function<function>()) {
             using result = std::remove_cvref_t<std::invoke_result_t<function&>>;
+            using stored = std::conditional_t<std::same_as<result, keep_changes>, bool, result>;
             blocking::outcome<result> made;
             auto const run_once = [&](std::string& kept) {
                 std::conditional_t<std::copy_constructible<function> && !std::invocable<function const&>, function, F&>
                     own = f; // see transacting::function_of_run
                 if (!made.call(own)) return false;
-                if constexpr (Keeps && !std::is_void_v<result>) kept = sharding::encoded(*made.value);
+                if constexpr (Keeps && !std::is_void_v<result>) kept = sharding::encoded<stored>(*made.value);
                 return true;
             };
             [[maybe_unused]] auto const earlier = transact(terms, run_once, [&] { made.freeze(); });
             if constexpr (Keeps && !std::is_void_v<result>)
-                if (earlier) return std::get<0>(sharding::decoded<result>(*earlier));
+                if (earlier)
+                    return result(std::get<0>(sharding::decoded<stored>(*earlier, sharding::throw_other_result)));
             return made.take();
         }
     }

@@ -1,5 +1,6 @@
 #include "threaded_query.hpp"
 #include "threads/node_thread.hpp"
+#include <boost/unordered/unordered_flat_set.hpp>
 
 namespace dunlin {
 
@@ -55,6 +56,7 @@ struct cursor::state {
     std::shared_ptr<iteration_place> place{};
     std::vector<pinned> batch{};
     std::size_t taken = 0;
+    boost::unordered_flat_set<std::string> seen{}; // only in the order of a field can an object move ahead of the loop
 };
 
 cursor::cursor(link const& db, query_builder const& query) : state_(std::make_shared<state>(state{db, query})) {}
@@ -70,6 +72,8 @@ pinned cursor::next() {
             return next_snapshots(body, s.place);
         });
         s.taken = 0;
+        if (!s.query.value_kinds().empty())
+            std::erase_if(s.batch, [&](pinned const& one) { return !s.seen.insert(one.key()).second; });
     }
     return std::move(s.batch[s.taken++]);
 }

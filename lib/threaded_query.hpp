@@ -126,6 +126,12 @@ public:
     template <class Q = Query> auto after(ranked<typename Q::value_type> const& row) const {
         return then([&] { return query_.after(row); });
     }
+    template <class Q = Query> auto at_least(comparable_to<typename Q::value_type> const& v) const {
+        return then([&] { return query_.at_least(v); });
+    }
+    template <class Q = Query> auto at_most(comparable_to<typename Q::value_type> const& v) const {
+        return then([&] { return query_.at_most(v); });
+    }
     auto scan() const {
         return then([&] { return query_.scan(); });
     }
@@ -134,7 +140,7 @@ public:
     }
     ///@}
 
-    /// A loop gives the objects of all rows, or of as many as limit() says.
+    /// A loop gives the objects of all rows, or of as many as limit() says. Each comes once, also if the loop moves it.
     class iterator {
         std::optional<blocking::cursor> rest_;
         ref<T> present_;

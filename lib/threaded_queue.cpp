@@ -37,9 +37,8 @@ void threaded_queue::offer(std::function<void(queued_job)> run, job_options cons
     at->refuse_in_transaction("work()");
     at->locked([&] {
         auto& pool = at->add_pool(o.concurrency());
-        auto const kept = std::make_shared<decltype(run) const>(std::move(run));
-        queue_.work([&pool, kept](queued_job job) { return pool.run([kept, job = std::move(job)] { (*kept)(job); }); },
-                    o);
+        at->note_program_mask();
+        queue_.work([&pool, run](queued_job job) { return pool.run(std::bind_front(run, std::move(job))); }, o);
     });
 }
 

@@ -26,10 +26,11 @@ public:
 
     /// Calls run(queued_job) for each job, without the lock, on up to `concurrency` threads. So it may block, and call
     /// the node. A job that passes its time limit has failed, but keeps its thread. The node's destructor waits for it.
+    /// So `run` must capture by value what is declared after the node, such as a queue.
     template <class F> void work(F run, job_options const& o = job_options()) const {
         static_assert(std::invocable<F&, queued_job>,
                       "the function of work() takes the job: write [](dunlin::queued_job const& job) { ... }");
-        if constexpr (blocking::is_plain_function<F, queued_job>()) offer(std::move(run), o);
+        if constexpr (blocking::is_plain_function<F, queued_job>()) offer(blocking::shared_function(std::move(run)), o);
     }
 
     /// Sets a reminder.

@@ -6,7 +6,6 @@
 #include "service/rules/places.hpp"
 #include "space/core/object/snapshots.hpp"
 #include "space/space_body.hpp"
-#include "threaded_query.hpp"
 #include "threads/node_thread.hpp"
 
 namespace dunlin {
@@ -21,8 +20,10 @@ using maybe_report = std::optional<watch_report>;
 class watch_source {
 public:
     query_builder const of;
+    object_watch::when const when;
 
-    explicit watch_source(query_builder const& objects) : of(objects) {}
+    explicit watch_source(query_builder const& objects, object_watch::when w = object_watch::when::applied)
+        : of(objects), when(w) {}
     watch_source(watch_source const&) = delete;
     watch_source& operator=(watch_source const&) = delete;
     virtual ~watch_source() = default;
@@ -34,19 +35,18 @@ public:
 namespace {
 class in_space final : public watch_source {
     std::optional<std::string> key_;
-    object_watch::when when_;
     pinned object_;
     std::optional<shared_watch> changes_;
 
 public:
     in_space(query_builder const& objects, std::optional<std::string> key, object_watch::when w)
-        : watch_source(objects), key_(std::move(key)), when_(w) {}
+        : watch_source(objects, w), key_(std::move(key)) {}
 
     awaitable<void> begin() override {
         auto const& body = of.scope().in().body();
         if (key_) object_ = co_await rules::insider::open(of.scope().in(), of.type(), *key_);
         auto* const one = key_ ? const_cast<object*>(&object_in(object_)) : nullptr;
-        changes_.emplace(body, std::make_unique<object_watch>(body, one, &body->type_of(of.type()), when_));
+        changes_.emplace(body, std::make_unique<object_watch>(body, one, &body->type_of(of.type()), when));
     }
     awaitable<maybe_report> next() override {
         auto waiting = wait_for<void(error_code, std::optional<reported_change>)>(use_awaitable, changes_->next(false));
@@ -103,6 +103,68 @@ public:
     }
 };
 
+/// The snapshot of an object that does not exist.
+pinned missing(struct_ops const& type, std::string const& key) {
+    struct host final : snapshot_host {
+        using snapshot_host::snapshot_host;
+        bool exists(object const& /*o*/) const override { return false; }
+    };
+    auto* const own = new host(type, 0);
+    return {nullptr, object::make(*own, own->type, key)};
+}
+
+/// Gives a snapshot for each change of another source. If that cannot tell which objects have changed, this gives all.
+/// After an error, it goes on with the same object.
+class of_snapshots final : public watch_source {
+    std::shared_ptr<watch_source> const changes_;
+    std::deque<std::string> due_;
+    std::set<std::string> shown_, unlisted_; // the latter: shown before the running listing, and not found yet
+    std::shared_ptr<iteration_place> listing_;
+
+    awaitable<void> list_more() {
+        auto reading =
+            wait_for<void(error_code, opened_objects)>(use_awaitable, of.body_for_loop().next_objects(listing_));
+        auto found = co_await std::move(reading);
+        auto const some = found.take();
+        for (auto const& one : some) unlisted_.erase(due_.emplace_back(one.key()));
+        if (!some.empty()) co_return;
+        listing_.reset();
+        std::ranges::copy(std::exchange(unlisted_, {}), std::back_inserter(due_));
+    }
+
+public:
+    explicit of_snapshots(std::shared_ptr<watch_source> changes)
+        : watch_source(changes->of, changes->when), changes_(std::move(changes)) {}
+
+    awaitable<maybe_report> next() override {
+        while (due_.empty()) {
+            if (listing_) {
+                co_await list_more();
+                continue;
+            }
+            auto const found = co_await changes_->next();
+            if (!found) co_return std::nullopt;
+            auto const& change = found->change.record;
+            if (!change.key.empty()) {
+                due_.push_back(change.key);
+                continue;
+            }
+            listing_ = of.body_for_loop().begin_iteration();
+            unlisted_ = shown_;
+            if (change.erased) co_return watch_report{.object = missing(of.type(), "")};
+        }
+        auto now = co_await rules::unless_missing(rules::get(of.scope(), of.type(), due_.front()));
+        freeze(now);
+        if (when == saved) co_await of.scope().in().seal().saved(use_awaitable); // it may be newer than its change
+        auto const key = std::move(due_.front());
+        due_.pop_front();
+        shown_.erase(key);
+        if (now.is_empty()) co_return watch_report{.object = missing(of.type(), key)};
+        shown_.insert(key);
+        co_return watch_report{.object = std::move(now)};
+    }
+};
+
 /// Any thread may destroy the result.
 std::shared_ptr<watch_source> begun(link const& db, function_view<std::unique_ptr<watch_source>(node&)> make) {
     auto const at = db.get();
@@ -116,16 +178,6 @@ std::shared_ptr<watch_source> begun(link const& db, function_view<std::unique_pt
         return source->begin();
     });
     return source;
-}
-
-/// The snapshot of an object that does not exist.
-pinned missing(struct_ops const& type, std::string const& key) {
-    struct host final : snapshot_host {
-        using snapshot_host::snapshot_host;
-        bool exists(object const& /*o*/) const override { return false; }
-    };
-    auto* const own = new host(type, 0);
-    return {nullptr, object::make(*own, own->type, key)};
 }
 
 bool is_end(error_code const& ec) {
@@ -202,8 +254,8 @@ awaitable<void> call_for_each(std::shared_ptr<watch_source> source, std::shared_
         }
         if (failure.empty()) continue;
         auto const watched = "a watch of '" + printable(source->of.type().name()) + "' has failed";
-        main.body()->context().setup.alarm(node_alarm(
-            watched + ", and goes on with the next change: " + printable(failure), severity::error, watched));
+        main.body()->context().setup.alarm(
+            node_alarm(watched + ", and goes on: " + printable(failure), severity::error, watched));
     }
 }
 } // namespace
@@ -249,19 +301,11 @@ subscription any_watch::follow(std::function<void(watch_report&)> f) const {
     return subscription(running);
 }
 
-/// If the watch cannot tell which objects have changed, it reports all.
 subscription any_watch::follow_objects(std::function<void(pinned)> f) const {
-    return follow([db = db_, all = source_->of, f = std::move(f)](watch_report& found) {
-        auto const& key = found.change.record.key;
-        if (key.empty()) {
-            cursor rest(db, all);
-            for (auto one = rest.next(); !one.is_empty(); one = rest.next()) f(std::move(one));
-            return;
-        }
-        auto now = db.get()->result([&] { return rules::unless_missing(rules::get(all.scope(), all.type(), key)); },
-                                    [](pinned* one) { freeze(*one); });
-        f(now.is_empty() ? missing(all.type(), key) : std::move(now));
-    });
+    auto snapshots = *this;
+    snapshots.source_ =
+        begun(db_, [&](node&) -> std::unique_ptr<watch_source> { return std::make_unique<of_snapshots>(source_); });
+    return snapshots.follow([f = std::move(f)](watch_report& found) { f(std::move(found.object)); });
 }
 
 } // namespace blocking

@@ -16,10 +16,11 @@ namespace dunlin {
 namespace blocking {
 class watch_source;
 
-/// It has a change of an object, or the rows of a query.
+/// It has a change of an object, its snapshot, or the rows of a query.
 struct watch_report {
     reported_change change{};
     index_page rows{};
+    pinned object{};
 };
 } // namespace blocking
 

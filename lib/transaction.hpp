@@ -92,7 +92,7 @@ run_typed(space in, F f, std::optional<std::string> id, std::chrono::nanoseconds
     auto const earlier = co_await std::move(running);
     if constexpr (!std::is_void_v<value>) {
         if constexpr (Keeps)
-            if (earlier) co_return std::get<0>(sharding::decoded<value>(*earlier));
+            if (earlier) co_return std::get<0>(sharding::decoded<value>(*earlier, sharding::throw_other_result));
         co_return std::move(*result);
     }
 }

@@ -2,6 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system.hpp"
 #include "../call/run_on.hpp"
+#include "../call/transaction_mark.hpp"
 #include "../service/rules/places.hpp"
 #include "../space/features/space_waits.hpp"
 #include "../space/space_body.hpp"
@@ -10,19 +11,35 @@
 
 namespace dunlin::blocking {
 
-namespace {
-constexpr std::size_t watch_threads_max = 64;
-thread_local constinit node_thread::running const* running_here = nullptr;
-
-/// Tells a waiting thread that its coroutine has ended, or will never run.
+/// Wakes a waiting thread: its coroutine has ended, or has a function for it.
 class ending {
 public:
     std::exception_ptr thrown;
+    struct errand {
+        function_view<void()> f;
+        boost::asio::any_completion_handler<void(std::exception_ptr)> done;
+        any_io_executor executor; // of `done`
+    };
 
     void set() {
         std::lock_guard const locked(mutex_);
         has_come_ = true;
         changed_.notify_one();
+    }
+    /// Lets the waiting thread call f, without the lock.
+    awaitable<void> give(function_view<void()> f) {
+        auto begin = [this, f](auto handler) {
+            any_io_executor executor = boost::asio::get_associated_executor(handler);
+            errand_.emplace(errand{f, std::move(handler), std::move(executor)});
+            set();
+        };
+        return boost::asio::async_initiate<boost::asio::use_awaitable_t<> const, void(std::exception_ptr)>(
+            begin, boost::asio::use_awaitable);
+    }
+    /// Call it after await(). Nothing if the coroutine has ended.
+    std::optional<errand> take_errand() {
+        if (errand_) has_come_ = false;
+        return std::exchange(errand_, std::nullopt);
     }
     bool has_come() const { return has_come_; }
     /// Returns false if the terms have ended the wait.
@@ -43,7 +60,11 @@ private:
     std::mutex mutex_;
     std::condition_variable changed_;
     std::atomic<bool> has_come_ = false;
+    std::optional<errand> errand_;
 };
+
+namespace {
+constexpr std::size_t watch_threads_max = 64;
 
 awaitable<void> noting_exception(awaitable<void> work, std::exception_ptr& thrown) {
     try {
@@ -87,7 +108,7 @@ node_thread::node_thread(options const& o)
 }
 
 node_thread::~node_thread() {
-    close_pools();
+    await_threads();
     loop_.stop();
     thread_.join();
     last_lock_.emplace(*threads_);
@@ -95,13 +116,25 @@ node_thread::~node_thread() {
 
 bool node_thread::is_forked() const { return forks() != forks_before_; }
 
-void node_thread::close_pools() {
+node_thread::busy::busy(node_thread& of) : of_(of) {
+    std::lock_guard const locked(of_.busy_mutex_);
+    ++of_.busy_;
+}
+
+node_thread::busy::~busy() {
+    std::lock_guard const locked(of_.busy_mutex_);
+    if (!--of_.busy_) of_.is_less_busy_.notify_all();
+}
+
+void node_thread::await_threads() {
     std::vector<worker_pool*> all;
     {
         thread_check::borrowed_lock const locked(*threads_);
         for (auto& one : pools_) all.push_back(&one);
     }
     for (auto* const one : all) one->close();
+    std::unique_lock locked(busy_mutex_);
+    is_less_busy_.wait(locked, [this] { return busy_ == 0; });
 }
 
 // ---- under the lock
@@ -147,6 +180,7 @@ void node_thread::with_room(function_view<void()> f) {
 
 void node_thread::call(function_view<void(node&)> f) {
     std::optional<access> locked(std::in_place, *this, true);
+    loop_.note_program_mask();
     auto const wait_for_data = [&](std::shared_ptr<space_body> const& body) {
         setting const not_again(thread_check::blocking_wait, nullptr);
         auto const in = node_.space(body->name());
@@ -168,28 +202,53 @@ void node_thread::call(function_view<void(node&)> f) {
 void node_thread::wait(function_view<awaitable<void>(node&)> make, wait_terms const& terms) {
     ending end;
     boost::asio::cancellation_signal cancel;
-    {
+    boost::intrusive_ptr<transaction_mark> mark;
+    ending* unused = nullptr;
+    setting const innermost(runs_plain_function() ? running_here->waiting_ : unused, &end);
+    auto const go_on = [&](function_view<void()> begin) {
         std::optional<access> locked(std::in_place, *this, false);
-        loop_.note_program_mask();
-        auto work = noting_exception(make(node_), end.thrown);
-        waiting_.emplace(&cancel, terms.outlasts_stop);
         locked_loop::helper here(
             loop_, [&] { return end.has_come(); }, terms.uses_disk);
-        auto const ended = [&end](std::exception_ptr const& before_it_began) {
-            if (before_it_began) end.thrown = before_it_began;
-            end.set();
-        };
-        run_on(locked_loop::for_program(loop_.executor()), std::move(work),
-               boost::asio::bind_cancellation_slot(cancel.slot(), ended));
+        begin();
         if (here.run()) {
             locked.reset();
             setting const for_handlers(thread_check::held, threads_->lock.get());
             here.use_disk();
         }
-    }
-    if (!end.await(terms)) {
-        locked([&] { cancel.emit(boost::asio::cancellation_type::terminal); });
-        end.await({});
+    };
+    go_on([&] {
+        loop_.note_program_mask();
+        auto executor = locked_loop::for_program(loop_.executor());
+        if (auto const run = terms.is_marked ? transaction() : nullptr) {
+            mark = new transaction_mark(executor, loop_.executor());
+            mark->running = run;
+            executor = mark->executor();
+        }
+        auto work = noting_exception(make(node_), end.thrown);
+        waiting_.emplace(&cancel, terms.outlasts_stop);
+        auto const ended = [&end, mark](std::exception_ptr const& before_it_began) {
+            if (mark) mark->running.reset();
+            if (before_it_began) end.thrown = before_it_began;
+            end.set();
+        };
+        run_on(executor, std::move(work), boost::asio::bind_cancellation_slot(cancel.slot(), ended));
+    });
+    for (;;) {
+        if (!end.await(terms)) {
+            locked([&] { cancel.emit(boost::asio::cancellation_type::terminal); });
+            end.await({});
+        }
+        auto errand = end.take_errand();
+        if (!errand) break;
+        std::exception_ptr thrown;
+        try {
+            errand->f();
+        } catch (...) { thrown = std::current_exception(); }
+        go_on([&] {
+            boost::asio::post(errand->executor, [done = std::move(errand->done), thrown = std::move(thrown)]() mutable {
+                std::move(done)(std::move(thrown));
+            });
+        });
     }
     access const after_its_frames(*this, false); // their destructors may still use variables of the caller
     waiting_.erase(&cancel);
@@ -221,9 +280,13 @@ void node_thread::stop() {
 node_thread::running::running(node_thread const& at, std::shared_ptr<transacting::attempt> const& attempt)
     : at_(at), attempt_(attempt) {
     running_here = this;
+    attempt_->call_function = [this](function_view<void()> f) { return waiting_->give(f); };
 }
 
-node_thread::running::~running() { running_here = nullptr; }
+node_thread::running::~running() {
+    running_here = nullptr;
+    attempt_->call_function = nullptr;
+}
 
 std::shared_ptr<transacting::attempt> node_thread::transaction() const {
     if (!running_here) return nullptr;
@@ -233,7 +296,7 @@ std::shared_ptr<transacting::attempt> node_thread::transaction() const {
 }
 
 void node_thread::refuse_in_transaction(char const* call) const {
-    if (running_here && !thread_check::held && transaction())
+    if (runs_plain_function() && transaction())
         throw_bad_call(std::string(call) + " cannot be a part of a transaction, which may run several times; call it "
                                            "before or after");
 }

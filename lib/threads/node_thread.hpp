@@ -14,9 +14,12 @@ class attempt;
 
 namespace dunlin::blocking {
 
+class ending;
+
 struct wait_terms {
     bool uses_disk = false;     // the calling thread may commit, rather than wake the store's
     bool outlasts_stop = false; // it ends by itself, so stop() does not cancel it
+    bool is_marked = false;     // calls of the raw node in it join the transaction of this thread
     // After these, the coroutine is cancelled.
     std::optional<std::chrono::nanoseconds> limit{};
     std::stop_token stop{};
@@ -61,6 +64,17 @@ public:
     void await_first_contact();
     void stop();
 
+    /// The destructor of a threaded_node waits while this exists. For calls that take several steps.
+    class busy {
+        node_thread& of_;
+
+    public:
+        explicit busy(node_thread& of);
+        ~busy();
+        busy(busy const&) = delete;
+        busy& operator=(busy const&) = delete;
+    };
+
     /// While it exists, the calls of this thread are a part of that run of a transaction.
     class running {
     public:
@@ -73,7 +87,10 @@ public:
         friend node_thread;
         node_thread const& at_;
         std::shared_ptr<transacting::attempt> const& attempt_;
+        ending* waiting_ = nullptr; // the innermost call of its function
     };
+    /// True if this thread runs the function of a transaction, and not some handler meanwhile.
+    static bool runs_plain_function() { return running_here && !thread_check::held; }
     /// Null if this thread runs none. Throws bad_call if it belongs to another node.
     std::shared_ptr<transacting::attempt> transaction() const;
     void refuse_in_transaction(char const* call) const;
@@ -83,13 +100,17 @@ public:
     space const& main() const { return main_; }
     worker_pool& add_pool(std::size_t threads_max) { return pools_.emplace_back(loop_, threads_max); }
     worker_pool& pool_for_watches() { return pools_.front(); }
-    /// Waits for the functions that the pools run. Call it after stop().
-    void close_pools();
+    void note_program_mask() { loop_.note_program_mask(); }
+
+    /// Waits for the functions that the pools run, and for `busy` threads. Call it after stop().
+    void await_threads();
 
     std::shared_ptr<thread_check> const& threads() const { return threads_; }
     bool is_forked() const;
 
 private:
+    static inline thread_local constinit running* running_here = nullptr;
+
     std::optional<thread_check::borrowed_lock> last_lock_; // for the destructors of all other members
     unsigned const forks_before_;
     locked_loop loop_;
@@ -99,6 +120,9 @@ private:
     std::shared_ptr<thread_check> const threads_;
     std::map<boost::asio::cancellation_signal*, bool> waiting_; // the calls, and their outlasts_stop
     std::condition_variable_any call_ended_;
+    std::mutex busy_mutex_;
+    std::condition_variable is_less_busy_;
+    std::size_t busy_ = 0;
     std::atomic<bool> has_had_contact_ = false;
     std::thread thread_;
 

@@ -15,6 +15,7 @@
 // with a report (report.hpp) records nothing.
 // Threads  Used only on the executor of the node.
 #pragma once
+#include "../call/function_view.hpp"
 #include "../service/rules/guards.hpp"
 #include "../service/rules/names.hpp"
 #include "at_holder.hpp"
@@ -86,6 +87,7 @@ public:
     void close();
 
     any_io_executor executor() const override { return main_.executor(); }
+    void warn_once(std::string const& text) const override;
     bool is_at_node_of(space const& any) const override;
     std::optional<loss> const& lost() const { return lost_; }
     /// That of the name, or empty.
@@ -97,7 +99,7 @@ public:
     /// The undecided commits whose results it has read.
     std::vector<std::shared_ptr<flight>> const& followed() const { return followed_; }
 
-    /// A transaction inside of this one (part.cpp). It cannot be undone alone. So if it is destroyed without keep()
+    /// A transaction inside of this one (part.cpp). It cannot be undone alone. So if it fails or returns false
     /// after it has changed something, the whole attempt fails.
     class part {
     public:
@@ -106,8 +108,8 @@ public:
         ~part();
         part(part const&) = delete;
         part& operator=(part const&) = delete;
-        /// Throws bad_call if it is read-only, and has changed something.
-        void keep();
+        /// Takes the result of its function. Throws bad_call if it is read-only, and has changed something.
+        void end(bool keeps_changes);
 
     private:
         std::shared_ptr<attempt> of_;
@@ -129,6 +131,8 @@ public:
     awaitable<std::size_t> ask(query_scope in, service::count_request r) override;
 
     // ---- write requests (requests.cpp)
+    /// If set, it calls the functions of create() and update(). A threaded_node gives them to the waiting thread.
+    std::function<awaitable<void>(function_view<void()>)> call_function;
     awaitable<service::write_result> write(query_scope in, service::write_request r) override;
     awaitable<service::write_results> write_some(query_scope in, std::span<service::write_request> rows) override {
         return service::write_in_turn(in.within(shared_from_this()), rows);

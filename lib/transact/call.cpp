@@ -334,10 +334,16 @@ awaitable<maybe_result> run_for_program(space in, body f, maybe_result id, std::
                                         bool is_read_only) {
     any_io_executor const caller = co_await boost::asio::this_coro::executor;
     if (auto const* const outer = transaction_mark::of(caller); outer && outer->running->is_at_node_of(in)) {
-        attempt::part inner(std::static_pointer_cast<attempt>(outer->running), id.has_value(), is_read_only);
+        auto const whole = std::static_pointer_cast<attempt>(outer->running);
+        attempt::part inner(whole, id.has_value(), is_read_only);
+        // A coroutine may make several calls at once, so their functions must stay under the lock.
+        auto const restore = [before = std::exchange(whole->call_function, nullptr)](attempt* of) {
+            of->call_function = before;
+        };
+        std::unique_ptr<attempt, decltype(restore)> const until_its_end(whole.get(), restore);
         auto running = f(transaction(in.scope().within(outer->running)));
         auto const result = co_await std::move(running);
-        if (result) inner.keep();
+        inner.end(result.has_value());
         co_return std::nullopt;
     }
     boost::intrusive_ptr const mark(new transaction_mark(caller, in.executor()));

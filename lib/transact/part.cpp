@@ -13,14 +13,14 @@ attempt::part::part(std::shared_ptr<attempt> of, bool has_id, bool is_read_only)
 attempt::part::~part() {
     if (!of_ || !may_have_changed()) return;
     of_->spoil(std::make_exception_ptr(boost::system::system_error(
-        bad_call("the transaction was undone, because one inside of it has failed or returned false after a change; "
-                 "let that one check before it changes, or let its failure end the outer one"))));
+        bad_call("the transaction was undone, because one inside of it has failed or returned false, and may have made "
+                 "changes; let that one return dunlin::keep_changes(false), or let its failure end the outer one"))));
 }
 
-void attempt::part::keep() {
+void attempt::part::end(bool keeps_changes) {
     if (is_read_only_ && (first_changes_ != of_->first_changes_ || content_ != content()))
         throw_bad_call("a read-only transaction has changed something; use transact()");
-    of_.reset();
+    if (keeps_changes || is_read_only_) of_.reset();
 }
 
 /// A field reports only its first change, so the objects that were changed before must be compared. With many of them

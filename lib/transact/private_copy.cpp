@@ -33,6 +33,19 @@ object const& private_copy::before() {
     return object_in(before_);
 }
 
+pinned private_copy::closed_twin() const {
+    thread_check::borrowed_lock const for_schema(*from_->threads);
+    auto const changes = type.ops->redo(object_->value());
+    auto twin = with_state(ending_.empty() ? read_state_ : "");
+    if (!changes || twin.is_empty())
+        throw_bad_call("this transaction has changed the object, so it cannot be copied; take the snapshot afterwards");
+    auto& other = of(twin);
+    if (!twin.exists()) other.create(object_->life());
+    changes(other.get().value());
+    other.close();
+    return twin;
+}
+
 void private_copy::announce_change() {
     if (!is_open())
         throw_bad_call("this is a copy from a transaction that has ended; get the object again in a new one");

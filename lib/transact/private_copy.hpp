@@ -58,6 +58,13 @@ public:
     /// The object as it was read.
     object const& before();
 
+    std::string const& read_state() const { return read_state_; }
+    /// Another copy of the object, with that state. Its changes go nowhere.
+    pinned with_state(std::string const& state) const { return make(from_, *type.ops, object_->key, state, now_ms()); }
+
+    /// A copy that has its changes so far, and refuses further ones.
+    pinned closed_twin() const;
+
     /// Throws `taken` if it exists.
     void create(std::uint64_t life);
     /// The lives that it has ended since the last call.

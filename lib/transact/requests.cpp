@@ -7,6 +7,7 @@
 #include "../node/node_body.hpp"
 #include "../service/in_space/kept_reply.hpp"
 #include "../service/in_space/space_place.hpp"
+#include "../service/rules/first_run.hpp"
 #include "../transaction.hpp"
 #include "call.hpp"
 #include "kept_result.hpp"
@@ -88,6 +89,43 @@ struct filled_once {
     }
 };
 
+/// The function of an `update` must run again after a conflict, and then lacks what it has moved away. To find that
+/// out, it first gets the state of its first run once more.
+struct checked_when_repeated {
+    struct first_run {
+        std::string state;
+        pinned changed;
+    };
+    rules::filler change;
+    std::shared_ptr<first_run> first = std::make_shared<first_run>();
+
+    void operator()(pinned const& object) const {
+        auto const& own = private_copy::of(object);
+        if (!first->changed.is_empty()) require_same_values(own.with_state(first->state));
+        *first = {};
+        first_run made{own.read_state(), object};
+        change(object);
+        *first = std::move(made);
+    }
+    void require_same_values(pinned const& again) const {
+        auto const json_of = [](pinned const& one) {
+            boost::json::value all;
+            object_in(one).made_by->to_json(object_in(one).value(), all);
+            return all;
+        };
+        if (again.is_empty()) return;
+        auto const before = json_of(again);
+        try {
+            change(again);
+        } catch (std::exception const&) { return; } // the present state may suit it
+        auto const earlier = json_of(first->changed), later = json_of(again);
+        for (auto const& [field, value] : later.as_object())
+            if (auto const* was = before.as_object().if_contains(field), *made = earlier.as_object().if_contains(field);
+                was && made && *made != value && rules::is_emptied(*was, *made, value))
+                rules::throw_emptied(object_in(again).type->name, std::string(field));
+    }
+};
+
 any_io_executor executor_of_node(query_scope const& in) {
     return rules::living_node(rules::space_beside(in))->context.executor;
 }
@@ -118,10 +156,14 @@ awaitable<write_results> transact_some(query_scope given, std::span<write_reques
     auto in = given;
     if (is_in_space) in = co_await rules::scope_of(here);
     if (is_in_space && r.declared) here.body()->type_of(*r.declared);
-    for (auto& one : rows)
-        if (auto* const fill = std::get_if<rules::filler>(&one.change);
-            fill && one.creates() && !fill->target<filled_once>())
+    for (auto& one : rows) {
+        auto* const fill = std::get_if<rules::filler>(&one.change);
+        if (!fill || fill->target<filled_once>() || fill->target<checked_when_repeated>()) continue;
+        if (one.creates())
             *fill = filled_once{std::move(*fill)};
+        else if (one.is_of_program)
+            *fill = checked_when_repeated{std::move(*fill)};
+    }
     write_results all;
     std::shared_ptr<attempt> last;
     auto const make = [&](transaction t) {
@@ -205,7 +247,13 @@ awaitable<write_result> attempt::write(query_scope in, write_request r) {
     if (r.creates() && (one->type.is_transactional || o.made_by->has_lives())) create(one);
     std::string before_waits; // other calls of the transaction may change the object meanwhile
     try {
-        change_copy(one, r);
+        auto const change = [&] { change_copy(one, r); };
+        if (call_function && r.as<rules::filler>()) {
+            auto calling = call_function(change);
+            co_await std::move(calling);
+        } else {
+            change();
+        }
         if (r.creates()) check_new_object(*o.made_by, o.key, o.value(), &one->kinds());
         if (needs_guards(one)) {
             if (done.existed) before_waits = fingerprint(o);

@@ -33,6 +33,12 @@ struct hall {
 };
 DUNLIN_OBJECT(hall, guests, is_open)
 
+struct tour {
+    dunlin::latest<std::vector<std::string>> halls;
+    dunlin::reference<tour> next;
+};
+DUNLIN_OBJECT(tour, halls, next)
+
 struct probe {
     static constexpr dunlin::sharded_in home{"probes"};
     dunlin::latest<int> level;
@@ -169,6 +175,7 @@ TEST(a_plain_transaction, refuses_what_it_could_not_undo) {
     threaded_node const db, other;
     auto const mails = db.queue("mails");
     db.change<hall>("h", add_guest);
+    auto const before = db.create<wallet>(1, with_coins(5));
     std::vector<std::function<void()>> const calls{
         [&] { db.change<hall>("h", add_guest); },
         [&] { db.get<hall>("h")->guests += 1; },
@@ -179,14 +186,56 @@ TEST(a_plain_transaction, refuses_what_it_could_not_undo) {
         [&] { db.watch<hall>(); },
         [&] { db.saved(); },
         [&] { db.transact_once("id", [] {}); },
-        [&] { db.transact([](dunlin::transaction) -> dunlin::awaitable<void> { co_return; }); },
+        [&] { before->coins.value(); },
+        [&] { db.update<wallet>(1, [&](wallet& w) { w.coins = before->coins; }); },
         [&] { db.transact_read_only([&] { db.create<wallet>(with_coins(1)); }); },
         [&] { mails.cancel("id"); },
         [&] { other.change<hall>("h", add_guest); }};
     for (int k = 0; auto const& one : calls)
         EXPECT_EQ(error_from([&] { db.transact(one); }), node_errc::bad_call) << k++;
     EXPECT_EQ(db.get<hall>("h")->guests, 1);
-    EXPECT_EQ(db.all<wallet>().count(), 0U);
+    EXPECT_EQ(db.all<wallet>().count(), 1U);
+    EXPECT_EQ(db.transact([&, old = dunlin::snapshot<wallet>(before)] { return old->coins.value(); }), 5);
+}
+
+TEST(a_plain_transaction, is_joined_by_the_functions_of_its_calls_and_by_coroutines) {
+    threaded_node const db;
+    db.create<wallet>(1, with_coins(5));
+    for (bool const commits : {false, true}) {
+        std::vector<dunlin::snapshot<wallet>> steps;
+        db.transact([&] {
+            auto const copy = [&](wallet& w) { w.coins = db.update<wallet>(1, with_coins(6))->coins, w.notes = "new"; };
+            steps.emplace_back(db.create<wallet>(2, copy));
+            EXPECT_THROW(db.update<wallet>(2, [](wallet& w) { w.coins = 0, throw std::range_error(""); }),
+                         std::range_error);
+            db.transact([](dunlin::transaction t) -> dunlin::awaitable<void> {
+                auto const add = [](wallet& w) { w.coins += 10; };
+                co_await t.all<wallet>().update(add);
+            });
+            steps.emplace_back(db.get<wallet>(1));
+            return commits;
+        });
+        EXPECT_EQ(steps.at(0).json(), R"({"coins":6,"notes":"new"})");
+        EXPECT_EQ(steps.at(1)->coins, 16);
+        EXPECT_EQ(db.all<wallet>().aggregate(&wallet::coins).sum(), commits ? 32 : 5);
+    }
+}
+
+TEST(a_plain_transaction, fails_if_its_node_is_destroyed_meanwhile) {
+    auto owned = std::make_unique<threaded_node>();
+    auto const& db = *owned;
+    auto const stops = db.watch<hall>();
+    std::latch has_begun(1);
+    auto const slow = [&] {
+        db.create<wallet>(1, with_coins(1));
+        has_begun.count_down();
+        std::thread([&] { stops.next(); }).join();
+        db.create<wallet>(2, with_coins(1));
+    };
+    auto failure = std::async(std::launch::async, [&] { return error_from([&] { db.transact(slow); }); });
+    has_begun.wait();
+    owned.reset();
+    EXPECT_EQ(failure.get(), node_errc::stopped);
 }
 
 TEST(a_plain_transaction, with_an_id_takes_effect_once) {
@@ -195,6 +244,8 @@ TEST(a_plain_transaction, with_an_id_takes_effect_once) {
     for (int k = 0; k < 2; ++k)
         EXPECT_EQ(db.transact_once("order 5", [&] { return (db.get<wallet>(1)->coins += 5).value(); }), 5);
     EXPECT_EQ(db.get<wallet>("1")->coins, 5);
+    EXPECT_EQ(error_from([&] { db.transact_once("order 5", [] { return dunlin::keep_changes(false); }); }),
+              node_errc::bad_call);
 }
 
 // ---- atomics
@@ -295,6 +346,30 @@ TEST(a_threaded_query, gives_snapshots_of_any_number_of_objects) {
     EXPECT_EQ(error_from([&] { db.get<gamer>("nobody"); }), node_errc::not_found);
 }
 
+TEST(a_threaded_loop, gives_each_object_once_also_if_it_moves_them_ahead) {
+    threaded_node const db;
+    for (int k = 0; k < 1500; ++k) db.change<hall>(k, add_guest);
+    for (int steps = 0; auto const& one : db.all<hall>().order_by(&hall::guests)) {
+        db.change<hall>(one.key(), add_guest);
+        ASSERT_LE(++steps, 1500);
+    }
+    EXPECT_EQ(db.all<hall>().where(&hall::guests, 2).count(), 1500U);
+}
+
+TEST(a_temporary_snapshot, lasts_for_a_loop_over_its_vector) {
+    threaded_node const db;
+    std::vector<std::string> const keys(20, "a key that is too long to be stored inline");
+    db.change<hall>(keys[0], add_guest);
+    db.create<tour>(1, [&](tour& t) { t.halls = keys, t.next = 1; });
+    std::int64_t sum = 0;
+    for (auto const& key : db.get<tour>(1)->halls.value()) {
+        db.change<tour>(1, [](tour& t) { t.halls = std::vector<std::string>(); });
+        sum += db.get<hall>(key)->guests + std::ssize(db.get<tour>(db.get<tour>(1)->next)->halls.value());
+    }
+    EXPECT_EQ(sum, 20);
+    EXPECT_EQ(db.all<tour>().where(&tour::next, 1).count(), 1U);
+}
+
 // ---- watches and jobs
 
 TEST(a_threaded_watch, waits_until_a_change_a_limit_a_request_or_the_stop) {
@@ -352,14 +427,52 @@ TEST(a_subscription, may_call_the_node_goes_on_after_an_exception_and_ends_with_
     EXPECT_TRUE(seen.empty());
 }
 
-TEST(a_subscription, reports_each_object_also_if_too_many_have_changed) {
-    inbox<std::string> seen;
-    threaded_node const db;
-    auto const shown = db.watch<hall>([&](dunlin::snapshot<hall> const& now) { seen.put(now.key()); });
-    db.atomic([&] {
-        for (int k = 0; k < 1500; ++k) db.change<hall>(k, add_guest);
+TEST(a_subscription, reports_each_object_also_if_too_many_have_changed_and_its_function_throws) {
+    constexpr std::size_t many = 20'000; // more than a watch remembers of erased objects
+    inbox<std::pair<std::string, bool>> seen;
+    std::mutex is_slow;
+    threaded_node const db({}, [](dunlin::node& n) { n.on_alarm([](std::string const&) {}); });
+    auto const shown = db.watch<hall>([&](dunlin::snapshot<hall> const& now) {
+        std::lock_guard const locked(is_slow);
+        seen.put({now.key(), now.exists()});
+        if (now.key() == "5") throw std::runtime_error("of the program");
     });
-    for (std::set<std::string> keys; keys.size() < 1500;) keys.insert(seen.take());
+    std::set<std::string> cache;
+    auto const follow_until = [&](std::size_t size, auto const& change) {
+        {
+            std::lock_guard const locked(is_slow);
+            change();
+        }
+        while (cache.size() != size) {
+            auto const [key, exists] = seen.take();
+            cache.erase(key);
+            if (exists) cache.insert(key);
+        }
+    };
+    follow_until(many, [&] {
+        for (std::size_t k = 0; k < many; ++k) db.change<hall>(k, add_guest);
+    });
+    follow_until(0, [&] { db.all<hall>().erase(); });
+}
+
+TEST(a_subscription, can_end_itself_amid_many_changes) {
+    std::atomic<int> calls = 0;
+    std::latch is_set(1), has_ended(1);
+    {
+        threaded_node const db;
+        dunlin::subscription own;
+        own = db.watch<hall>([&](dunlin::snapshot<hall> const&) {
+            is_set.wait();
+            if (++calls == 5) own.end(), has_ended.count_down();
+        });
+        is_set.count_down();
+        db.atomic([&] {
+            for (int k = 0; k < 1500; ++k) db.change<hall>(k, add_guest);
+        });
+        has_ended.wait();
+        db.stop();
+    }
+    EXPECT_EQ(calls, 5);
 }
 
 TEST(a_subscription, follows_a_sharded_object) {

@@ -14,6 +14,7 @@ inline bool may_be_installed(std::string const& path) {
     static std::set<std::string> const folders{"net", "net/system", "lib", "lib/gateway", "lib/sim"};
     // These declare types that public functions take or return, or that public classes have as members.
     static std::set<std::string> const headers{"lib/call/waiting.hpp",
+                                               "lib/call/function_view.hpp",
                                                "lib/call/prompt_call.hpp",
                                                "lib/call/with_token.hpp",
                                                "lib/space/core/index/index_page.hpp",

@@ -63,6 +63,32 @@ TEST(a_query, conflicts_only_with_the_objects_that_it_could_select) {
     EXPECT_EQ(runs_beside(c, oldest, [&] { put(c, 1, "g", mail, 4); }), 2);
 }
 
+TEST(an_update, that_runs_again_stores_its_value_or_fails_if_it_has_moved_that_away) {
+    for (bool const moves : {false, true}) {
+        voting_cluster c(3, seed(1));
+        put(c, 0, "a", "mail", 0);
+        c.advance(1s);
+        int refused = 0, done = 0;
+        for (std::size_t i = 0; i < 3; ++i)
+            c.spawn(i, [&](dunlin::node& n) -> awaitable<void> {
+                std::string note = "a note that is too long to be stored inline";
+                auto const change = [&](task& t) {
+                    t.note = moves ? std::move(note) : std::string(note);
+                    t.queue = t.rank == 0 ? "first" : ""; // a retry may empty a field on purpose
+                    t.rank += 1;
+                };
+                auto const one = co_await n.get<task>("a");
+                auto const [failed, made] = co_await n.update(one, change, as_values);
+                failed ? ++refused : ++done;
+                EXPECT_TRUE(!failed || failed == node_errc::bad_call);
+                EXPECT_TRUE(failed || one->note != "");
+            });
+        c.advance(10s);
+        EXPECT_EQ(refused, moves ? 2 : 0);
+        EXPECT_EQ(c.node(0).local<task>("a")->rank, done);
+    }
+}
+
 awaitable<void> keep_moving(cluster& c, std::size_t i, bool const& ends, nanoseconds& longest) {
     for (int k = 0; !ends; ++k) {
         auto const move = [k](transaction t) -> awaitable<void> {
