@@ -75,7 +75,6 @@ threaded_node::~threaded_node() {
         log_to_standard_error(severity::error, "a node could not stop, and its last changes may be lost",
                               {{"error", e.what()}});
     }
-    if (!would_wait_for_itself()) node_->await_threads();
 }
 
 blocking::link threaded_node::link() const { return blocking::link(node_); }
@@ -303,6 +302,13 @@ void threaded_node::prepare_restart() const {
     node_->call([](node& n) { n.prepare_restart(); });
 }
 
-void threaded_node::stop() const { node_->stop(); }
+void threaded_node::stop() const {
+    std::exception_ptr failure;
+    try {
+        node_->stop();
+    } catch (...) { failure = std::current_exception(); }
+    if (!would_wait_for_itself() && !node_->is_forked()) node_->await_threads();
+    if (failure) std::rethrow_exception(failure);
+}
 
 } // namespace dunlin

@@ -18,8 +18,7 @@ class threaded_node {
 public:
     /// Starts the node, and throws if that fails. `prepare` runs before: it can set handlers, or name sharded spaces.
     explicit threaded_node(options const& o = {}, std::function<void(node&)> const& prepare = {});
-    /// Calls stop(), and writes its error to standard error. Then waits for the running functions of transactions, jobs
-    /// and watches, whose further calls fail with `stopped`.
+    /// Calls stop(), and writes its error to standard error.
     ~threaded_node();
     threaded_node(threaded_node const&) = delete;
     threaded_node& operator=(threaded_node const&) = delete;
@@ -202,7 +201,8 @@ public:
     /// See node::address().
     std::string address() const;
     /// Saves everything, and closes the links and the file. Calls that still wait are cancelled, and fail with
-    /// `stopped`. So do later reads and changes.
+    /// `stopped`. So do later reads and changes. Then it waits for the running functions of transactions, jobs and
+    /// watches.
     void stop() const;
     /// See node::prepare_stop() and node::prepare_restart().
     void prepare_stop() const;

@@ -25,8 +25,8 @@ public:
     ///@}
 
     /// Calls run(queued_job) for each job, without the lock, on up to `concurrency` threads. So it may block, and call
-    /// the node. A job that passes its time limit has failed, but keeps its thread. The node's destructor waits for it.
-    /// So `run` must capture by value what is declared after the node, such as a queue.
+    /// the node. A job that passes its time limit has failed, but keeps its thread.
+    /// What `run` captures by reference must live until the node's stop() has returned.
     template <class F> void work(F run, job_options const& o = job_options()) const {
         static_assert(std::invocable<F&, queued_job>,
                       "the function of work() takes the job: write [](dunlin::queued_job const& job) { ... }");

@@ -283,7 +283,8 @@ maybe_report any_watch::next(std::optional<std::chrono::nanoseconds> limit, std:
     try {
         auto const at = db_.get();
         at->refuse_in_transaction("next()");
-        auto found = at->result([&] { return source_->next(); }, std::identity(), {.limit = limit, .stop = stop});
+        auto const source = source_;
+        auto found = at->result([&] { return source->next(); }, std::identity(), {.limit = limit, .stop = stop});
         if (!found) throw system_error(node_errc::stopped);
         return found;
     } catch (system_error const& e) {

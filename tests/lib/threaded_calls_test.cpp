@@ -494,7 +494,7 @@ TEST(a_threaded_job, may_block_beside_others_and_the_destructor_waits_for_it) {
         auto const jobs = db.queue("jobs");
         auto const stops = db.watch<gamer>("nobody");
         stops.next();
-        jobs.work([&](dunlin::queued_job const& job) {
+        jobs.work([&, stops](dunlin::queued_job const& job) {
             db.change<hall>("h", add_guest);
             all_run.arrive_and_wait();
             if (job.payload == "last") stops.next();
