@@ -48,16 +48,15 @@ class _Request:
     """Tells whether a request may have changed something. Several middlewares of one request share its mark."""
 
     def __init__(self, method: str, notes_spaces: bool) -> None:
-        self.spaces: set[Space] = set()
-        if notes_spaces:
-            outer = spaces_of_request.get() if _mark.get(bytearray()) else None
-            self.spaces = self.spaces if outer is None else outer
-            spaces_of_request.set(self.spaces)
         self.is_safe = method in _SAFE_METHODS
         self.is_answered = False
         self._unmarked = _native.unmarked_changes()
         self._mark = _mark.get(bytearray()) or bytearray(1)
         self._before = _mark.set(self._mark)
+        outer = spaces_of_request.get()
+        self.spaces: set[Space] = outer[1] if notes_spaces and outer and outer[0] else set()
+        if notes_spaces:
+            spaces_of_request.set((self._mark, self.spaces))
 
     def may_have_written(self) -> bool:
         return not self.is_safe or self._mark != b"\0" or _native.unmarked_changes() != self._unmarked

@@ -29,7 +29,8 @@ from ._waiting import Steps, await_, twins, wait
 F = TypeVar("F", bound=Callable[[], object])
 H = TypeVar("H")
 # The spaces that the running request has asked for, if its middleware must wait for them.
-spaces_of_request: ContextVar[set[Space] | None] = ContextVar("dunlin.spaces", default=None)
+# With the mark of the request, which is empty once that has ended. Its thread keeps the variable.
+spaces_of_request: ContextVar[tuple[bytearray, set[Space]] | None] = ContextVar("dunlin.spaces", default=None)
 _RANGES = {  # the C++ node would name the times in milliseconds
     "voters": (0, 9, "a number from 1 to 9"),
     "expect": (0, 256, "a number of machines from 1 to 256"),
@@ -194,8 +195,8 @@ class Node(Space, Decisions):
         """
         copies = None if copies is None else whole(copies, "copies", 1, 9)
         found = named_space(self._life, name, copies)
-        if (named := spaces_of_request.get()) is not None:
-            named.add(found)
+        if (request := spaces_of_request.get()) and request[0]:
+            request[1].add(found)
         return found
 
     @typed

@@ -23,7 +23,9 @@ PHRASES = {
     "drop_options().copies_left(0)": "copies_left=0",
     "this struct cannot be used": "this class cannot be used",
     "name FILE by options.key_file or": "pass it as key_file, or set",
+    "use a dunlin::counter, or give the struct a dunlin::transactional member": "use a dunlin.Counter, or make the class transactional",
     # Advice that Python cannot follow.
+    ", or keep it in a dunlin::snapshot<T> to read its old values": "",
     ", or raise shard_options::visits": "",
     "; on_alarm receives all of them": "",
 }

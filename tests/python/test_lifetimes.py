@@ -41,8 +41,19 @@ def test_a_closed_space_keeps_its_data():
         assert "ring" not in node.status()["spaces"]
 
 
+def answer_a_request(node):
+    def app(_, start_response):
+        start_response("200 OK", [])
+        return [b""]
+
+    body = dunlin.WsgiMiddleware(app, node, saved=True)({"REQUEST_METHOD": "POST"}, lambda *_: None)
+    list(body)
+    getattr(body, "close", list)()
+
+
 def test_a_dropped_space_leaves_nothing_behind():
     with dunlin.Node(data="state") as node:
+        answer_a_request(node)  # its thread must not go on to collect spaces for it
         ring = node.space("ring")
         ring.create(ring.declare(Bout), "a", title="final")
         with pytest.raises(dunlin.Error, match="pass copies_left=0") as refused:
@@ -52,7 +63,8 @@ def test_a_dropped_space_leaves_nothing_behind():
         ring.drop(copies_left=0)
         parts = weakref.ref(ring._of)
         del ring, refused
-        eventually(lambda: gc.collect() is not None and parts() is None)  # it does nothing while another thread collects
+        gc.collect()
+        assert parts() is None
     with node:
         assert "ring" not in node.status()["spaces"]
         assert node.space("ring").all(Bout).count() == 0
