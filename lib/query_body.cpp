@@ -193,7 +193,7 @@ std::optional<index_page> query_body::shown(std::optional<index_page> page) cons
 }
 
 std::optional<index_page> query_body::local() const {
-    if (type_->is_transactional() && service::may_join(scope_)) return std::nullopt; // as in a transaction
+    if (service::must_join(scope_, *type_)) return std::nullopt; // as in a transaction
     if (plan_.numbered) return shown(unnumbered().local());
     return index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
 }
@@ -204,7 +204,7 @@ std::optional<index_page> query_body::at_once() const {
 }
 
 std::optional<std::size_t> query_body::rank(std::string_view key) const {
-    if (type_->is_transactional() && service::may_join(scope_)) return std::nullopt;
+    if (service::must_join(scope_, *type_)) return std::nullopt;
     auto const page =
         index_ ? body().features().indexes.page(*index_, range_for_rank(range(), std::string(key))) : std::nullopt;
     return page && page->exact ? rank_in(*page) : std::nullopt;
@@ -275,7 +275,7 @@ void query_body::require_watchable() const {
 
 call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {
     require_watchable();
-    if (type_->is_transactional() && service::may_join(scope_))
+    if (service::must_join(scope_, *type_))
         return service::joining_call(*this, [last](auto const& own) { return own.next(last); });
     return [what = unnumbered(), numbered = plan_.numbered, last = not_empty(last, "watch")](auto who) {
         auto handler = handler_of(std::move(who), what.scope_.executor());

@@ -8,7 +8,7 @@
 
 namespace dunlin {
 
-/// Like pinned::frozen(), but an object that does not exist gives an empty result, and a transaction may have changed it.
+/// Like pinned::frozen(), but a missing object gives an empty result, and a transaction may have changed the object.
 pinned snapshot_or_nothing(pinned const& object);
 
 template <class T> class snapshot {

@@ -125,7 +125,7 @@ static bool may_open_at_once(space_body& body, std::weak_ptr<node_body> const& w
 space::opening::opening(space const& in, struct_ops const& type, std::string key, std::chrono::nanoseconds deadline,
                         bool is_of_program)
     : body_(in.body()), node_(in.node_), type_(&body_->type_of(type)), key_(std::move(key)), deadline_(deadline),
-      may_join_(transaction_mark::now() && is_of_program && type.is_transactional()) {}
+      may_join_(transaction_mark::now() && is_of_program && service::must_join(in.scope().of_program(), type)) {}
 
 std::optional<pinned> space::opening::answer_now() const {
     auto* const o =

@@ -4,6 +4,8 @@
 
 namespace dunlin::service {
 
+bool must_join(query_scope const& in, struct_ops const& type) { return may_join(in) && type.is_transactional(); }
+
 query_scope joined(query_scope const& in, any_io_executor const& awaited_on, struct_ops const& type, use for_use) {
     auto const alone = in.within(nullptr);
     auto const* const mark = transaction_mark::of(awaited_on);

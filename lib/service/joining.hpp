@@ -14,6 +14,9 @@ enum class use : std::uint8_t { fetch, query, write };
 
 inline bool may_join(query_scope const& in) { return in.is_of_program() && transaction_mark::now(); }
 
+/// The same, if the transaction must check what is read of this type.
+bool must_join(query_scope const& in, struct_ops const& type);
+
 ///@{
 /// `awaited_on` is the executor of the caller.
 query_scope joined(query_scope const& in, any_io_executor const& awaited_on, struct_ops const& type, use for_use);

@@ -26,6 +26,8 @@ NOT_FOR_PYTHON = (
     "lib/tool/",
     "lib/sim/",
     "lib/call/thread_check.hpp",  # the package has one lock for all nodes
+    "lib/threaded_",
+    "lib/transact/part.cpp",  # _attempt.py has its own
     "lib/decide/duty.cpp",  # these two name exceptions that Python cannot raise
     "lib/shards/call_outcome.cpp",
     "lib/space/core/schema/shapes.cpp",  # _changes.py words these two anew
