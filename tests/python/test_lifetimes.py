@@ -46,7 +46,7 @@ def answer_a_request(node):
         start_response("200 OK", [])
         return [b""]
 
-    body = dunlin.WsgiMiddleware(app, node, saved=True)({"REQUEST_METHOD": "POST"}, lambda *_: None)
+    body = dunlin.WsgiMiddleware(app, node, replicated=True)({"REQUEST_METHOD": "POST"}, lambda *_: None)
     list(body)
     getattr(body, "close", list)()
 
@@ -111,7 +111,7 @@ def test_a_request_can_drop_its_space():
 
     with dunlin.Node(data="state") as node:
         said = []
-        list(dunlin.WsgiMiddleware(app, node, saved=True)({"REQUEST_METHOD": "POST"}, lambda status, *_: said.append(status)))
+        list(dunlin.WsgiMiddleware(app, node, replicated=True)({"REQUEST_METHOD": "POST"}, lambda status, *_: said.append(status)))
         assert said == ["204 No Content"]
 
 
