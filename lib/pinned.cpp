@@ -44,25 +44,35 @@ void copy_fields(struct_ops const& type, void const* from, void* to) {
     }
 }
 
+/// A threaded_node's live handle may be copied and destroyed anywhere. That is rare, so it stays off the usual path.
+[[gnu::noinline]] static void pin_without_lock(space_body& in, object& o) {
+    thread_check::borrowed_lock const locked(in.context().threads());
+    in.objects().pin(o);
+}
+
+[[gnu::noinline]] static void unpin_without_lock(std::shared_ptr<space_body>& in, object& o) {
+    thread_check::borrowed_lock const locked(in->context().threads());
+    std::exchange(in, nullptr)->unpin(o);
+}
+
 pinned::pinned(pinned const& other) : space_(other.space_), object_(other.object_), tie_(other.tie_) {
     if (!object_) return;
-    if (!space_) {
+    if (!space_)
         pin_snapshot(*object_);
-        return;
-    }
-    thread_check::borrowed_lock const locked(space_->context().threads());
-    space_->objects().pin(*object_);
+    else if (space_->context().threads().lacks_lock())
+        pin_without_lock(*space_, *object_);
+    else
+        space_->objects().pin(*object_);
 }
 
 pinned::~pinned() {
     if (!object_) return;
-    if (!space_) {
+    if (!space_)
         unpin_snapshot(*object_);
-        return;
-    }
-    thread_check::borrowed_lock const locked(space_->context().threads());
-    space_->unpin(*object_);
-    space_.reset();
+    else if (space_->context().threads().lacks_lock())
+        unpin_without_lock(space_, *object_);
+    else
+        space_->unpin(*object_);
 }
 
 object& pinned::used() const {
@@ -168,9 +178,13 @@ static bool is_ending(object const& o) {
     return o.in_turn ? life && life->is_ending() : o.is_over();
 }
 
-/// The function of a transaction reads a transactional object that is not one of its copies. Programs of 0.5 do that in
-/// coroutines, so there it only warns.
-static void note_unchecked_read(object const& o) {
+/// The function of a transaction must not read a transactional object that is not one of its copies. Programs of 0.5 do
+/// that in coroutines, so there it only warns.
+[[gnu::noinline]] static void check_read_in_transaction(pinned const& one) {
+    auto const& o = object_in(one);
+    if (!o.made_by->is_transactional() || !o.made_by->is_struct() || one.is_in_transaction() ||
+        o.type->name.starts_with("dunlin"))
+        return;
     auto const reads = "reads a '" + printable(o.type->name) + "' that was fetched outside of it, so that read ";
     if (blocking::node_thread::runs_plain_function())
         throw_bad_call("the function of a transaction " + reads +
@@ -182,9 +196,8 @@ static void note_unchecked_read(object const& o) {
 
 void* pinned::fields(bool has_expiry) const {
     auto& o = used();
-    if ((transaction_mark::now() || blocking::node_thread::runs_plain_function()) && o.made_by->is_transactional() &&
-        o.made_by->is_struct() && !tie_.is_meant_frozen && !is_in_transaction() && !o.type->name.starts_with("dunlin"))
-        note_unchecked_read(o);
+    if ((transaction_mark::now() || blocking::node_thread::runs_plain_function()) && !tie_.is_meant_frozen) [[unlikely]]
+        check_read_in_transaction(*this);
     if (o.type->has_lives && (is_replaced() || is_ending(o))) return stand_in_for(o).value();
     if (has_expiry || o.undeclared) o.prepare();
     return o.value();

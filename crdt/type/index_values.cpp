@@ -12,8 +12,7 @@ template <class Body> struct set_elements : Body {
     static std::optional<frozen_rows> shared(type_ops const& type, void const* field, std::size_t least) {
         auto const& set = *static_cast<Body const*>(field);
         if (auto const* const rows = (set.*&set_elements::frozen)()) return *rows;
-        if ((set.*&set_elements::row_count)() < least || (set.*&set_elements::is_dirty)() ||
-            set.head().place == header::frozen)
+        if ((set.*&set_elements::row_count)() < least || set.is_dirty() || set.head().place == header::frozen)
             return std::nullopt;
         auto const copy = make_element(type, owner_of_erased());
         type.freeze(field, copy.get() + 1, owner_of_erased());
