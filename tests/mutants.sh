@@ -413,7 +413,7 @@ spaces    kept_drop_is_forgotten_too_soon        sim_tests   kept_spaces.go_at_m
 spaces    kept_copy_joins_a_later_space          sim_tests   kept_spaces.go_at_members*
 spaces    kept_dropped_copy_holds_up_a_removal   sim_tests   kept_spaces.that_were*
 transact  call_of_node_commits_alone             sim_tests   a_write_of_the_node.*
-transact  transaction_is_found_by_thread         sim_tests   another_coroutine.*
+transact  transaction_is_found_by_thread         lib_tests   a_coroutine_of_the_node.*
 transact  part_overlooks_a_second_change         sim_tests   an_inner_transaction.*
 transact  threaded_job_leaves_transaction        lib_tests   a_plain_transaction.keeps*
 transact  commit_overlooks_its_own_batch         sim_tests   transactions.that_are_decided_together*
