@@ -286,16 +286,18 @@ public:
     bool holds_sequence(void const* v) const override { return !static_cast<list_body const*>(v)->empty(); }
     bool may_forget() const override { return true; }
 
-    /// Elements with deadlines need the time of their snapshot, so they are not shared.
     void freeze(void const* from, void* to, owner& refusing) const override {
+        elements::reading const locked(in(from));
         if (vacant(from)) return;
-        auto& last = static_cast<list_body const*>(from)->elements_->frozen;
-        auto& copy = at(to).elements_;
-        if (last) return void(copy = static_cast<elements*>(last.get()));
-        if (!make_in(to).copy_for_reading(*in(from))) copy_field(*this, from, to);
-        if (!copy || may_end()) return;
-        copy->leave_list(refusing);
-        last = copy;
+        if (in(from)->has_changed()) return copy_field(*this, from, to);
+        auto const& list = *static_cast<list_body const*>(from);
+        auto const now_ms = may_end() && list.is_attached() ? list.head().up->now_ms(list.head()) : 0;
+        auto& last = list.elements_->frozen;
+        auto* const shared = static_cast<elements*>(last.get());
+        if (shared && shared->advance_to(now_ms)) return void(at(to).elements_ = shared);
+        auto& copy = make_in(to);
+        copy.copy_for_reading(*in(from), refusing);
+        last = copy.share(refusing, now_ms) ? &copy : nullptr;
     }
     void each_slot(void const* v, slot_set& s) const override {
         elements::reading const locked(in(v));
@@ -325,7 +327,7 @@ public:
         elements(nothing, kind_, child_).encode(s);
     }
     void decode(void* v, state_reader& l) const override {
-        if (!l.unread_bytes || !make_in(v).decode_values(l)) make_in(v).decode(l);
+        if (!make_in(v).decode_values(l)) make_in(v).decode(l);
         if (l.is_copy) make_in(v).mark_as_copy();
         free_if_vacant(v);
     }
@@ -344,9 +346,7 @@ public:
             });
     }
     void apply(applying& a) const override;
-    std::size_t heap_bytes(void const* v) const override {
-        return in(v) ? in(v)->heap_bytes() * (in(v)->frozen ? 2 : 1) : 0;
-    }
+    std::size_t heap_bytes(void const* v) const override { return in(v) ? in(v)->heap_bytes() : 0; }
 
 private:
     void child_to_json(list_body::record const* r, boost::json::value& out) const {

@@ -173,6 +173,7 @@ void list_body::elements::end_turn() {
             continue;
         }
         if (has_ended || (s.place == r.element && r.was_moved())) r.lives.drop(seen_);
+        note_for_snapshots(r);
         r.marks = 0;
     }
     steps.clear();

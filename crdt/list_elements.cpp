@@ -87,8 +87,12 @@ list_body::record* list_body::elements::find(unit_id shown) const {
 }
 
 std::optional<std::size_t> list_body::elements::position(unit_id element) const {
-    auto it = records_.find(key(element));
-    return order().position({it == records_.end() ? element : it->second->place, false});
+    auto const position_in = [&](body const& all) {
+        auto it = records_.find(key(element));
+        return all.position({it == records_.end() ? element : it->second->place, false});
+    };
+    auto const found = position_in(order());
+    return found ? found : position_in(whole());
 }
 
 list_body::record& list_body::elements::record_of(unit_id element, bool* is_new) {
@@ -127,7 +131,7 @@ void list_body::elements::drop(record& r) {
 // ---- reading
 
 bytes_view list_body::elements::value_at(std::size_t at) const {
-    if (is_listed_) return (*listed_)[at];
+    if (is_listed_ && (*listed_)[at]) return *(*listed_)[at];
     reading const locked(this);
     auto& content = order().units()[std::uint32_t(at)];
     if (!content.is_none()) return content.view();
@@ -292,7 +296,11 @@ void list_body::elements::end(record& r, expiry_walk& e) {
 
 /// Shows the element at its place if a change keeps it alive. Removes its record if its marker was freed.
 void list_body::elements::show_or_hide(record& r) {
-    if (!order().is_there(r.place)) return drop(r);
+    if (!order().is_there(r.place)) {
+        copies_.reset();
+        return drop(r);
+    }
+    note_for_snapshots(r);
     bool is_alive = !r.lives.empty();
     if (r.is_blank() || is_alive == order().is_shown(r.place)) return;
     is_alive ? order().show(r.place, sequence::cell()) : order().hide(r.place);
@@ -309,7 +317,7 @@ void list_body::elements::sweep(tombstone_walk& w) {
 }
 
 void list_body::elements::each_slot(slot_set& s) const {
-    order().each_slot(s);
+    (lacks_history ? order() : whole()).each_slot(s);
     for (auto& [unit, r] : records_) {
         r->lives.each([&](dot d) { s.add(d.slot()); });
         if (r->child) child->each_slot(r->child_value(), s);
@@ -325,16 +333,19 @@ std::size_t list_body::elements::weigh() const {
     return bytes;
 }
 
-std::size_t list_body::elements::marker_bytes() const {
-    std::size_t insertions = 0;
-    for (auto const& one : order_.authors()) insertions += one.insertions.size();
-    return kind && !is_listed_ && records_.empty() && insertions / 16 > size() ? heap_bytes() * (frozen ? 2 : 1) : 0;
+bool list_body::elements::is_mostly_markers() const {
+    return kind && !is_listed_ && records_.empty() && order_.insertion_count() / 16 > size();
 }
 
+std::size_t list_body::elements::marker_bytes() const { return is_mostly_markers() ? heap_bytes() : 0; }
+
 std::size_t list_body::elements::heap_bytes() const {
+    reading const locked(this);
     auto bytes = sizeof *this + (unread_ ? unread_->bytes.size() : 0) + order_.heap_bytes() +
                  steps.capacity() * sizeof(step) + (records_.bucket_count() + moved_.bucket_count()) * 17 +
                  early_.size() * 200;
+    if (copies_) bytes += sizeof *copies_ + copies_->bytes + copies_->changed.capacity() * sizeof(unit_id);
+    if (frozen) bytes += static_cast<elements const&>(*frozen).heap_bytes();
     // Measures at most 512 records and uses their average for the rest, because each one costs a cache miss.
     std::size_t measured = 0, below = 0;
     for (auto& [unit, r] : records_) {

@@ -14,12 +14,15 @@
 // `place` and `value` only move to later versions, so the order in which changes arrive makes no difference.
 //
 // A list of "the latest 20 events" consists mostly of markers. When it is loaded, only its values are read. The order
-// and the records stay bytes until a change or a cursor needs them.
+// and the records stay bytes until a change or a cursor needs them. A snapshot copies only the shown elements. It shares
+// the markers (sequence/history.hpp) and the erased records with other snapshots, and reads them when it needs them.
 //
 // Private to the sources of lists.
 #pragma once
 #include "list.hpp"
+#include "map_clock.hpp"
 #include "sequence/body.hpp"
+#include "sequence/shared_log.hpp"
 #include "type/undeclared_fields.hpp"
 #include <compare>
 #include <map>
@@ -115,10 +118,16 @@ public:
     /// Reads only the values of a state, which must be sound, and fill the rest of `l.in`. Returns false if that does
     /// not pay.
     bool decode_values(state_reader& l);
-    /// Becomes a copy that can only be read. Returns false if the list must be copied as a whole.
-    bool copy_for_reading(elements const& of);
-    /// True for such a copy if its markers were merged. It cannot be encoded.
+    /// Becomes a copy that can only be read. Call it only between two turns.
+    void copy_for_reading(elements const& of, owner& refusing);
+    /// True for such a copy if it is mostly markers. Only its values are encoded.
     bool lacks_history = false;
+    /// Lets several snapshots have this copy, from `now_ms` until its next deadline. Returns false if it cannot know
+    /// that deadline.
+    bool share(owner& refusing, std::int64_t now_ms);
+    /// Returns false if the shared copy is out of date at this time.
+    bool advance_to(std::int64_t now_ms);
+    bool has_changed() const { return order_.has_changed() || !steps.empty(); }
     /// See list.hpp.
     std::size_t marker_bytes() const;
 
@@ -188,15 +197,28 @@ public:
     }
 
 private:
-    struct unread_state {
-        std::string bytes;
-        std::vector<std::uint32_t> slots;
-        std::uint32_t self;
+    /// An immutable copy of the record of an erased element.
+    struct erased_record {
+        unit_id element, place;
+        list_version moved_at, set_at;
+        std::string value;                // or the state of the child
+        std::vector<std::uint32_t> slots; // the writers of that state
+    };
+    using erased_log = sequence::shared_log<std::shared_ptr<erased_record const>>;
+    /// The copies that snapshots share. Of several copies of one record, the last one counts.
+    struct erased_copies {
+        std::vector<unit_id> changed; // since the last snapshot
+        std::vector<std::shared_ptr<erased_record const>> all;
+        erased_log shared;
+        std::size_t bytes = 0;
     };
     body order_;
-    std::shared_ptr<unread_state const> unread_;
-    std::shared_ptr<std::vector<std::string> const> listed_; // it stays, because loops may have views of it
-    bool is_listed_ = false;                                 // listed_ has the present values
+    std::shared_ptr<sequence::unread_state const> unread_;
+    /// It stays, because loops may have views of it. It lacks the values that are in records.
+    std::shared_ptr<std::vector<std::optional<std::string>> const> listed_;
+    bool is_listed_ = false; // listed_ has the present values
+    mutable std::unique_ptr<erased_copies> copies_;
+    erased_log unread_erased_; // in a snapshot: the records that records_ still lacks
     boost::unordered_flat_map<std::uint64_t, std::unique_ptr<record>> records_; // key: the element's first unit
     boost::unordered_flat_map<std::uint64_t, record*> moved_;                   // moved elements, by their new unit
     removal seen_;            // the changes in `lives` of the elements that this turn has erased or moved
@@ -209,9 +231,21 @@ private:
         } field;
     };
     std::unique_ptr<no_list> no_list_;
+    std::unique_ptr<map_clock> clock_; // of a shared copy whose elements expire
 
     void hand_over();
     void read_rest();
+    /// The order with its markers. A snapshot also gets its erased records.
+    body const& whole() const;
+    bool is_mostly_markers() const;
+    void copy_shown_record(record const& from, owner& refusing);
+    erased_log share_erased() const;
+    /// Call it for each record that a turn or a delta has changed.
+    void note_for_snapshots(record const& r) {
+        if (!copies_ || !r.lives.empty()) return;
+        copies_->changed.push_back(r.element);
+        if (copies_->changed.size() + copies_->all.size() > 2 * records_.size() + 16) copies_.reset();
+    }
     static std::uint64_t key(unit_id x) { return std::uint64_t(x.author) << 32 | x.n; }
     record& record_of(unit_id element, bool* is_new = nullptr);
     /// True if the unit itself holds a value. If an element has a record, the value is in the record instead.

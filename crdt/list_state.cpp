@@ -36,7 +36,7 @@ std::vector<list_body::record const*> list_body::elements::sorted(state_writer c
 }
 
 void list_body::elements::encode(state_writer& s) const {
-    order().encode(s);
+    whole().encode(s);
     auto const all = sorted(s);
     s.out.u(all.size());
     dot last;
@@ -136,45 +136,27 @@ void list_body::elements::decode(state_reader& l) {
 }
 
 bool list_body::elements::decode_values(state_reader& l) {
-    bytes_view const state(l.in.position(), l.in.left());
-    auto const content = body::content_of(state);
-    if (!kind || content.empty() || state.size() < 2 * content.size() || state.size() - content.size() < l.unread_bytes)
-        return false;
-    std::vector<std::string> values;
-    for (decoder in(content); !in.done();) {
+    auto const content = kind ? sequence::unread_state::content_in(l) : std::nullopt;
+    if (!content) return false;
+    std::vector<std::optional<std::string>> values;
+    for (decoder in(*content); !in.done();) {
+        auto& value = values.emplace_back();
         auto const code = in.u(); // 0: a record has the value
-        if (!code || !check_value(kind, values.emplace_back(in.raw(code - 1))) || !in.ok()) return false;
+        if ((code && !check_value(kind, value.emplace(in.raw(code - 1)))) || !in.ok()) return false;
     }
-    listed_ = std::make_shared<std::vector<std::string>>(std::move(values));
-    unread_ = std::make_shared<unread_state>(
-        unread_state{std::string(l.in.raw(state.size())), {l.slots.begin(), l.slots.end()}, l.self});
+    listed_ = std::make_shared<decltype(values)>(std::move(values));
+    unread_ = sequence::unread_state::rest_of(l);
     return is_listed_ = true;
 }
 
 void list_body::elements::read_rest() {
     reading const locked(this);
-    auto const state = std::exchange(unread_, nullptr);
-    if (!state) return;
-    decoder in(state->bytes);
-    state_reader l{in, state->slots, state->self};
-    decode(l);
-    require(in.finished(), "the markers of a stored list cannot be read");
-}
-
-bool list_body::elements::copy_for_reading(elements const& of) {
-    constexpr std::size_t markers_least = 4096; // bytes; fewer are quick to copy
-    if (!of.unread_ && of.marker_bytes() < markers_least) return false;
-    lacks_history = !of.unread_;
-    if (of.unread_)
-        std::tie(unread_, listed_, is_listed_) = std::tie(of.unread_, of.listed_, of.is_listed_);
-    else
-        order_.copy_for_reading(of.order_);
-    mark_as_copy();
-    return true;
+    if (auto const state = std::exchange(unread_, nullptr)) state->read([this](state_reader& l) { decode(l); });
 }
 
 void list_body::elements::join(elements const& other, join_context const& j) {
-    order().join(other.order(), j);
+    copies_.reset();
+    order().join(other.whole(), j);
     // The order may have started from a copy of the other one, whose units hold values that are in records here.
     for (auto& [unit, r] : records_)
         if (has_value(r->element)) order().write(r->element, sequence::cell());

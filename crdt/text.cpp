@@ -91,9 +91,9 @@ void text::replace(std::size_t at, std::size_t count, std::string_view what) {
     if (count == 0 && what.empty()) return;
     touch_sequence();
     if (!body_) body_ = new body;
-    body_->changing();
     // `copy` must be a copy of `what`, because `what` may point into this text, which the lambda changes.
     auto change = [&](char const* copy) {
+        body_->changing();
         if (count) body_->erase(std::uint32_t(at), std::uint32_t(count));
         if (!what.empty()) body_->insert(std::uint32_t(at), copy, what.size());
     };
@@ -204,6 +204,11 @@ class text_ops final : public type_ops {
     static void free_if_vacant(void* v) {
         if (at(v).body_ && at(v).body_->is_vacant()) at(v).body_.reset();
     }
+    static std::size_t bytes_of(text::body const* one) {
+        if (!one) return 0;
+        text::body::reading const locked(one);
+        return sizeof *one + 8 + one->heap_bytes() + bytes_of(static_cast<text::body const*>(one->frozen.get()));
+    }
 
 public:
     text_ops() : type_ops("A", sizeof(text)) {}
@@ -257,7 +262,7 @@ public:
     void drop(void*, removal const&) const override {}
     void join(void* v, void const* other, join_context const& j) const override {
         if (other && at(other).body_)
-            body_of(v).join(*at(other).body_, j);
+            body_of(v).join(at(other).body_->whole(), j);
         else if (at(v).body_) // the other node may have freed the whole text (sequence/freed.hpp)
             body_of(v).join(text::body(), j);
         free_if_vacant(v);
@@ -267,20 +272,27 @@ public:
 
     void freeze(void const* from, void* to, owner&) const override {
         if (vacant(from)) return;
-        auto& last = at(from).body_->frozen;
-        if (last) return void(at(to).body_ = static_cast<text::body*>(last.get()));
-        copy_field(*this, from, to);
-        last = at(to).body_;
+        auto& of = *at(from).body_;
+        text::body::reading const locked(&of);
+        if (of.frozen) return void(at(to).body_ = static_cast<text::body*>(of.frozen.get()));
+        if (of.has_changed()) return copy_field(*this, from, to);
+        body_of(to).copy_for_reading(of, false);
+        at(to).body_->mark_as_copy();
+        of.frozen = at(to).body_;
     }
     void each_slot(void const* v, slot_set& s) const override {
-        if (at(v).body_) at(v).body_->each_slot(s);
+        text::body::reading const locked(at(v).body_.get());
+        if (at(v).body_) at(v).body_->whole().each_slot(s);
     }
     void encode(void const* v, state_writer& s) const override {
         text::body::reading const locked(at(v).body_.get());
-        at(v).body_ ? at(v).body_->encode(s) : text::body().encode(s);
+        at(v).body_ ? at(v).body_->whole().encode(s) : text::body().encode(s);
     }
     void decode(void* v, state_reader& l) const override {
-        body_of(v).decode(l);
+        if (auto const content = sequence::unread_state::content_in(l); content && is_utf8(*content))
+            body_of(v).decode_content(l, *content);
+        else
+            body_of(v).decode(l);
         if (l.is_copy) at(v).body_->mark_as_copy();
         free_if_vacant(v);
     }
@@ -290,9 +302,7 @@ public:
         for (auto piece : at(v).pieces()) all.append(boost::json::string_view(piece.data(), piece.size()));
     }
     void apply(applying& a) const override;
-    std::size_t heap_bytes(void const* v) const override {
-        return at(v).body_ ? (sizeof(text::body) + 8 + at(v).body_->heap_bytes()) * (at(v).body_->frozen ? 2 : 1) : 0;
-    }
+    std::size_t heap_bytes(void const* v) const override { return bytes_of(at(v).body_.get()); }
 };
 
 namespace {

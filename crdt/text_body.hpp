@@ -5,12 +5,14 @@
 
 namespace dunlin {
 
+/// A snapshot or a loaded text may have only its content. So whatever needs ids must ask whole(), and hold the lock.
 class text::body final : public sequence::shared_content, public sequence::body<sequence::code_points> {
 public:
     /// Call it before each change.
     void changing() {
         if (frozen) frozen.reset();
         if (loops.is_lent()) hand_over();
+        make_whole();
     }
 
 private:

@@ -105,12 +105,13 @@ public:
 
 text_summary::text_summary(text const& of, version_vector const& seen) {
     if (!of.body_) return;
-    for (auto& a : of.body_->authors()) {
+    text::body::reading const locked(of.body_.get());
+    for (auto& a : of.body_->whole().authors()) {
         if (!a.first) continue; // its turn was undone
         // Only release 0.2 leaves an author without batches.
         see({a.first.slot(), a.batches.empty() ? seen[a.first.slot()] : a.batches.back().behind(a.end) - 1});
     }
-    for (auto& by : of.body_->erasers()) {
+    for (auto& by : of.body_->whole().erasers()) {
         auto& list = by.fresh.empty() ? by.obsolete : by.fresh;
         if (!list.empty()) see({by.slot, list.back().number + (list.back().step ? list.back().units - 1 : 0)});
     }
@@ -145,7 +146,8 @@ void text_summary::describe(text::version const& base, text::version const& v, d
 /// only later.
 text::version text_summary::base(text const& t) const {
     if (!t.body_) return {};
-    auto& body = *t.body_;
+    text::body::reading const locked(t.body_.get());
+    auto& body = t.body_->whole();
     auto const counts = vector_of(through);
     unit_set later, back;
     each_erase(body.erasers(), counts, [&](auto units, bool is_later) { is_later ? back.add(units) : void(); });
@@ -168,17 +170,18 @@ std::optional<text::version> text_summary::with_edits(text::version const& base,
     if (edits.empty()) return base;
     if (!t.body_) return std::nullopt;
     auto const counts = vector_of(through);
-    text::version v(first_entries(t.body_->authors()));
+    text::body::reading const locked(t.body_.get());
+    auto& body = t.body_->whole();
+    text::version v(first_entries(body.authors()));
     auto append = [&](sequence::version::run r) { v.append(r); };
     run_reader runs(base);
     unit_set inserted;
     for (auto& e : edits) {
         if (!runs.take(e.kept, append) || !runs.skip(e.erased)) return std::nullopt;
         if (!e.inserted) continue;
-        auto first =
-            e.author && e.n < text::body::units_max ? t.body_->find(e.author, std::uint32_t(e.n)) : std::nullopt;
+        auto first = e.author && e.n < text::body::units_max ? body.find(e.author, std::uint32_t(e.n)) : std::nullopt;
         if (!first) return std::nullopt;
-        auto& a = t.body_->authors()[first->author];
+        auto& a = body.authors()[first->author];
         sequence::range const units{*first, std::uint32_t(e.inserted)};
         if (e.n < a.through(counts[e.author.slot()]) || e.inserted > a.end - e.n || inserted.overlaps(units))
             return std::nullopt;

@@ -11,23 +11,24 @@ text::cursor text::hold(std::size_t at, keeps neighbour) const {
     check_place(at, 0);
     body::reading const locked(body_.get());
     bool is_behind = neighbour == keeps::left;
-    auto beside = body_ ? body_->hold(std::uint32_t(at), is_behind).beside : sequence::edge;
-    auto first = beside == sequence::edge ? dot() : body_->name(beside).first;
+    auto beside = body_ ? body_->whole().hold(std::uint32_t(at), is_behind).beside : sequence::edge;
+    auto first = beside == sequence::edge ? dot() : body_->whole().name(beside).first;
     return {first, beside.author, beside.n, is_behind, at};
 }
 
 std::size_t text::position(cursor const& c) const {
     if (!body_) return c.last_ = 0;
     body::reading const locked(body_.get());
+    auto const& all = body_->whole();
     sequence::unit_id beside{c.author_, c.n_};
     if (beside != sequence::edge) {
         // Reloading the text may renumber its authors. Then is_same is false, and the author is found by c.first_.
-        bool is_same = beside.author < body_->author_count() && (!c.first_ || body_->name(beside).first == c.first_);
-        auto found = is_same ? beside : c.first_ ? body_->find(c.first_, c.n_) : std::nullopt;
+        bool is_same = beside.author < all.author_count() && (!c.first_ || all.name(beside).first == c.first_);
+        auto found = is_same ? beside : c.first_ ? all.find(c.first_, c.n_) : std::nullopt;
         if (!found) return c.last_ = std::min(c.last_, size());
         beside = *found;
     }
-    auto now = body_->position({beside, c.is_behind_});
+    auto now = all.position({beside, c.is_behind_});
     return c.last_ = now ? *now : std::min(c.last_, size());
 }
 
@@ -80,7 +81,10 @@ std::size_t text::previous_visible(std::size_t at) const {
 
 // ---- versions -------------------------------------------------------------------------------------------------------
 
-text::version text::seen() const { return body_ ? body_->seen() : version(); }
+text::version text::seen() const {
+    body::reading const locked(body_.get());
+    return body_ ? body_->whole().seen() : version();
+}
 
 text::cursor text::hold(version const& in, std::size_t at, keeps neighbour) const {
     bool is_behind = neighbour == keeps::left;

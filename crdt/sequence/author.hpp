@@ -26,6 +26,7 @@ struct insertion {
 
     /// The unit on which this insertion hangs: its parent in the tree of integrate.hpp.
     unit_id holder() const { return under_right ? right : left; }
+    bool operator==(insertion const&) const = default;
 };
 
 struct batch {
@@ -34,6 +35,7 @@ struct batch {
 
     /// Returns the number of the entry that inserts unit `end`, assuming that the batch continues that far.
     std::uint64_t behind(std::uint32_t end) const { return number + (end - n) / units; }
+    bool operator==(batch const&) const = default;
 };
 
 /// Units that one writer has erased: all in one entry, or one unit in each entry.
@@ -45,6 +47,7 @@ struct erasure {
 
     bool join(erasure const& next);
     erasure cut(std::uint64_t up_to);
+    bool operator==(erasure const&) const = default;
 };
 
 /// Joins two erasures of one writer, if they can be written as one.

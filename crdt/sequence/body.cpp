@@ -3,6 +3,7 @@
 #include "delta.hpp"
 #include "delta_reader.hpp"
 #include "freed.hpp"
+#include "history.hpp"
 #include "integrate.hpp"
 #include "join.hpp"
 #include "state.hpp"
@@ -174,44 +175,6 @@ template <class C> void body<C>::note_erased(std::uint32_t slot, erasure const& 
 
 template <class C> void body<C>::decode(dunlin::state_reader& l, char kind) { state_reader{*this, l, kind}.read(); }
 
-/// Adds the markers to one of the last spans of a gap, if their ids touch.
-static bool merge_markers(std::vector<span>& all, span const& markers) {
-    constexpr std::ptrdiff_t authors_max = 16; // that take turns
-    for (auto it = all.rbegin(); it != all.rend() && it - all.rbegin() < authors_max && !it->is_shown(); ++it) {
-        if (it->author() != markers.author() ||
-            (it->n + it->length != markers.n && markers.n + markers.length != it->n))
-            continue;
-        it->n = std::min(it->n, markers.n);
-        it->length += markers.length;
-        return true;
-    }
-    return false;
-}
-
-template <class C> void body<C>::copy_for_reading(body const& of) {
-    for (auto const& a : of.authors_) {
-        authors_.emplace_back().first = a.first;
-        authors_.back().end = a.end;
-    }
-    std::vector<piece> content;
-    std::vector<span> spans;
-    for (auto l = of.tree_.first(); l; l = l->next) {
-        content.insert(content.end(), l->content.data(), l->content.data() + l->content.size());
-        for (auto const& s : l->spans)
-            if (!spans.empty() && spans.back().continues(s))
-                spans.back().length += s.length;
-            else if (s.is_shown() || !merge_markers(spans, s))
-                spans.push_back(s);
-    }
-    typename tree::builder leaves(tree_);
-    for (std::uint32_t done = 0; auto const& s : spans) {
-        auto const pieces =
-            s.is_shown() ? C::pieces(content.data() + done, std::uint32_t(content.size()) - done, s.length) : 0;
-        leaves.add(s, content.data() + done, pieces);
-        done += pieces;
-    }
-}
-
 template <class C> void body<C>::each_slot(slot_set& s) const {
     for (auto& a : authors_)
         if (a.first) s.add(a.first.slot());
@@ -222,6 +185,9 @@ template <class C> std::size_t body<C>::heap_bytes() const {
     auto bytes = tree_.heap_bytes() + authors_.capacity() * sizeof(author) + by_first_.heap_bytes();
     for (auto& a : authors_) bytes += a.heap_bytes();
     for (auto& e : erasers_) bytes += sizeof e + (e.obsolete.capacity() + e.fresh.capacity()) * sizeof(erasure);
+    if (aside_ && aside_->unread) bytes += aside_->unread->bytes.size();
+    if (aside_) bytes += sizeof(aside) + (aside_->whole ? sizeof(body) + aside_->whole->heap_bytes() : 0);
+    if (cache_) bytes += sizeof(cache) + cache_->encoded.size() + (cache_->frozen ? cache_->frozen->heap_bytes() : 0);
     if (above_) bytes += sizeof(ancestors) + above_->heap_bytes();
     if (turn_) {
         bytes += sizeof(turn) + turn_->typed.heap_bytes() + turn_->removed.heap_bytes();

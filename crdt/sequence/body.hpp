@@ -41,6 +41,7 @@
 #include "ancestors.hpp"
 #include "author.hpp"
 #include "tree.hpp"
+#include "unread_state.hpp"
 #include "version.hpp"
 #include <optional>
 #include <string>
@@ -49,6 +50,7 @@ namespace dunlin::sequence {
 
 struct placed_span; // columns.hpp
 class free_entry;
+struct history; // history.hpp
 
 /// Consecutive units of one author: `first` and those with the following numbers.
 struct range {
@@ -103,6 +105,11 @@ public:
     /// Who has inserted and erased which units, and in which entries.
     std::vector<author> const& authors() const { return authors_; }
     std::vector<eraser> const& erasers() const { return erasers_; }
+    std::size_t insertion_count() const {
+        std::size_t all = 0;
+        for (auto const& one : authors_) all += one.insertions.size();
+        return all;
+    }
     std::uint32_t author_count() const { return std::uint32_t(authors_.size()); }
 
     // The following functions are for lists, which decide themselves which units are shown (crdt/list.hpp). Changes
@@ -124,10 +131,12 @@ public:
     void write(unit_id x, piece const& now) { tree_.write(tree_.find(x), now); }
     void show(unit_id x, piece const& content) {
         is_typing_ = false;
+        forget_encoded();
         tree_.show(tree_.find(x), 1, &content, 1);
     }
     void hide(unit_id x) {
         is_typing_ = false;
+        forget_encoded();
         tree_.erase(tree_.find(x), 1, state::erased);
     }
     bool is_before(unit_id x, unit_id y) const { return tree::is_before(tree_.find(x), tree_.find(y)); }
@@ -135,7 +144,7 @@ public:
     void tell_erased(std::vector<range>* ranges) { erased_ = ranges; }
 
     /// True if the sequence holds nothing, not even a marker.
-    bool is_vacant() const { return !has_changed() && tree_.begin().at->spans.empty(); }
+    bool is_vacant() const { return !aside_ && !has_changed() && tree_.begin().at->spans.empty(); }
 
     bool has_changed() const { return turn_ && !turn_->is_empty(); }
     /// Writes the changes since the last flush. If there are none, writes nothing and returns false.
@@ -159,15 +168,23 @@ public:
     /// Joins another state. Units keep their ids.
     void join(body const& other, join_context const& j);
 
-    /// Fills an empty body with all that reads and anchors need. Markers keep their places among the shown units, but
-    /// not their own order, so most of them merge.
-    void copy_for_reading(body const& of);
+    /// These two fill an empty body with only what is shown, and keep the history aside (history.hpp). Its content can
+    /// be read. All else needs whole(), except that `with_ids` keeps the names of the shown units.
+    /// Call the first only between two turns. The second takes the rest of `l.in`, a sound state with this content.
+    void copy_for_reading(body const& of, bool with_ids);
+    void decode_content(dunlin::state_reader& l, std::span<piece const> content);
+    /// This body with its history. If that was kept aside, the first call is O(n).
+    body const& whole() const { return aside_ ? restored() : *this; }
+    /// Call it before the first change after decode_content().
+    void make_whole() {
+        if (aside_) [[unlikely]]
+            become_whole();
+    }
+
     /// Call this only between two turns.
     void encode(dunlin::state_writer& s) const;
     /// Decodes into an empty body. l.in fails if `encode` would not have written these bytes.
     void decode(dunlin::state_reader& l, char kind = any_value);
-    /// Returns the content from the bytes of a state without building a body, for callers that only read.
-    static bytes_view content_of(bytes_view state) { return decoder(state).bytes(); }
     void each_slot(slot_set& s) const;
 
     std::size_t heap_bytes() const;
@@ -212,6 +229,19 @@ private:
         std::uint32_t pieces = 0;
         dunlin::delta_reader const* delta = nullptr; // null in a join of states
     };
+    /// The history of a body that has only what it shows. It is either frozen or unread.
+    struct aside {
+        std::shared_ptr<history const> frozen;
+        std::shared_ptr<unread_state const> unread;
+        /// A second body, because other threads may have views of the content of the first.
+        std::unique_ptr<body> whole;
+    };
+    /// What saves the next snapshot and the next encode() from going through the whole history.
+    struct cache {
+        std::shared_ptr<history const> frozen; // that of the last snapshot
+        std::string encoded;                   // the state without its content, until the next change
+        std::vector<std::uint32_t> indices;    // that `encoded` uses for the writers of authors_ and erasers_
+    };
     /// What a state lacks, compared with another one, because release 0.2 has freed it (freed.hpp).
     enum class loss { nothing, markers, needed };
     class delta_writer;
@@ -246,8 +276,21 @@ private:
     std::uint32_t units_seen(author const& a, version_vector const& mine) const;
     loss loss_against(body const& other, version_vector const& mine, version_vector const& theirs) const;
 
+    cache& caches() const { return cache_ ? *cache_ : *(cache_ = std::make_unique<cache>()); }
+    void forget_encoded() {
+        if (cache_) [[unlikely]]
+            std::string().swap(cache_->encoded);
+    }
+    std::shared_ptr<history const> frozen_history() const;
+    std::vector<piece> all_content() const;
+    void build(std::vector<span> const& spans, std::span<piece const> content);
+    void build_without_ids(std::span<piece const> content);
+    body& restored() const;
+    void become_whole();
+
     std::vector<std::uint32_t> sorted_authors(dunlin::state_writer& s) const;
     std::vector<placed_span> all_spans() const;
+    void encode_history(dunlin::state_writer& s) const;
     void encode_digest(dunlin::state_writer& s, std::vector<placed_span> const& spans) const;
     void encode_insertions(encoder& out, std::uint32_t a, guess const& guessed) const;
     void encode_spans(encoder& out, std::vector<placed_span>& spans) const;
@@ -265,6 +308,8 @@ private:
     std::unique_ptr<turn> turn_;
     std::unique_ptr<ancestors> above_; // made by the first long climb
     std::vector<range>* erased_ = nullptr;
+    std::unique_ptr<aside> aside_;
+    mutable std::unique_ptr<cache> cache_;
 };
 
 } // namespace dunlin::sequence

@@ -227,6 +227,7 @@ template <class C> std::uint32_t body<C>::write_inserted(delta_writer& w, dot at
 
 template <class C> bool body<C>::flush(dunlin::delta_writer& f) {
     if (!has_changed()) return false;
+    forget_encoded();
     auto& t = *turn_;
     sort_erased();
     delta_writer w(*this, f, t.begin);

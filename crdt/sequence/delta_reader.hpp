@@ -130,6 +130,7 @@ template <class C> void body<C>::join_delta(dunlin::delta_reader& a) {
         }
     } taker{*this, a};
     is_typing_ = false;
+    forget_encoded();
     delta_reader{a.in}.read(taker);
     if (taker.begin == none) return;
     auto& author = authors_[taker.me];

@@ -124,6 +124,7 @@ public:
 template <class C> void body<C>::join(body const& other, join_context const& j) {
     require(!has_changed() && !other.has_changed(), "sequences are joined between two turns");
     is_typing_ = false;
+    forget_encoded();
     auto const lost = loss_against(other, j.mine, j.theirs);
     if (authors_.empty() && lost == loss::nothing) return copy(other);
     if (other.loss_against(*this, j.theirs, j.mine) <= lost) return joiner(*this, other, j.mine, j.table)();
@@ -147,17 +148,9 @@ template <class C> void body<C>::copy(body const& other) {
     for (auto& e : erasers_)
         for (auto list : {&e.obsolete, &e.fresh})
             for (auto& x : *list) x.first = here(x.first);
-    std::vector<piece> content;
-    for (auto l = other.tree_.first(); l; l = l->next)
-        content.insert(content.end(), l->content.data(), l->content.data() + l->content.size());
-    typename tree::builder leaves(tree_);
-    std::uint32_t done = 0;
-    for (auto& s : other.all_spans()) {
-        auto pieces =
-            s.is_shown() ? C::pieces(content.data() + done, std::uint32_t(content.size()) - done, s.length) : 0;
-        leaves.add(span(here(s.at(0)), s.length, s.state(), s.leans()), content.data() + done, pieces);
-        done += pieces;
-    }
+    std::vector<span> spans;
+    for (auto& s : other.all_spans()) spans.emplace_back(here(s.at(0)), s.length, s.state(), s.leans());
+    build(spans, other.all_content());
 }
 
 } // namespace dunlin::sequence

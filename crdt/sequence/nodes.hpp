@@ -135,6 +135,7 @@ template <class C> void tree<C>::remove_child(inner* p, std::uint32_t at) {
 /// Removes a leaf without spans, unless it is the only one.
 template <class C> void tree<C>::drop_leaf(leaf& l) {
     if (!l.parent) return;
+    thaw(l);
     rest();
     (l.previous ? l.previous->next : first_) = l.next;
     (l.next ? l.next->previous : last_) = l.previous;
@@ -225,7 +226,10 @@ template <class C> class tree<C>::builder {
     }
 
 public:
-    explicit builder(tree& to) : to_(to) { spans_.reserve(spans_max); }
+    explicit builder(tree& to) : to_(to) {
+        thaw(*to.last_);
+        spans_.reserve(spans_max);
+    }
     builder(builder const&) = delete;
     ~builder() {
         end_leaf();
@@ -268,6 +272,22 @@ template <class C> void tree<C>::build_nodes() {
         level = std::move(above);
     }
     root_ = level[0].first;
+}
+
+template <class C> std::shared_ptr<frozen_spans const> tree<C>::frozen(node& n, bool is_leaf) {
+    if (n.frozen) return n.frozen;
+    auto const copy = std::make_shared<frozen_spans>();
+    if (is_leaf) {
+        auto const& spans = static_cast<leaf const&>(n).spans;
+        copy->spans.assign(spans.begin(), spans.end());
+    } else {
+        auto const& p = static_cast<inner const&>(n);
+        copy->below.reserve(p.count);
+        for (std::uint32_t k = 0; k < p.count; ++k)
+            copy->heap_bytes += copy->below.emplace_back(frozen(*p.children[k], p.above_leaves))->heap_bytes;
+    }
+    copy->heap_bytes += sizeof(frozen_spans) + 56 + copy->spans.size() * sizeof(span);
+    return n.frozen = copy;
 }
 
 template <class C> std::size_t tree<C>::heap_bytes() const {

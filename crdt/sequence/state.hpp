@@ -134,13 +134,33 @@ public:
 
 // ---- writing --------------------------------------------------------------------------------------------------------
 
+/// Each transaction and each save encodes the whole object, also if only another field has changed. So the bytes of a
+/// long history are kept.
 template <class C> void body<C>::encode(dunlin::state_writer& s) const {
-    auto& out = s.out;
+    constexpr std::size_t kept_bytes_least = 256;
     encoder content;
-    for (auto l = tree_.first(); l; l = l->next) put(content, l->content.data(), l->content.size());
-    out.bytes(content.view());
+    tree_.each_with_content([&](auto const& l) { put(content, l.content.data(), l.content.size()); });
+    s.out.bytes(content.view());
+    if (s.live_only()) return encode_digest(s, all_spans());
+    if (has_changed()) return encode_history(s);
+    auto const indices = [&] {
+        std::vector<std::uint32_t> all;
+        for (auto& a : authors_)
+            if (a.first) all.push_back(s.index(a.first.slot()));
+        for (auto& e : erasers_) all.push_back(s.index(e.slot));
+        return all;
+    };
+    if (cache_ && !cache_->encoded.empty() && cache_->indices == indices()) return s.out.raw(cache_->encoded);
+    auto const start = s.out.size();
+    encode_history(s);
+    if (s.out.size() - start < kept_bytes_least) return;
+    caches().encoded = s.out.view().substr(start);
+    caches().indices = indices();
+}
+
+template <class C> void body<C>::encode_history(dunlin::state_writer& s) const {
+    auto& out = s.out;
     auto spans = all_spans();
-    if (s.live_only()) return encode_digest(s, spans);
     auto order = sorted_authors(s);
     if (order.empty()) return out.raw({"\0\0\0", 3});
     out.u8(state_mark);

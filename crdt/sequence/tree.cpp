@@ -108,6 +108,7 @@ template <class C> typename tree<C>::place tree<C>::behind(std::uint32_t positio
 /// Replaces units of one span by `middle`, which may be empty. Merges neighbouring spans whose ids are consecutive. The
 /// cursor must be at the span of `from`. Afterwards it is at the first span that was touched.
 template <class C> void tree<C>::rewrite(leaf& l, place const& from, std::uint32_t units, span middle) {
+    thaw(l);
     auto spans = l.spans.data();
     auto first = from.index, behind = first + 1;
     bool at_end = from.offset && from.offset + units == spans[first].length;
@@ -156,6 +157,7 @@ template <class C>
 void tree<C>::insert(place const& to, span const& fresh, piece const* from, std::uint32_t pieces, extent const& size) {
     enter(to);
     auto& l = *at_;
+    thaw(l);
     auto index = to.index;
     if (fresh.is_shown()) {
         auto units = before_ + (l.spans.empty() || !to.span().is_shown() ? 0 : to.offset);

@@ -11,7 +11,7 @@
 // An insert first adds to the leaf, even beyond its limit, and splits the leaf afterwards. So a split only divides
 // content that is already counted, and the totals above the leaf stay right.
 // Cost    Every operation is O(log n), or O(1) at the place of the previous operation.
-// Size    A span takes 12 bytes plus its content, both with a third of spare capacity. A leaf takes 90 bytes.
+// Size    A span takes 12 bytes plus its content, both with a third of spare capacity. A leaf takes 110 bytes.
 #pragma once
 #include "buffer.hpp"
 #include "id_index.hpp"
@@ -22,6 +22,18 @@
 #include <vector>
 
 namespace dunlin::sequence {
+
+/// An immutable copy of the spans below a node of a tree.
+struct frozen_spans {
+    std::vector<span> spans;                                // of a leaf
+    std::vector<std::shared_ptr<frozen_spans const>> below; // of an inner node
+    std::size_t heap_bytes = 0;                             // with all below
+
+    template <class F> void each(F const& f) const {
+        for (auto const& one : spans) f(one);
+        for (auto const& one : below) one->each(f);
+    }
+};
 
 template <class Content> class tree {
 public:
@@ -35,6 +47,7 @@ public:
         inner* parent = nullptr;
         std::uint32_t slot = 0; // index among the children of the parent
         bool is_young = false;  // first_old() has found no old unit below this node, and skips it until age() is called
+        std::shared_ptr<frozen_spans const> frozen; // until a span below this node changes
     };
     struct leaf : node {
         leaf* previous = nullptr;
@@ -160,6 +173,14 @@ public:
         }
     }
 
+    /// Calls f(leaf) for the leaves that show something. It skips whole nodes of markers.
+    template <class F> void each_with_content(F const& f) const {
+        flush();
+        each_with_content(*root_, root_ == first_, f);
+    }
+    /// A copy of all spans. It shares the nodes that have not changed with the copy before.
+    std::shared_ptr<frozen_spans const> frozen() const { return frozen(*root_, root_ == first_); }
+
     /// Moves the content of the leaves with these units to new memory. The result owns the old memory.
     std::shared_ptr<void const> relocate(std::uint32_t position, std::uint32_t units) {
         struct old_buffers : std::vector<buffer<piece>> {
@@ -189,6 +210,7 @@ public:
         if (position != anywhere && (start_ == unknown || start_ + before_ + s.length != position)) return false;
         put_content(*at_, offset_of(*at_, before_ + s.length), from, pieces);
         s.length += size.units;
+        thaw(*at_);
         at_->held += size;
         pending_ += size;
         total_ += size;
@@ -254,6 +276,21 @@ private:
     void index_all() const;
     template <class F> place first_old_below(node& n, bool is_leaf, std::uint32_t from, F is_old);
     template <class F> void each_inner(F f) const;
+    template <class F> static void each_with_content(node const& n, bool is_leaf, F const& f) {
+        if (is_leaf) return f(static_cast<leaf const&>(n));
+        auto const& p = static_cast<inner const&>(n);
+        for (std::uint32_t k = 0; k < p.count; ++k)
+            if (p.units[k]) each_with_content(*p.children[k], p.above_leaves, f);
+    }
+    static std::shared_ptr<frozen_spans const> frozen(node& n, bool is_leaf);
+    /// Call it for each leaf whose spans change. A node has no frozen copy unless all nodes below it have one.
+    static void thaw(leaf& l) {
+        if (l.frozen) [[unlikely]]
+            forget_frozen(l);
+    }
+    [[gnu::noinline]] static void forget_frozen(leaf& l) {
+        for (node* n = &l; n && n->frozen; n = n->parent) n->frozen.reset();
+    }
     void free_all();
     static void put_content(leaf& l, std::uint32_t at, piece const* from, std::uint32_t pieces) {
         l.content.insert(at, from, pieces);

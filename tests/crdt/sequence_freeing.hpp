@@ -9,6 +9,7 @@ struct freeing_node {
     template <class C> static void free(body<C>& b, version_vector const& settled) {
         b.is_typing_ = false;
         b.above_.reset();
+        b.cache_.reset();
         for (auto l = b.tree_.begin().at; l; l = l->next) tree<C>::age(*l);
         for (std::uint32_t k = 0; k < b.authors_.size(); ++k) {
             auto& a = b.authors_[k];
