@@ -3,6 +3,7 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../space/core/object/object_state.hpp"
+#include "../tuning/thresholds.hpp"
 #include <boost/json/value.hpp>
 
 namespace dunlin::transacting {
@@ -22,8 +23,9 @@ pinned private_copy::make(std::shared_ptr<copied_space> from, struct_ops const& 
     host->type.is_transactional = type.is_transactional() || type.members().empty();
     host->read_state_ = state;
     pinned made(nullptr, host->object_ = object::make(*host, host->type, key));
-    bool const is_read = state.empty() || decode_object(host->get(), state, full_names(host->table()),
-                                                        host->from_->self(), host->kinds());
+    bool const is_read =
+        state.empty() || decode_object(host->get(), state, full_names(host->table()), host->from_->self(),
+                                       host->kinds(), usual_thresholds.unread_list_bytes);
     host->set_undo(&host->old_values_);
     return is_read ? made : pinned();
 }

@@ -1,6 +1,7 @@
 // Private copy: an object as one run of a transaction sees and changes it. Its changes become deltas of the common
 // writer.
 #pragma once
+#include "../../net/wire/entry.hpp"
 #include "../call/thread_check.hpp"
 #include "../pinned.hpp"
 #include "../space/core/object/snapshots.hpp"
