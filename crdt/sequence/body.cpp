@@ -14,14 +14,21 @@ namespace dunlin::sequence {
 template <class C> void body<C>::turn::clear() {
     begin = none;
     was_cleared = has_given_ids = false;
-    for (auto b : {&typed, &removed}) {
-        drop(*b, b->size());
-        if (b->heap_bytes() > 1024) b->trim();
-    }
-    for (auto r : {&erased, &gone, &holes}) {
-        r->clear();
-        if (r->capacity() > 64) r->shrink_to_fit();
-    }
+    auto const clear_pieces = [](buffer<piece>& b) {
+        C::free(b.data(), b.size());
+        b.resize_down(0);
+        if (b.heap_bytes() > 1024) b.trim();
+    };
+    auto const clear_ranges = [](std::vector<range>& r) {
+        r.clear();
+        if (r.capacity() > 64) r.shrink_to_fit();
+    };
+    // Not loops, which would cost each keystroke some dozens of instructions.
+    clear_pieces(typed);
+    clear_pieces(removed);
+    clear_ranges(erased);
+    clear_ranges(gone);
+    clear_ranges(holes);
 }
 
 // ---- local changes --------------------------------------------------------------------------------------------------
