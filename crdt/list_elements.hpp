@@ -14,8 +14,10 @@
 // `place` and `value` only move to later versions, so the order in which changes arrive makes no difference.
 //
 // A list of "the latest 20 events" consists mostly of markers. When it is loaded, only its values are read. The order
-// and the records stay bytes until a change or a cursor needs them. A snapshot copies only the shown elements. It shares
-// the markers (sequence/history.hpp) and the erased records with other snapshots, and reads them when it needs them.
+// and the records stay bytes until a change, a cursor or a value in a record is needed.
+//
+// A snapshot copies only the shown elements. It shares the markers (sequence/history.hpp) and the records of erased
+// elements with other snapshots, and reads them only when it needs them.
 //
 // Private to the sources of lists.
 #pragma once

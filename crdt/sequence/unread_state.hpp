@@ -12,7 +12,7 @@ struct unread_state {
     std::vector<std::uint32_t> slots;
     std::uint32_t self;
 
-    /// The content of the state that fills the rest of `l.in`, if the reader may leave the markers unread and that pays.
+    /// The content of the state in the rest of `l.in`, if the reader may leave its markers unread, and that pays.
     static std::optional<bytes_view> content_in(state_reader const& l) {
         auto const content = decoder(l.in).bytes();
         bool const pays = l.unread_bytes && l.in.left() - content.size() >= std::max(content.size(), l.unread_bytes);

@@ -1,4 +1,4 @@
-// Snapshots of texts and lists, and their unread states: they answer as a full copy does, and do not pay for the history.
+// Snapshots and unread states of texts and lists: they answer as a full copy does, but do not pay for the history.
 #include "../heap_bytes.hpp"
 #include "rig.hpp"
 #include <dunlin/crdt/list.hpp>
