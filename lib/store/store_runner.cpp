@@ -13,6 +13,7 @@
 namespace dunlin {
 
 using std::chrono::nanoseconds;
+using namespace std::chrono_literals;
 
 static thread_local commit_leader* would_lead = nullptr;
 
@@ -33,13 +34,16 @@ class store_thread final : public store_runner {
     std::atomic<bool> woken_ = false, ending_ = false;
     bool const may_spin_ = std::thread::hardware_concurrency() > 1;
     static constexpr auto never = time_point::max();
-    std::atomic<time_point> step_began_ = never, sleeps_until_ = never;
+    std::atomic<time_point> step_began_ = never;
+    std::atomic<time_point> next_step_at_ = never; // of this thread, if nobody wakes it. It is `never` during a step
+    std::atomic<bool> is_asleep_ = false;
     // A leader cannot be interrupted, so nobody leads while the disk is slow.
     static constexpr std::chrono::milliseconds slow_step{250};
     std::atomic<time_point> slow_until_ = time_point::min();
     // After wake_within(), the next sleep is that short. So a stream of such calls need not wake the thread.
     std::atomic<nanoseconds> next_sleep_max_ = rests_at_most;
     std::atomic<bool> spins_ = false; // in the next pause
+    bool is_led_ = false;             // the present step; guarded by stepping_
     std::thread thread_;
 
     static time_point now() { return std::chrono::steady_clock::now(); }
@@ -49,19 +53,20 @@ class store_thread final : public store_runner {
         return std::chrono::seconds(used.tv_sec) + nanoseconds(used.tv_nsec);
     }
     bool due() const { return woken_ || ending_; }
-    void pause(nanoseconds wait) {
-        auto const until = now() + std::min(wait, awake_max);
+    void pause() {
+        auto const until = std::min(now() + awake_max, next_step_at_.load());
         bool const spins = spins_.exchange(false);
         while (spins && !due() && now() < until) std::this_thread::yield();
         if (due()) return;
         std::unique_lock lock(mutex_);
-        // No wake-up is lost: this thread sets sleeps_until_ and then reads woken_, while wake() sets woken_ and then
-        // reads sleeps_until_.
-        sleeps_until_ = now() + std::min(wait, next_sleep_max_.exchange(rests_at_most));
-        changed_.wait_until(lock, sleeps_until_.load(), [&] { return due(); });
-        sleeps_until_ = never;
+        // No wake-up is lost: this thread sets is_asleep_ and then reads woken_, while wake() sets woken_ and then
+        // reads is_asleep_.
+        is_asleep_ = true;
+        changed_.wait_until(lock, next_step_at_.load(), [&] { return due(); });
+        is_asleep_ = false;
     }
-    nanoseconds run_step() {
+    nanoseconds run_step(bool is_led) {
+        is_led_ = is_led;
         step_began_ = now();
         auto const used = cpu_time();
         auto const wait = work_();
@@ -74,22 +79,26 @@ class store_thread final : public store_runner {
     }
     void run() {
         for (auto wait = nanoseconds(0);;) {
-            if (wait.count() > 0) pause(wait);
+            if (wait.count() > 0) pause();
             std::lock_guard const lock(stepping_);
             if (ending_) return;
+            next_step_at_ = never;
             woken_ = false;
-            wait = run_step();
+            wait = run_step(false);
+            if (wait.count() > 0) next_step_at_ = now() + std::min(wait, next_sleep_max_.exchange(rests_at_most));
         }
     }
     void notify() {
-        if (sleeps_until_.load() == never) return;
+        if (!is_asleep_) return;
         // Lock and unlock the mutex. After that, the storage thread either waits already or has yet to check due(). So
         // it cannot miss the notification.
         { std::lock_guard lock(mutex_); }
         changed_.notify_one();
     }
     void step_within(nanoseconds delay) {
-        if (delay.count() && sleeps_until_.load() <= now() + std::min(delay, rests_at_most)) return;
+        // A leader names the very deadline that the thread sleeps for, but has read the clock at another moment.
+        auto const wanted = std::min(delay, rests_at_most), slack = std::min<nanoseconds>(wanted / 8, 1ms);
+        if (delay.count() && next_step_at_.load() <= now() + wanted + slack) return;
         if (!woken_.exchange(true)) notify();
     }
 
@@ -112,7 +121,7 @@ public:
         would_lead->of_ = this;
         would_lead->next_step_in_ = std::min(would_lead->next_step_in_, delay);
     }
-    void stay_awake() override { spins_ = may_spin_ && sleeps_until_.load() == never; }
+    void stay_awake() override { spins_ = may_spin_ && !is_led_; }
     void deliver(std::function<void()> completion) override { boost::asio::post(executor_, std::move(completion)); }
     nanoseconds running_for() const override {
         auto const at = now();
@@ -126,9 +135,8 @@ commit_leader::~commit_leader() { end(); }
 
 bool commit_leader::leads() {
     if (would_lead == this) would_lead = nullptr;
-    is_stepping_ = is_stepping_ ||
-                   (of_ && !next_step_in_.count() && !of_->woken_ && store_thread::now() > of_->slow_until_.load() &&
-                    of_->sleeps_until_.load() != store_thread::never && of_->stepping_.try_lock());
+    is_stepping_ = is_stepping_ || (of_ && !next_step_in_.count() && !of_->woken_ &&
+                                    store_thread::now() > of_->slow_until_.load() && of_->stepping_.try_lock());
     if (!is_stepping_) end();
     return is_stepping_;
 }
@@ -140,7 +148,7 @@ void commit_leader::resign() {
 void commit_leader::run() noexcept {
     constexpr int steps_max = 2; // the commit, and the step that finds nothing more to do
     for (int k = 0; leads() && k < steps_max && !next_step_in_.count() && !of_->ending_; ++k)
-        next_step_in_ = of_->run_step();
+        next_step_in_ = of_->run_step(true);
 }
 
 void commit_leader::end() {

@@ -48,7 +48,8 @@ public:
     commit_leader(commit_leader const&) = delete;
     commit_leader& operator=(commit_leader const&) = delete;
 
-    /// True if a step is due, and the storage thread sleeps. Call it while the store cannot be destroyed.
+    /// True if a step is due, and the storage thread neither runs one nor has been woken.
+    /// Call it while the store cannot be destroyed.
     bool leads();
     /// Runs the steps that are due, but only a few.
     void run() noexcept;
