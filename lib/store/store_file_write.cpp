@@ -44,6 +44,22 @@ write_result store_file::add(store_write const& write) {
     return result;
 }
 
+/// The sync of a file that has grown must also write its size, which doubles its cost. So small commits let a short WAL
+/// grow in steps, by zeros, which are no frames. An error is left to the commits that need this room.
+static void extend_wal(sqlite3* database, std::int64_t frames_before, std::int64_t frames) {
+    constexpr std::int64_t step = 64, small = 16, frames_max = 1024, frame_bytes = 24 + store_file::page_bytes;
+    if (frames / step <= frames_before / step || frames - frames_before > small || frames >= frames_max) return;
+    sqlite3_file* wal = nullptr;
+    sqlite3_int64 size = 0;
+    sqlite3_file_control(database, "main", SQLITE_FCNTL_JOURNAL_POINTER, &wal);
+    if (!wal || !wal->pMethods || wal->pMethods->xFileSize(wal, &size) || size < frames * frame_bytes) return;
+    std::string const zeros(small * frame_bytes, '\0');
+    for (; size < (frames + step) * frame_bytes; size += std::ssize(zeros))
+        if (!rare_path<"file: the WAL grows by zeros">(
+                !wal->pMethods->xWrite(wal, zeros.data(), int(zeros.size()), size)))
+            return;
+}
+
 commit_result store_file::commit() {
     BOOST_ASSERT(in_batch_);
     end_row();
@@ -59,6 +75,7 @@ commit_result store_file::commit() {
     in_batch_ = false;
     if (!failed_) {
         indexes_->committed();
+        if (!reserve_.applies()) extend_wal(connection_->db, sure_frames_, connection_->log_frames);
         if (connection_->log_frames) sure_frames_ = connection_->log_frames;
         return {commit_outcome::ok, {}, last_row(), now_.first_row};
     }
