@@ -52,21 +52,35 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
     auto& w = copied_.emplace_back(wait{keep(std::move(handler)), change, copies, nullptr});
     context_.post([this] { copies_changed(); });
     if (deadline == nanoseconds::max()) return;
-    w.deadline = context_.make_timer();
-    w.deadline->expires_after(deadline, [this, change, copies, deadline, weak = std::weak_ptr(w.handler)] {
-        auto one = weak.lock();
-        // Make the error first, because take() destroys the timer, and this lambda with it.
-        auto waited = std::chrono::duration_cast<std::chrono::milliseconds>(deadline).count();
-        auto have = copies_of(change);
-        auto subject = have < needed(copies)
-                           ? std::to_string(have) + " of " + std::to_string(needed(copies)) + " copies"
-                           : std::string("the change is not on this node's disk");
-        subject += " after " + std::to_string(waited) + " ms";
-        if (have == 1 && needed(copies) > 1 && !context_.cluster.proven.empty())
-            subject += "; new machines are on probation, so an older one must save the change too";
-        auto ec = explained(node_errc::timed_out, subject);
-        if (take(copied_, weak)) std::move (*one)(ec);
+    w.length = std::clamp<nanoseconds>(deadline, {}, std::chrono::years(100));
+    w.ends = context_.now() + w.length;
+    watch_copies_until(w.ends);
+}
+
+/// Most of these waits end early. Cancelling a timer for each would wake the thread of the executor.
+void space_waits::watch_copies_until(instant time) {
+    if (time >= copies_watched_until_) return;
+    copies_watched_until_ = time;
+    if (!copies_timer_) copies_timer_ = context_.make_timer();
+    copies_timer_->expires_after(time - context_.now(), [this] {
+        auto const now = context_.now();
+        auto next = copies_watched_until_ = instant::max();
+        std::erase_if(copied_, [&](wait const& w) {
+            w.ends > now ? void(next = std::min(next, w.ends)) : post(w.handler, lack_of_copies(w));
+            return w.ends <= now;
+        });
+        watch_copies_until(next);
     });
+}
+
+space_waits::error_code space_waits::lack_of_copies(wait const& w) const {
+    auto const have = copies_of(w.change), wanted = needed(w.copies);
+    auto subject = have < wanted ? std::to_string(have) + " of " + std::to_string(wanted) + " copies"
+                                 : std::string("the change is not on this node's disk");
+    subject += " after " + std::to_string(w.length / std::chrono::milliseconds(1)) + " ms";
+    if (have == 1 && wanted > 1 && !context_.cluster.proven.empty())
+        subject += "; new machines are on probation, so an older one must save the change too";
+    return explained(node_errc::timed_out, subject);
 }
 
 void space_waits::for_sync(nanoseconds deadline, done_handler handler) {
@@ -255,6 +269,8 @@ void space_waits::draining() { fail(for_room_, context_.stop_reason); }
 void space_waits::fail_saving(error_code ec) {
     fail(saved_, ec);
     fail(copied_, ec);
+    copies_timer_.reset();
+    copies_watched_until_ = instant::max();
 }
 void space_waits::fail_all(error_code ec) {
     fail_saving(ec);

@@ -75,6 +75,8 @@ private:
         std::size_t copies = 0;
         std::unique_ptr<timer> deadline;
         std::function<bool()> is_over{};
+        nanoseconds length{}; // these two take the place of `deadline` in a wait for copies
+        instant ends = instant::max();
     };
     space_context& context_;
     space_file& file_;
@@ -83,6 +85,8 @@ private:
     space_turns& turns_;
     std::deque<wait> saved_; // waits for this run's entries to be saved, ordered by entry number
     std::vector<wait> copied_, synced_, for_room_, for_entries_, for_start_;
+    std::unique_ptr<timer> copies_timer_;
+    instant copies_watched_until_ = instant::max();
     std::optional<nanoseconds> first_wait_for_sync_;
     bool has_waited_in_vain_ = false;
     bool is_room_asked_ = false;
@@ -92,6 +96,8 @@ private:
     std::size_t needed(std::size_t copies) const;
     /// The number of disks that hold the change. Those on probation count as one, until a proven member has it too.
     std::size_t copies_of(dot change) const;
+    void watch_copies_until(instant time);
+    error_code lack_of_copies(wait const& w) const;
     void check_entries();
     void check_room();
     void ask_for_room();
