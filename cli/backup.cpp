@@ -47,8 +47,8 @@ struct inventory {
                 was_ever_used = was_ever_used || (!name->starts_with("dunlin") && !type.starts_with("dunlin"));
             });
             node.each_object(s, nullptr, [&](dunlin::object const& o) {
-                if (!o.shows() || o.type->name.starts_with("dunlin")) return;
-                ++counts[{*name, o.type->name}];
+                if (!o.shows() || o.type()->name.starts_with("dunlin")) return;
+                ++counts[{*name, o.type()->name}];
                 ++objects;
             });
         }

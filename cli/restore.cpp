@@ -70,8 +70,8 @@ template <class T, class Change> void change_own(lone_node& node, space const& i
 
 std::vector<bounded_counter*> counters_with_rights(object const& o) {
     std::vector<bounded_counter*> all;
-    if (o.undeclared)
-        for (auto const& field : *o.undeclared)
+    if (o.undeclared())
+        for (auto const& field : *o.undeclared())
             if (field.type == &bounded_counter::of() && static_cast<bounded_counter*>(field.value)->value() > 0)
                 all.push_back(static_cast<bounded_counter*>(field.value));
     return all;
@@ -81,7 +81,7 @@ void take_over_rights(lone_node& node, space const& in) {
     if (in.body()->types().registry.with_rights().empty()) return;
     std::vector<type_and_key> found;
     node.each_object(in, nullptr, [&](object const& o) {
-        if (!counters_with_rights(o).empty()) found.push_back({o.type, o.key});
+        if (!counters_with_rights(o).empty()) found.push_back({o.type(), o.key});
     });
     for (auto const& [type, key] : found)
         change_object(node, in, *type, key, [&](object& o) {

@@ -37,8 +37,8 @@ bool is_shape_of(field_shape const& f, dunlin::undeclared_fields::item const& fi
 std::optional<json::value> value_of(dunlin::object const& o, field_shape const& f,
                                     dunlin::struct_shapes const& shapes) {
     std::optional<json::value> value;
-    if (!o.undeclared) return value;
-    for (auto const& field : *o.undeclared) {
+    if (!o.undeclared()) return value;
+    for (auto const& field : *o.undeclared()) {
         if (!is_shape_of(f, field) || !field.type->live(field.value)) continue;
         field.type->to_json(field.value, value.emplace());
         keep_lasting(shapes, f.kind, *value);
@@ -50,7 +50,7 @@ std::string earlier_name(field_shape const& f, char was) { return f.name + ":R" 
 
 /// Makes the values show what the program reads. What only the program can convert stays in the earlier field.
 void convert(dunlin::object const& o, field_shape const& f, json::object& values) {
-    auto const old = dunlin::earlier_value_in(*o.undeclared, f.name, f.kind, f.was);
+    auto const old = dunlin::earlier_value_in(*o.undeclared(), f.name, f.kind, f.was);
     for (auto const was : f.was)
         if (!old || old->first != was) values.erase(earlier_name(f, was));
     if (!old) return;
@@ -76,7 +76,7 @@ json::object values_of(dunlin::object const& o, std::vector<field_shape> const& 
         if (auto value = value_of(o, f, shapes)) all[f.name] = std::move(*value);
     }
     for (auto const& f : fields)
-        if (!f.was.empty() && o.undeclared) convert(o, f, all);
+        if (!f.was.empty() && o.undeclared()) convert(o, f, all);
     for (auto const& f : fields)
         if (auto* const one = all.if_contains(f.name); one && (!one->is_null() || f.kind == "Ra"))
             shown[f.name] = with_date(f, std::move(*one));
@@ -116,10 +116,10 @@ std::string comparable(dunlin::struct_shapes const& shapes, std::string_view kin
 /// field that had another type is compared after its conversion.
 std::map<std::string, std::string> comparable_fields(dunlin::object const& o, dunlin::struct_shapes const& shapes,
                                                      json::object const& exported) {
-    auto const& fields = shapes.at(o.type->name);
+    auto const& fields = shapes.at(o.type()->name);
     std::map<std::string, std::string> all;
-    if (!o.undeclared) return all;
-    for (auto const& field : *o.undeclared) {
+    if (!o.undeclared()) return all;
+    for (auto const& field : *o.undeclared()) {
         auto const kind = dunlin::plain_kind(field.type->kind());
         if (!field.type->live(field.value) || dunlin::is_own_field(*field.name) || !dunlin::is_lasting(kind)) continue;
         json::value value;
@@ -132,7 +132,7 @@ std::map<std::string, std::string> comparable_fields(dunlin::object const& o, du
         if (f.was.empty()) continue;
         for (auto const was : f.was)
             if (!exported.contains(earlier_name(f, was))) all.erase(earlier_name(f, was));
-        if (!dunlin::earlier_value_in(*o.undeclared, f.name, f.kind, f.was)) continue;
+        if (!dunlin::earlier_value_in(*o.undeclared(), f.name, f.kind, f.was)) continue;
         json::object converted{{f.name, value_of(o, f, shapes).value_or(0)}};
         convert(o, f, converted);
         all[f.name] = converted.contains(f.name) ? comparable(shapes, f.kind, converted[f.name]) : "";
@@ -214,7 +214,7 @@ void read_objects(object_source const& from, std::function<void(stored_object&)>
 
 std::string snapshot_line(stored_object const& o) {
     json::object fields;
-    for (auto const& one : *o.itself->undeclared) {
+    for (auto const& one : *o.itself->undeclared()) {
         if (!one.type->live(one.value) || dunlin::is_own_field(*one.name)) continue;
         auto& kinds = fields.emplace(dunlin::json_name(*one.name), json::object()).first->value();
         kinds.get_object()[dunlin::json_name(one.type->kind())] = "";

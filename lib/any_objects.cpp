@@ -12,7 +12,8 @@ namespace dunlin {
 
 // ---- any_ref
 
-any_ref::any_ref(std::shared_ptr<space_body> space, object& o) : space_(std::move(space)), type_(o.type), key_(o.key) {}
+any_ref::any_ref(std::shared_ptr<space_body> space, object& o)
+    : space_(std::move(space)), type_(o.type()), key_(o.key) {}
 any_ref::any_ref(any_ref const& other) : space_(other.space_), type_(other.type_), key_(other.key_) {
     if (type_) space_->objects().pin(get());
 }

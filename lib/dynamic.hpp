@@ -79,6 +79,7 @@ public:
     char value_kind() const;
     /// For the functions of query_builder.hpp.
     query_builder const& builder() const { return built_; }
+    query_builder& builder() { return built_; }
     dynamic_type type() const { return type_; }
     std::optional<std::size_t> rank(std::string_view key) const { return body().rank(key); }
     template <class Token = default_token> auto read_rank(std::string key, Token&& token = Token()) const {

@@ -137,7 +137,7 @@ std::string dynamic_field::key_bytes(dynamic_value const& v) const {
 
 std::string const& dynamic_field::allowed_bytes(dynamic_value const& v) const {
     auto const& bytes = v.bytes_of_kind(form_->value_kind);
-    if (checked_) checked_->check(held().type->name, bytes);
+    if (checked_) checked_->check(held().type()->name, bytes);
     return bytes;
 }
 
@@ -191,7 +191,7 @@ std::optional<dynamic_value> dynamic_field::earlier(field_form::member const& m)
 }
 
 void dynamic_field::require_unguarded() const {
-    if (form().is_guarded) held().host.changes_guarded(held(), held().made_by->at_offset(offset_).name);
+    if (form().is_guarded) held().host().changes_guarded(held(), held().made_by()->at_offset(offset_).name);
 }
 
 bool dynamic_field::exists() const {
@@ -206,7 +206,7 @@ void dynamic_field::erase() const {
     require_unguarded();
     auto const* const v = find();
     if (!v) return;
-    if (form_->ops->holds_sequence(v)) held().host.changes_sequence();
+    if (form_->ops->holds_sequence(v)) held().host().changes_sequence();
     form_->ops->erase(reach());
 }
 

@@ -61,6 +61,7 @@ public:
     /// The same field in a snapshot of its object.
     dynamic_field frozen() const;
     explicit operator bool() const { return object_; }
+    friend object const& object_in(dynamic_field const& field) { return field.held(); }
 
     field_form const& form() const { return *not_empty(form_, "ref"); }
     /// True if something in it has a value, and has not expired.

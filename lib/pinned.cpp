@@ -24,13 +24,13 @@ std::string object_json(object const& o) {
     boost::json::monotonic_resource there(memory, sizeof memory);
     boost::json::value v(&there);
     if (o.is_over()) { // an expired object is shown as empty
-        std::unique_ptr<object, void (*)(object*)> nothing(object::make(o.host, *o.type, o.key), object::destroy);
+        std::unique_ptr<object, void (*)(object*)> nothing(object::make(o.host(), *o.type(), o.key), object::destroy);
         nothing->fields().to_json(nothing->value(), v);
         return json_text(v);
     }
     o.fields().to_json(o.value(), v);
-    o.host.show_undeclared_ephemerals(o, v.as_object());
-    hide_secrets(*o.made_by, o.type->schema, v);
+    o.host().show_undeclared_ephemerals(o, v.as_object());
+    hide_secrets(*o.made_by(), o.type()->schema, v);
     return json_text(v);
 }
 
@@ -122,19 +122,19 @@ bool pinned::exists() const {
     return space_ ? used().shows() && !is_replaced() : snapshot_host::of(held()).exists(*object_);
 }
 bool pinned::is_in_transaction() const { return is_frozen() && snapshot_host::of(held()).is_open(); }
-object_type* pinned::held_type() const { return held().type; }
+object_type* pinned::held_type() const { return held().type(); }
 
 pinned pinned::tied(std::optional<std::uint64_t> to_life) && {
     auto const& o = held();
     auto const has_some = [&](std::string_view kinds) {
-        return std::ranges::any_of(o.made_by->members(), [&](struct_ops::member const& m) {
+        return std::ranges::any_of(o.made_by()->members(), [&](struct_ops::member const& m) {
             return kinds.find(m.type->kind()[0]) != std::string_view::npos &&
                    m.type->live(static_cast<char const*>(o.value()) + m.offset);
         });
     };
     bool const has_values = has_some("RXN");
     tie_ = {to_life.value_or(o.life()), true, has_values,
-            space_ && (has_values || o.type->has_lives || has_some("CB"))};
+            space_ && (has_values || o.type()->has_lives || has_some("CB"))};
     return std::move(*this);
 }
 
@@ -145,7 +145,7 @@ std::optional<std::uint64_t> pinned::life() const {
 
 /// A life that a concurrent creation hides has not ended, so its refs go on with the life that is shown.
 bool pinned::is_replaced() const {
-    return tie_.is_tied && space_ && !object_->made_by->find_life(object_->value(), tie_.life);
+    return tie_.is_tied && space_ && !object_->made_by()->find_life(object_->value(), tie_.life);
 }
 
 bool pinned::has_ended() const {
@@ -156,25 +156,25 @@ bool pinned::has_ended() const {
 }
 
 void pinned::require_tied_object() const {
-    if (tie_.had_values && has_ended()) throw_not_found(object_->type->name, object_->key);
+    if (tie_.had_values && has_ended()) throw_not_found(object_->type()->name, object_->key);
 }
 
 /// With lives, the space itself refuses the change.
 void pinned::refuse_revival() const {
-    if (is_gone() && !object_->type->has_lives) throw_not_found(object_->type->name, object_->key);
+    if (is_gone() && !object_->type()->has_lives) throw_not_found(object_->type()->name, object_->key);
 }
 
 /// An empty object without a life, so the space refuses each change of it.
 static object& stand_in_for(object const& gone) {
-    auto& one = gone.type->stand_in;
-    if (!one) one.reset(object::make(gone.host, *gone.type, gone.key), object::destroy);
+    auto& one = gone.type()->stand_in;
+    if (!one) one.reset(object::make(gone.host(), *gone.type(), gone.key), object::destroy);
     one->key = gone.key;
     return *one;
 }
 
 /// The running turn would drop a change of such an object.
 static bool is_ending(object const& o) {
-    auto const* const life = o.made_by->life_in(o.value());
+    auto const* const life = o.made_by()->life_in(o.value());
     return o.in_turn ? life && life->is_ending() : o.is_over();
 }
 
@@ -182,10 +182,10 @@ static bool is_ending(object const& o) {
 /// that in coroutines, so there it only warns.
 [[gnu::noinline]] static void check_read_in_transaction(pinned const& one) {
     auto const& o = object_in(one);
-    if (!o.made_by->is_transactional() || !o.made_by->is_struct() || one.is_in_transaction() ||
-        o.type->name.starts_with("dunlin"))
+    if (!o.made_by()->is_transactional() || !o.made_by()->is_struct() || one.is_in_transaction() ||
+        o.type()->name.starts_with("dunlin"))
         return;
-    auto const reads = "reads a '" + printable(o.type->name) + "' that was fetched outside of it, so that read ";
+    auto const reads = "reads a '" + printable(o.type()->name) + "' that was fetched outside of it, so that read ";
     if (blocking::node_thread::runs_plain_function())
         throw_bad_call("the function of a transaction " + reads +
                        "could not be checked; get the object again inside the function, or keep it in a "
@@ -198,13 +198,13 @@ void* pinned::fields(bool has_expiry) const {
     auto& o = used();
     if ((transaction_mark::now() || blocking::node_thread::runs_plain_function()) && !tie_.is_meant_frozen) [[unlikely]]
         check_read_in_transaction(*this);
-    if (o.type->has_lives && (is_replaced() || is_ending(o))) return stand_in_for(o).value();
-    if (has_expiry || o.undeclared) o.prepare();
+    if (o.type()->has_lives && (is_replaced() || is_ending(o))) return stand_in_for(o).value();
+    if (has_expiry || o.undeclared()) o.prepare();
     return o.value();
 }
 
 void* pinned::user_struct(bool has_expiry) const {
-    if (tie_.had_values && held().made_by->has_defaults()) require_tied_object();
+    if (tie_.had_values && held().made_by()->has_defaults()) require_tied_object();
     return fields(has_expiry);
 }
 
@@ -215,29 +215,29 @@ std::shared_ptr<space_body> const& pinned::own_space() const {
 }
 
 static void require_unchanged_copy(pinned const& one) {
-    if (auto& o = const_cast<object&>(object_in(one)); one.is_frozen() && o.type->is_transactional && o.head().dirty)
+    if (auto& o = const_cast<object&>(object_in(one)); one.is_frozen() && o.type()->is_transactional && o.head().dirty)
         throw_bad_call(
             "this transaction has changed the object, so it cannot be copied; take the snapshot before or after");
 }
 
 pinned pinned::frozen() const {
     auto& o = used();
-    if (!space_ && !o.type->is_transactional) return *this;
+    if (!space_ && !o.type()->is_transactional) return *this;
     require_unchanged_copy(*this);
     if (space_ && space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
     o.prepare();
     if (o.in_turn) space_->seal();
-    if (!exists()) throw_not_found(o.type->name, o.key);
-    return {nullptr, take_snapshot(o)};
+    if (!exists()) throw_not_found(o.type()->name, o.key);
+    return {nullptr, space_ ? space_->objects().snapshot(o) : take_snapshot(o)};
 }
 
 pinned snapshot_or_nothing(pinned const& object) {
-    if (object.is_empty() || (object.is_frozen() && !object_in(object).type->is_transactional)) return object;
+    if (object.is_empty() || (object.is_frozen() && !object_in(object).type()->is_transactional)) return object;
     if (!object.exists()) return {};
     if (object.is_in_transaction() && transacting::private_copy::of(object).is_dirty())
         return transacting::private_copy::of(object).closed_twin().frozen();
     if (auto const& o = object_in(object); !object.is_frozen() && o.in_turn && atomic_now)
-        throw_bad_call("the running atomic has changed this " + printable(o.type->name) +
+        throw_bad_call("the running atomic has changed this " + printable(o.type()->name) +
                        ", so it has no snapshot yet; return its ref from the atomic, and convert that");
     return object.frozen();
 }
@@ -245,7 +245,7 @@ pinned snapshot_or_nothing(pinned const& object) {
 bool pinned::synced() const { return is_frozen() || own_space()->synced(); }
 std::string pinned::json() const {
     auto const& o = used();
-    if (space_ || !o.type->schema) return object_json(is_replaced() ? stand_in_for(o) : o);
+    if (space_ || !o.type()->schema) return object_json(is_replaced() ? stand_in_for(o) : o);
     thread_check::borrowed_lock const for_schema(*transacting::private_copy::of(*this).from().threads);
     return object_json(o);
 }
@@ -260,7 +260,7 @@ std::int64_t pinned::stranded(bounded_counter const& c) const {
 
 void pinned::copy_to(struct_ops const& type, void* to) const {
     auto& o = used();
-    if (o.undeclared) o.prepare();
+    if (o.undeclared()) o.prepare();
     space_ ? void(space_->seal()) : require_unchanged_copy(*this);
     if (type.has_defaults()) require_tied_object();
     if (!o.is_over() && !is_replaced()) copy_fields(type, o.value(), to);

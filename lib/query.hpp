@@ -251,6 +251,13 @@ template <class T> class basic_object_group {
         for (auto const& row : page.rows) all.emplace(index_value_in<G>(row.value), value_sums::read(row.key));
         co_return all;
     }
+    template <class V> static awaitable<decltype(field_aggregate<V>().minimum())>
+    extreme_of(query_builder of, indexed_field field, bool is_greatest) {
+        auto sums = co_await read_extreme(std::move(of), field, is_greatest);
+        field_aggregate<V> const found(std::move(sums));
+        if (is_greatest) co_return found.maximum();
+        co_return found.minimum();
+    }
     static awaitable<ref<T>> first_of(query_builder of) {
         auto object = co_await first_object(std::move(of));
         co_return ref<T>(std::move(object));
@@ -351,6 +358,15 @@ public:
         else
             return aggregates<value_for_query<M>, std::tuple<value_for_query<G>...>>(std::move(other));
     }
+    ///@{
+    /// That part of aggregate(). For an indexed field, they read only one end of an index.
+    template <queried_field M, base_of<T> B> auto minimum(M B::*member) const {
+        return extreme_of<value_for_query<M>>(built_, indexed_field_of<T, M>(member), false);
+    }
+    template <queried_field M, base_of<T> B> auto maximum(M B::*member) const {
+        return extreme_of<value_for_query<M>>(built_, indexed_field_of<T, M>(member), true);
+    }
+    ///@}
     /// The first object, as get() returns it, or an empty ref.
     awaitable<ref<T>> first() const { return first_of(built_); }
     /// True if there is one.

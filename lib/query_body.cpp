@@ -6,6 +6,7 @@
 #include "service/calls/iteration.hpp"
 #include "service/calls/joins.hpp"
 #include "service/in_shards/page_watch.hpp"
+#include "service/in_space/scan.hpp"
 #include "service/in_space/space_place.hpp"
 #include "service/joining.hpp"
 #include "service/spawned_call.hpp"
@@ -13,6 +14,7 @@
 #include "space/core/index/integer_keys.hpp"
 #include "space/features/indexes.hpp"
 #include "space/space_body.hpp"
+#include <boost/container/small_vector.hpp>
 
 namespace dunlin {
 
@@ -56,9 +58,8 @@ awaitable<void> get_into(query_scope in, service::selected_request r, std::share
 }
 
 /// The objects are read after the rows, a good number at a time.
-awaitable<index_page> rows_with_objects(query_scope in, sharding::index_query r) {
+awaitable<index_page> with_objects(query_scope in, sharding::index_query r, index_page rows) {
     constexpr std::size_t objects_at_once = 32;
-    auto rows = co_await service::ask(in, r);
     auto const page = std::make_shared<index_page>(std::move(rows));
     auto& objects = page->objects;
     auto const conditions = r.bytes();
@@ -78,10 +79,11 @@ awaitable<index_page> rows_with_objects(query_scope in, sharding::index_query r)
 awaitable<index_page> read_by_name(query_body query) {
     bool const with_json = query.with_json;
     if (with_json) query.scope().place().allow_unchecked("reading objects as JSON");
-    if (query.has_joins()) query = co_await rules::resolve_joins(query);
     sharding::index_query const named{query.name(), query.range()};
-    auto reading = with_json ? rows_with_objects(query.scope(), named) : service::ask(query.scope(), named);
-    co_return co_await std::move(reading);
+    auto reading = query.has_joins() ? rules::read_with_joins(query) : service::ask(query.scope(), named);
+    auto rows = co_await std::move(reading);
+    if (with_json) rows = co_await with_objects(query.scope(), named, std::move(rows));
+    co_return rows;
 }
 
 /// For shards and scans, where no single index has all rows: reads the object, and counts the rows up to its own.
@@ -146,13 +148,33 @@ awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vec
     co_return objects;
 }
 
+/// For rows that have just been read, so that their objects need no further test.
+static bool load_objects_at_once(query_body const& of, loaded_page& page) {
+    boost::container::small_vector<bytes_view, 32> keys;
+    for (auto const& row : page.rows.rows) keys.emplace_back(row.key);
+    auto found = rules::load_at_once(of.scope().in(), of.type(), {keys.data(), keys.size()});
+    if (!found) return false;
+    page.objects = std::move(*found);
+    std::erase_if(page.objects, [](pinned const& one) { return one.is_empty(); });
+    return true;
+}
+
+std::optional<loaded_page> load_page_at_once(query_body const& of) {
+    auto rows = of.answer_at_once();
+    if (!rows) return std::nullopt;
+    loaded_page page{std::move(*rows), {}};
+    return load_objects_at_once(of, page) ? std::optional(std::move(page)) : std::nullopt;
+}
+
 awaitable<loaded_page> load_page(query_body of) {
     loaded_page page;
     if (service::may_join(of.scope())) co_await service::join(of);
-    if (auto rows = of.answer_now())
+    if (auto rows = of.answer_now()) {
         page.rows = std::move(*rows);
-    else
+        if (load_objects_at_once(of, page)) co_return page;
+    } else {
         page.rows = co_await wait_for<void(boost::system::error_code, index_page)>(default_token(), of.reading());
+    }
     std::vector<std::string> keys;
     keys.reserve(page.rows.rows.size());
     for (auto const& row : page.rows.rows) keys.push_back(row.key);
@@ -175,9 +197,14 @@ void query_body::warn_of_cut() const {
     scope_.storage().beside(scope_).body()->context().setup.alarm(warning);
 }
 
+static bool serves_at_once(query_scope const& in) { return in.is_direct() && rules::serves_at_once(in.in()); }
+
 std::optional<index_page> query_body::answer_now() const {
-    return index_ && !with_json && rules::serves_at_once(scope_.in()) && body().objects().may_go_on() ? at_once()
-                                                                                                      : std::nullopt;
+    return !with_json && serves_at_once(scope_) && body().objects().may_go_on() ? at_once() : std::nullopt;
+}
+
+std::optional<index_page> query_body::answer_at_once() const {
+    return !with_json && serves_at_once(scope_) ? at_once() : std::nullopt;
 }
 
 query_body query_body::unnumbered() const {
@@ -200,7 +227,9 @@ std::optional<index_page> query_body::local() const {
 
 std::optional<index_page> query_body::at_once() const {
     if (plan_.numbered) return shown(unnumbered().at_once());
-    return index_ ? body().features().indexes.page_at_once(*index_, range()) : std::nullopt;
+    if (index_) return body().features().indexes.page_at_once(*index_, range());
+    if (!scope_.is_direct() || !plan_.shape.examined || has_joins()) return std::nullopt;
+    return service::scan_at_once(scope_.in(), body().type_of(*type_), plan_);
 }
 
 std::optional<std::size_t> query_body::rank(std::string_view key) const {

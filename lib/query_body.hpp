@@ -96,6 +96,8 @@ public:
     void require_watchable() const;
     /// Like at_once(), but only if read() would give the same without waiting.
     std::optional<index_page> answer_now() const;
+    /// The same for a caller that lets other work run by itself.
+    std::optional<index_page> answer_at_once() const;
     /// Without fields, it iterates over all objects.
     std::shared_ptr<iteration_place> begin_iteration() const;
     call_start<opened_objects> next_objects(std::shared_ptr<iteration_place> const& place) const;
@@ -111,6 +113,8 @@ private:
 };
 
 awaitable<loaded_page> load_page(query_body of);
+/// The same, if answer_at_once() has the rows, and their objects are in memory.
+std::optional<loaded_page> load_page_at_once(query_body const& of);
 /// The same, but without a limit it raises an alarm if more rows follow. The pointer spares programs compiling the
 /// destructor of a page.
 awaitable<std::shared_ptr<loaded_page>> load_page_or_warn(query_body of);

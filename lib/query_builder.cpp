@@ -194,6 +194,24 @@ awaitable<std::vector<group_sums>> read_sums(query_builder of) {
     co_return sums_in(of, page);
 }
 
+awaitable<value_sums> read_extreme(query_builder of, indexed_field field, bool is_greatest) {
+    if (!field.is_indexed || has_elements(*field.type) || of.wish.origin != row_origin::index) {
+        of.aggregate(field, {});
+        auto all = co_await read_sums(std::move(of));
+        co_return std::move(all.front().sums);
+    }
+    if (service::may_join(of.scope())) co_await service::join(of);
+    of.require_whole("an aggregate");
+    of.wish.settle_bounds();
+    of.order_by({field, is_greatest});
+    if (kind_of_terms(field) == 'a') of.where(query_expression::null_test(field, false, false));
+    auto const page = co_await rules::read_exactly(first_row_of(of));
+    value_sums found;
+    found.count = page.rows.size();
+    if (found.count) found.least = found.greatest = page.rows[0].value;
+    co_return found;
+}
+
 /// No change moves an object in the order of the keys.
 selected_objects::selected_objects(query_builder of, char const* call) : of_(std::move(of)) {
     of_.require_whole(call);

@@ -85,6 +85,8 @@ awaitable<bool> has_rows(query_builder of);
 awaitable<query_explanation> explain_query(query_builder of);
 /// After aggregate(). The groups are in the order of their values. Without fields for them, there is exactly one.
 awaitable<std::vector<group_sums>> read_sums(query_builder of);
+/// Only `count`, and `greatest` or else `least`, are valid. For an indexed field, it reads one row of an index.
+awaitable<value_sums> read_extreme(query_builder of, indexed_field field, bool is_greatest);
 std::vector<group_sums> sums_in(query_builder const& of, index_page const& page);
 
 /// False if selected_objects tests a join only once, because the caller's own changes could alter its result, or

@@ -88,6 +88,9 @@ bool serves_at_once(space const& in);
 /// Like get(), for an object in memory. Empty if only get() can tell. `offset` is that of a unique field.
 pinned get_at_once(space const& in, struct_ops const& type, std::string_view key);
 pinned get_at_once(space const& in, struct_ops const& type, std::size_t offset, bytes_view value);
+/// Like load(), if all these objects are in memory.
+std::optional<std::vector<pinned>> load_at_once(space const& in, struct_ops const& type,
+                                                std::span<bytes_view const> keys);
 
 /// Lets an object exist that the running turn has left empty.
 void keep_if_empty(space_body& in, object& o);

@@ -37,7 +37,7 @@ void freeze_one(pinned* object) { blocking::freeze(*object); }
 
 /// A function that switches something off and returns the new value undoes its own change.
 void warn_of_undone_switch(space_body& in, object const& o) {
-    for (auto const& m : o.made_by->members()) {
+    for (auto const& m : o.made_by()->members()) {
         auto const* const at = static_cast<char const*>(o.value()) + m.offset;
         auto const& kind = m.type->kind();
         if ((kind != "F" && kind != "Rb") || !static_cast<field const*>(static_cast<void const*>(at))->is_dirty())
@@ -45,7 +45,7 @@ void warn_of_undone_switch(space_body& in, object const& o) {
         boost::json::value shown;
         m.type->to_json(at, shown);
         if (shown != false) continue;
-        in.turns().warn_once("the function of change() has set " + printable(o.type->name + "." + m.name) +
+        in.turns().warn_once("the function of change() has set " + printable(o.type()->name + "." + m.name) +
                              " to false and has returned false, which undoes that; to keep it, return "
                              "dunlin::keep_changes(false)");
     }

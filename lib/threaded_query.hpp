@@ -206,6 +206,12 @@ public:
     template <class... Members> auto aggregate(Members... members) const {
         return result_of([&](Query const& q) { return q.aggregate(members...); });
     }
+    template <class Member> auto minimum(Member member) const {
+        return result_of([&](Query const& q) { return q.minimum(member); });
+    }
+    template <class Member> auto maximum(Member member) const {
+        return result_of([&](Query const& q) { return q.maximum(member); });
+    }
     query_explanation explain() const {
         return result_of([](Query const& q) { return q.explain(); });
     }

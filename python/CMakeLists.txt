@@ -9,7 +9,7 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 
 find_package(nanobind CONFIG REQUIRED)
 file(GLOB sources CONFIGURE_DEPENDS native/*.cpp)
-nanobind_add_module(_native NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS NB_DOMAIN dunlin ${sources})
+nanobind_add_module(_native FREE_THREADED NOMINSIZE PROTECT_STACK NB_SUPPRESS_WARNINGS NB_DOMAIN dunlin ${sources})
 option(DUNLIN_UNITY "Compile the sources in batches" ON)
 include(${top}/cmake/batches.cmake)
 dunlin_batches(_native "calls=/(inspector|last_stop|module|nodes|rules|siblings)\\.cpp")

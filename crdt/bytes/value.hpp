@@ -28,7 +28,7 @@
 // Bounds  A value has at most 1 MiB. Structs can be nested at most 32 levels deep.
 #pragma once
 #include "../error.hpp"
-#include "codec.hpp"
+#include "shared_bytes.hpp"
 #include <algorithm>
 #include <boost/json/fwd.hpp>
 #include <boost/mp11/algorithm.hpp>
@@ -44,10 +44,10 @@
 
 namespace dunlin {
 
-/// The value of a field that this program does not declare. Only its bytes are known.
+/// The value of a field that no C++ struct declares. Only its bytes are known. Snapshots share them.
 class raw_value {
 public:
-    std::string bytes;
+    shared_bytes bytes;
 };
 
 /// How well stored bytes fit a C++ type, best first:
@@ -359,7 +359,7 @@ template <> struct value_codec<raw_value> {
     static constexpr char kind = '?';
     static void put(encoder& out, raw_value const& x) { out.raw(x.bytes); }
     static fit get(bytes_view b, raw_value& x) {
-        x.bytes.assign(b);
+        x.bytes = shared_bytes(b);
         return fit::exact;
     }
 };

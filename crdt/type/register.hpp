@@ -64,6 +64,7 @@ struct value_access {
     bool is_time = false;                               // the program's type is a time point
     void (*copy)(void const* from, void* to) = nullptr; // only the value
     void (*read)(void const* v) = nullptr;              // for `joined`: fills its cache
+    bytes_view (*view)(void const* v) = nullptr;        // the result of `put`, if the value consists of these bytes
 };
 std::unique_ptr<type_ops const> make_register_ops(value_access const& access, register_view view);
 /// The same for a register that reads as these bytes while it is empty.
@@ -211,6 +212,10 @@ protected:
         all.copy = [](void const* from, void* to) {
             static_cast<Face*>(to)->value_ = static_cast<Face const*>(from)->value_;
         };
+        if constexpr (std::same_as<T, std::string>)
+            all.view = [](void const* v) { return bytes_view(static_cast<Face const*>(v)->value_); };
+        if constexpr (std::same_as<T, raw_value>)
+            all.view = [](void const* v) { return bytes_view(static_cast<Face const*>(v)->value_.bytes); };
         all.is_time = requires(T const& t) { t.time_since_epoch(); };
         all.is_time |= requires(T const& t) { t->time_since_epoch(); }; // in an optional
         return all;

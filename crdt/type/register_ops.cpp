@@ -1,4 +1,5 @@
 #include "register_ops.hpp"
+#include <boost/container/small_vector.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cmath>
@@ -135,22 +136,26 @@ void register_ops::each_slot(void const* v, slot_set& s) const {
 }
 
 void register_ops::encode(void const* v, state_writer& s) const {
+    struct numbered_write {
+        std::uint32_t index;
+        dot at;
+        std::uint64_t stamp;
+        bytes_view value;
+    };
     auto& x = at(v);
-    std::vector<std::pair<std::uint32_t, body::write const*>> sorted;
-    body::write winner;
-    if (x.at_) {
-        winner = {x.at_, x.shown_stamp(), bytes(v)};
-        sorted.emplace_back(s.index(x.at_.slot()), &winner);
+    boost::container::small_vector<numbered_write, 1> sorted;
+    encoder room;
+    if (x.at_) sorted.push_back({s.index(x.at_.slot()), x.at_, x.shown_stamp(), bytes(v, room)});
+    if (x.beside()) {
+        for (auto& l : x.beside()->losers) sorted.push_back({s.index(l.at.slot()), l.at, l.stamp, l.value});
+        std::ranges::sort(sorted, {}, &numbered_write::index);
     }
-    if (x.beside())
-        for (auto& l : x.beside()->losers) sorted.emplace_back(s.index(l.at.slot()), &l);
-    std::sort(sorted.begin(), sorted.end());
     s.out.u(sorted.size());
-    for (auto& [index, w] : sorted) {
-        s.name(w->at.slot());
-        s.out.u(w->at.number());
-        if (stamped()) s.out.u(w->stamp);
-        put_value(s.out, access_.kind, w->value);
+    for (auto const& w : sorted) {
+        s.name(w.at.slot());
+        s.out.u(w.at.number());
+        if (stamped()) s.out.u(w.stamp);
+        put_value(s.out, access_.kind, w.value);
     }
 }
 
@@ -158,12 +163,17 @@ void register_ops::decode(void* v, state_reader& l) const {
     std::uint64_t after = 0;
     std::vector<body::write> all;
     boost::unordered_flat_set<std::uint32_t> slots;
-    for (auto n = l.in.count(3); n && l.in.ok(); --n) {
+    auto const count = l.in.count(3);
+    for (auto n = count; n && l.in.ok(); --n) {
         auto index = decoder(l.in).u();
         auto d = l.one();
         auto stamp = stamped() ? l.in.u() : 0;
         auto value = cut_value(l.in, access_.kind);
         if (!l.in.ok() || index < after || !check_bytes(value)) return l.in.fail();
+        if (count == 1) { // nearly always, and then there is nothing to choose
+            add(v, d, stamp, value);
+            break;
+        }
         after = index + 1;
         if (!slots.insert(d.slot()).second) return l.in.fail(); // at most one write for each writer
         all.push_back({d, stamp, std::string(value)});
@@ -192,7 +202,8 @@ std::size_t register_ops::heap_bytes(void const* v) const {
     if (b)
         for (auto& l : b->losers) n += sizeof(l) + l.value.capacity();
     if (has_length()) {
-        auto size = bytes(v).size(); // assume that a value takes about as much heap as its encoding
+        encoder room;
+        auto size = bytes(v, room).size(); // assume that a value takes about as much heap as its encoding
         if (size > 15) n += size + 16;
     }
     return n;
@@ -245,6 +256,7 @@ bool register_ops::check_bytes(bytes_view value) const {
 /// Adds one write. A later write of the same writer replaces the earlier one.
 void register_ops::add(void* v, dot d, std::uint64_t stamp, bytes_view value) const {
     auto& x = at(v);
+    if (!x.at_ && !x.beside()) return show(v, d, stamp, value);
     if (later_held(x, d)) return;
     keep(v, [&](dot other) { return other.slot() != d.slot(); });
     if (!x.at_) return show(v, d, stamp, value);

@@ -27,11 +27,21 @@ class register_ops final : public type_ops {
         x.settle();
         return written;
     }
-    std::string bytes(void const* v) const {
+    /// The value of the face. The result may point into `room`, which must be empty.
+    bytes_view face_bytes(void const* v, encoder& room) const {
+        if (access_.view) return access_.view(v);
+        access_.put(v, room);
+        return room.view();
+    }
+    /// The same for the shown write.
+    bytes_view bytes(void const* v, encoder& room) const {
         if (auto b = at(v).beside(); b && b->near && at(v).change_ == change::none) return b->exact;
-        encoder out;
-        access_.put(v, out);
-        return out.take();
+        return face_bytes(v, room);
+    }
+    std::string bytes(void const* v) const {
+        encoder room;
+        auto const found = bytes(v, room);
+        return room.size() ? room.take() : std::string(found);
     }
     /// Frees `beside()` if nothing in it is needed.
     static void tidy(body& x) {
@@ -121,6 +131,8 @@ public:
 
     /// The bytes of the value that the program sees.
     void put_shown(void const* v, encoder& out) const { live(v) ? access_.put(v, out) : out.raw(default_); }
+    /// The same without a copy, where that is possible. The result may point into `room`, which must be empty.
+    bytes_view shown(void const* v, encoder& room) const { return live(v) ? face_bytes(v, room) : default_; }
     std::string shown(void const* v) const {
         encoder out;
         put_shown(v, out);
@@ -181,7 +193,8 @@ private:
     void all_to_json(void const* v, boost::json::array& out) const;
     void put_own(void const* v, encoder& out) const {
         if (!has_length()) return access_.put(v, out);
-        out.bytes(bytes(v));
+        encoder room;
+        out.bytes(bytes(v, room));
     }
     bool check_bytes(bytes_view value) const;
     /// True if the register holds this write, or a later one of the same writer.

@@ -69,7 +69,8 @@ void struct_ops::decode(void* v, state_reader& l) const {
                      : line && unknown(v, true) ? unknown(v)->make(id, line->name, *type)
                                                 : nullptr;
         if (!value) return l.in.fail();
-        if (type->kind().size() == 2 && type->kind()[0] == 'L') inner.unread_bytes = l.unread_bytes;
+        if (type->kind() == "A" || (type->kind().size() == 2 && type->kind()[0] == 'L'))
+            inner.unread_bytes = l.unread_bytes;
         type->decode(value, inner);
         // A correct node never writes an empty member, so a state that has one is malformed.
         if (!in.finished() || (type->vacant(value) && !l.is_copy)) return l.in.fail();

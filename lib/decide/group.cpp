@@ -33,7 +33,7 @@ group::group(std::shared_ptr<space_body> space, ref<group_entry> entry, host h)
 // ---- events
 
 void group::object_changed(object& o, object_change const& change) {
-    if (o.type != &values_.record_type()) {
+    if (o.type() != &values_.record_type()) {
         values_.changed();
         if (change.remote) wake();
     } else if (!change.remote) {

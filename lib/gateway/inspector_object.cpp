@@ -41,7 +41,8 @@ class inspected_object final : public object_feed {
         auto& writers = out["writers"].emplace_array();
         used.each([&](std::uint32_t slot) { writers.push_back(writer(slot)); });
         auto& writes = out["writes"].emplace_array();
-        if (is_secret_field(*o.made_by, name, o.type->schema) || has_secret_inside(type, o.type->schema)) return out;
+        if (is_secret_field(*o.made_by(), name, o.type()->schema) || has_secret_inside(type, o.type()->schema))
+            return out;
         for (auto& w : written_in(type, value, in_.space().body()->types().registry.kinds(), writes_most))
             writes.push_back(write(w));
         return out;
@@ -49,10 +50,10 @@ class inspected_object final : public object_feed {
 
     json::object fields(object& o) const {
         json::object out;
-        for (auto& m : o.made_by->members())
+        for (auto& m : o.made_by()->members())
             if (m.id) out[m.name] = field(o, m.name, *m.type, static_cast<char const*>(o.value()) + m.offset);
-        if (o.undeclared)
-            for (auto& x : *o.undeclared) {
+        if (o.undeclared())
+            for (auto& x : *o.undeclared()) {
                 if (is_own_field(*x.name)) continue;
                 auto name = json_name(*x.name);
                 // If two fields have the same name, add the kind to the second, as the object's JSON does.

@@ -81,7 +81,7 @@ text const* text_place::walk(object const& o, bool sees_hidden) {
     lacks_element_ = false;
     std::string_view kind = o.fields().kind();
     // `fields` describes the struct that the walk has reached. At a map or list, it describes the elements.
-    auto fields = o.made_by;
+    auto fields = o.made_by();
     void const* v = sees_hidden || o.shows() ? o.value() : nullptr;
     // The member name read so far. The path may give a member `outer.inner` as one segment or as two.
     std::string name;
@@ -91,7 +91,8 @@ text const* text_place::walk(object const& o, bool sees_hidden) {
             name += (name.empty() ? "" : ".") + path_[n];
             for (auto& m : fields->members()) {
                 if (m.name != name) continue;
-                if (is_secret_field(*fields, name, o.type->schema)) fail("this field is secret, so it can only be set");
+                if (is_secret_field(*fields, name, o.type()->schema))
+                    fail("this field is secret, so it can only be set");
                 if (v) v = static_cast<char const*>(v) + m.offset;
                 kind = m.type->kind();
                 fields = m.type->nested();

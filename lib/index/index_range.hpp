@@ -66,6 +66,7 @@ struct index_page {
 
     std::size_t examined = 0;           // objects
     std::vector<std::string> indexes{}; // that have given these
+    bool is_counted = false;            // `first` and `total` are complete, whether or not the range wants that
 
     /// If the type expires: the time of the holder, and the first deadline of the objects that it has selected.
     std::int64_t since_ms = 0, until_ms = INT64_MAX;

@@ -33,8 +33,12 @@ void value_sums::add_real(double x) {
 }
 
 void value_sums::note_extremes(bytes_view low, bytes_view high) {
-    if (!count || low < least) least = low;
-    if (!count || high > greatest) greatest = high;
+    // The first byte nearly always decides, and a call of memcmp would take longer than all the rest of add().
+    auto const is_less = [](bytes_view a, bytes_view b) {
+        return a.empty() || b.empty() || a[0] == b[0] ? a < b : std::uint8_t(a[0]) < std::uint8_t(b[0]);
+    };
+    if (!count || is_less(low, least)) least = low;
+    if (!count || is_less(greatest, high)) greatest = high;
 }
 
 void value_sums::add(char of_kind, bytes_view sortable) {

@@ -88,7 +88,7 @@ void job_worker::add_to(decision_stats& stats) const {
 // ---- the agenda
 
 void job_worker::object_changed(object& o, object_change const&) {
-    if (o.type != &type_) return;
+    if (o.type() != &type_) return;
     o.live() ? notice(o.key) : strike(o.key);
 }
 

@@ -17,7 +17,7 @@ class row_rewriter : public std::enable_shared_from_this<row_rewriter> {
     void note(object const& o) {
         auto const deadline = first_deadline_ms(o);
         if ((deadline && deadline <= o.now_ms()) || (!o.shows() && !o.fields().vacant(o.value())))
-            ++erased_[o.type->name];
+            ++erased_[o.type()->name];
     }
 
     void take(list_item const& row) {
@@ -44,7 +44,7 @@ class row_rewriter : public std::enable_shared_from_this<row_rewriter> {
         if (!may_write()) return void(has_failed_ = true);
         auto& saver = space_.objects().saver();
         saver.changed_without_entry(o);
-        if (o.saving.is_dirty()) saver.save(o);
+        if (o.saving().is_dirty()) saver.save(o);
     }
 
     /// Waiting for the writes of each page keeps the queue of the store free for the program.

@@ -46,7 +46,8 @@ verdict check_condition(write_condition const& wanted, object const& o) {
     if (wanted.if_match && !matches(*wanted.if_match)) return verdict::no_match;
     if (wanted.version && *wanted.version != version_of(snapshot_bytes(o))) return verdict::no_match;
     if (wanted.if_none_match && matches(*wanted.if_none_match)) return verdict::has_match;
-    return wanted.unwritten && o.made_by->has_value(o.value(), *wanted.unwritten) ? verdict::has_match : verdict::made;
+    return wanted.unwritten && o.made_by()->has_value(o.value(), *wanted.unwritten) ? verdict::has_match
+                                                                                    : verdict::made;
 }
 
 std::string entity_tag(std::string_view json) {

@@ -237,7 +237,7 @@ void space_body::changes_sequence() const {
 void space_body::changes_guarded(object const& o, std::string_view field) const {
     if (turns_.may_change_guarded || turns_.new_with_targets == &o) return;
     throw_bad_call(
-        (field.empty() ? "this field" : "the field " + printable(field)) + " of " + printable(o.type->name) +
+        (field.empty() ? "this field" : "the field " + printable(field)) + " of " + printable(o.type()->name) +
         " is unique or has a cascade, so setting it must wait for other nodes; set it with update() or create()" +
         (turns_.in_atomic() ? ", outside of an atomic" : ""));
 }

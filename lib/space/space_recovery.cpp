@@ -66,7 +66,7 @@ void space_recovery::nobody_else() {
     context_.setup.alarm("no other member has what the file has lost of space " + context_.setup.name +
                          ": it continues with the remaining data");
     state.progress.end();
-    for (auto o : objects_.reserved()) objects_.cold().set_known({o->type, o->key});
+    for (auto o : objects_.reserved()) objects_.cold().set_known({o->type(), o->key});
     log_.save_heads();
     objects_.resume();
     checkpoints_.begin_in_all_spaces();

@@ -245,9 +245,14 @@ private:
                 answer_.terms.push_back({hash, std::move(key), 0, sound(terms_in(in_.ix, row)).terms});
             return true;
         });
+        // After many inserts, most objects have only a patch. These end the page too.
+        std::size_t count = 0;
         for (auto it = patches.lower_bound({std::uint64_t(page.after + 1), {}});
-             it != patches.end() && std::int64_t(it->first.first) <= answer_.last; ++it)
+             it != patches.end() && std::int64_t(it->first.first) <= answer_.last; ++it) {
             answer_.terms.push_back({it->first.first, it->first.second, 0, it->second.whole()});
+            if (++count == page.objects_max) answer_.last = std::int64_t(it->first.first);
+        }
+        std::erase_if(answer_.terms, [this](auto const& one) { return std::int64_t(one.hash) > answer_.last; });
     }
 
     void list_stale(index_read::stale_page const& page) {

@@ -74,8 +74,8 @@ void attempt::count_read() {
 }
 
 void attempt::note_deadline(object const& o) {
-    if (terms_.report || !(o.made_by->may_end() || o.undeclared) || !o.live()) return;
-    auto const deadline = o.made_by->deadline_ms(o.value());
+    if (terms_.report || !(o.made_by()->may_end() || o.undeclared()) || !o.live()) return;
+    auto const deadline = o.made_by()->deadline_ms(o.value());
     if (deadline <= now_ms_)
         seen_.since_ms = std::max(seen_.since_ms, deadline);
     else

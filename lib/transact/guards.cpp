@@ -105,7 +105,7 @@ awaitable<attempt::binding> attempt::find_parent(copy& child, rules::guard wante
             life = co_await rules::find_life(main_, *it, type, key);
         }
     }
-    if (wanted.needs_parent(*child->get().made_by) && !life && !child.is_import)
+    if (wanted.needs_parent(*child->get().made_by()) && !life && !child.is_import)
         throw_not_found(type, rules::shown_target(*wanted.member, key));
     if (life && rules::is_named(home) && place != home.name()) {
         if (field.rules->with_target == on_erase::protect)
@@ -125,7 +125,7 @@ bool attempt::needs_guards(copy const& one) {
     auto& o = one->get();
     if (!one->is_dirty() || !o.shows()) return false;
     rules::fill_guarded_fields(o, one.is_import);
-    return std::ranges::any_of(o.made_by->members(),
+    return std::ranges::any_of(o.made_by()->members(),
                                [&](auto const& m) { return m.is_guarded() && !is_checked(one, m); });
 }
 
@@ -134,7 +134,7 @@ awaitable<void> attempt::check_guards(copy& one) {
     auto& o = one->get();
     std::vector<binding> bindings;
     std::map<std::uint32_t, std::string> states;
-    for (auto const& m : o.made_by->members())
+    for (auto const& m : o.made_by()->members())
         if (m.is_guarded()) states[m.id] = rules::guarded_state(o, m);
     for (auto const& wanted : rules::guards_of(o)) {
         auto const& m = *wanted.member;
@@ -144,9 +144,9 @@ awaitable<void> attempt::check_guards(copy& one) {
             bindings.push_back(std::move(found));
         }
         if (wanted.takes_name()) {
-            rules::scoped_field const where{one.in, o.made_by, &m, true};
+            rules::scoped_field const where{one.in, o.made_by(), &m, true};
             auto const holders = co_await keys_with(where, wanted.name, 2);
-            if (holders.size() > 1) wanted.throw_taken(*o.made_by);
+            if (holders.size() > 1) wanted.throw_taken(*o.made_by());
         }
     }
     for (auto const& [field, place, life] : bindings) rules::bind_to_life(one->kinds(), o, *field, place, life);

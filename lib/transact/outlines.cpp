@@ -37,7 +37,7 @@ class_terms::class_terms(struct_ops const& type) : type_(type) {
 
 std::optional<std::string> class_terms::term_of(termed_field const& one, object const& o) const {
     std::vector<std::string> values;
-    add_terms_of(one.field, *o.made_by, o.key, o.value(), values);
+    add_terms_of(one.field, *o.made_by(), o.key, o.value(), values);
     return values.size() == 1 ? std::optional(deciding::short_term(values[0])) : std::nullopt;
 }
 

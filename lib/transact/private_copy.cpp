@@ -10,7 +10,7 @@ namespace dunlin::transacting {
 
 std::string fingerprint(object const& o) {
     boost::json::value all;
-    o.made_by->to_json(o.value(), all);
+    o.made_by()->to_json(o.value(), all);
     return json_text(all);
 }
 
@@ -67,23 +67,23 @@ void private_copy::create(std::uint64_t life) {
     announce_change();
     erase(o); // it may have expired
     changes_lives_ = true;
-    o.made_by->begin_life(o.value(), life);
+    o.made_by()->begin_life(o.value(), life);
     changes_lives_ = false;
 }
 
 /// It is flushed at once, so that later changes are refused. The end of a life names no entries.
 void private_copy::erase(object& o) {
     thread_check::borrowed_lock const for_schema(*from_->threads);
-    if (is_open() && o.made_by->is_blank(o.value()) && !is_dirty()) return;
+    if (is_open() && o.made_by()->is_blank(o.value()) && !is_dirty()) return;
     announce_change();
     if (!type.is_transactional)
         throw_bad_call("a transaction cannot erase the ordinary object '" + printable(o.key) + "' that it has created");
     changes_lives_ = true;
-    auto const* const lives = o.made_by->life_in(o.value());
+    auto const* const lives = o.made_by()->life_in(o.value());
     for (auto const life : lives ? lives->all() : std::vector<std::uint64_t>{0}) ended_lives_.push_back(life);
     from_->listener->has_erased(*this);
-    if (!lives) o.made_by->bar_life(o.value(), 0);
-    o.made_by->erase(o.value());
+    if (!lives) o.made_by()->bar_life(o.value(), 0);
+    o.made_by()->erase(o.value());
     changes_lives_ = false;
     entry_writers named;
     named.begin(from_->self());

@@ -47,7 +47,7 @@ public:
     /// An empty `state` gives a missing object. The result is empty if the schema lacks a field of the state.
     static pinned make(std::shared_ptr<copied_space> from, struct_ops const& type, std::string const& key,
                        std::string const& state, std::int64_t now_ms);
-    static private_copy& of(pinned const& copy) { return static_cast<private_copy&>(object_in(copy).host); }
+    static private_copy& of(pinned const& copy) { return static_cast<private_copy&>(object_in(copy).host()); }
 
     std::uint64_t name = 0, class_name = 0; // see attempt.hpp
 

@@ -88,7 +88,7 @@ awaitable<void> attempt::require_unprotected(copy& one) {
 awaitable<bool> attempt::is_left_for_later(query_scope in, pinned one, unsigned levels_left) {
     auto const& o = object_in(one);
     auto const home = rules::space_beside(in);
-    for (auto const& m : o.made_by->members()) {
+    for (auto const& m : o.made_by()->members()) {
         if (!levels_left || !m.is_guarded() || m.rules->cascade_from.empty() ||
             m.rules->with_target != on_erase::cascade)
             continue;

@@ -218,7 +218,7 @@ awaitable<std::vector<std::string>> attempt::keys_with_any(rules::scoped_field w
     for (auto const* const one : own) {
         auto const& o = one->get();
         now.clear();
-        add_terms_of(where.indexed(), *o.made_by, o.key, o.value(), now);
+        add_terms_of(where.indexed(), *o.made_by(), o.key, o.value(), now);
         if (o.shows() && std::ranges::binary_search(values, now.at(0)) &&
             where.has_value(o, plain_value(where.kind(), now[0])))
             found.push_back(o.key);

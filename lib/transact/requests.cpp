@@ -24,8 +24,8 @@ attempt& attempt_of(transaction const& t) { return static_cast<attempt&>(*t.scop
 void change_copy(attempt::copy const& one, write_request const& r) {
     auto& o = one->get();
     service::apply_change(r, one.object, [&](operation const& change) {
-        if (o.made_by->members().empty() && !change.path.empty() &&
-            is_guarded_in(one->kinds(), o.type->name, change.path[0]))
+        if (o.made_by()->members().empty() && !change.path.empty() &&
+            is_guarded_in(one->kinds(), o.type()->name, change.path[0]))
             throw_bad_call("the field " + printable(change.path[0]) +
                            " is unique or has a cascade; set it at a node whose program has the type");
         dunlin::apply(o.fields(), o.value(), change, &one->kinds());
@@ -43,7 +43,7 @@ awaitable<maybe_result> write_and_keep(transaction t, query_scope const& in, std
         if (done.failure && all.empty()) std::rethrow_exception(done.failure);
         if (done.failure) break;
         auto const* const o = done.object.is_empty() ? nullptr : &object_in(done.object);
-        bytes += 64 + (o ? o->key.size() + o->made_by->weigh(o->value()) : 0);
+        bytes += 64 + (o ? o->key.size() + o->made_by()->weigh(o->value()) : 0);
         all.push_back(std::move(done));
     }
     auto const& first = all.front();
@@ -85,7 +85,7 @@ struct filled_once {
         auto& o = private_copy::of(blank).get();
         if (*done) return (*done)(o.value());
         fill(blank);
-        *done = o.made_by->redo(o.value());
+        *done = o.made_by()->redo(o.value());
     }
 };
 
@@ -110,7 +110,7 @@ struct checked_when_repeated {
     void require_same_values(pinned const& again) const {
         auto const json_of = [](pinned const& one) {
             boost::json::value all;
-            object_in(one).made_by->to_json(object_in(one).value(), all);
+            object_in(one).made_by()->to_json(object_in(one).value(), all);
             return all;
         };
         if (again.is_empty()) return;
@@ -122,7 +122,7 @@ struct checked_when_repeated {
         for (auto const& [field, value] : later.as_object())
             if (auto const* was = before.as_object().if_contains(field), *made = earlier.as_object().if_contains(field);
                 was && made && *made != value && rules::is_emptied(*was, *made, value))
-                rules::throw_emptied(object_in(again).type->name, std::string(field));
+                rules::throw_emptied(object_in(again).type()->name, std::string(field));
     }
 };
 
@@ -244,7 +244,7 @@ awaitable<write_result> attempt::write(query_scope in, write_request r) {
         };
         return !values || m.is_guarded() || std::ranges::any_of(values->fields, is_it);
     });
-    if (r.creates() && (one->type.is_transactional || o.made_by->has_lives())) create(one);
+    if (r.creates() && (one->type.is_transactional || o.made_by()->has_lives())) create(one);
     std::string before_waits; // other calls of the transaction may change the object meanwhile
     try {
         auto const change = [&] { change_copy(one, r); };
@@ -254,7 +254,7 @@ awaitable<write_result> attempt::write(query_scope in, write_request r) {
         } else {
             change();
         }
-        if (r.creates()) check_new_object(*o.made_by, o.key, o.value(), &one->kinds());
+        if (r.creates()) check_new_object(*o.made_by(), o.key, o.value(), &one->kinds());
         if (needs_guards(one)) {
             if (done.existed) before_waits = fingerprint(o);
             co_await check_guards(one);

@@ -11,6 +11,7 @@ from . import _native
 from ._caller import warn
 from ._errors import error
 from ._reruns import Arguments
+from ._threads import not_inherited
 from ._waiting import Steps, impatience
 
 Home: TypeAlias = _native.Space | _native.Sharded
@@ -97,9 +98,9 @@ class Attempt(bytearray):
         return self._changes
 
 
-current: ContextVar[Attempt | None] = ContextVar("dunlin.attempt", default=None)
+current: ContextVar[Attempt | None] = not_inherited(ContextVar("dunlin.attempt", default=None), None)
 running = current.get
-_beside: ContextVar[Attempt | None] = ContextVar("dunlin.beside", default=None)  # it has given this work to a pool
+_beside: ContextVar[Attempt | None] = not_inherited(ContextVar("dunlin.beside", default=None), None)  # it has given this work to a pool
 
 
 def watch_pools() -> None:

@@ -19,6 +19,7 @@ BOUNDS = ("gte", "gt", "lte", "lt")
 _OF_TEXT = ("startswith", "endswith", "contains", "iexact", "istartswith", "iendswith", "icontains", "words", "search")
 _LOOKUPS = ("exact", "in", *BOUNDS, "range", "isnull", *_OF_TEXT)
 _DAY = 86_400
+NAMES_MAX = 1000  # that a class remembers; they may come from a request
 _combined = _native.Lookup.combined
 
 
@@ -102,6 +103,16 @@ def split(cls: type[Object], path: str) -> tuple[str, str]:
     if name not in cls._forms:
         name, _, rest = path.partition("__")
     return name, rest or "exact"
+
+
+def resolve(cls: type[Object], path: str) -> tuple[str, str, Codec | None]:
+    """The result of `split`, and a codec if the path only compares a field whose values need no conversion."""
+    name, how = split(cls, path)
+    form = cls._forms.get(name)
+    if not (form and type(form.codec) is Codec and not cls._dunlin_declared[name].convert and (how == "exact" or how in BOUNDS)):
+        return name, how, None
+    cls._dunlin_names[path] = name, how, form.codec
+    return name, how, form.codec
 
 
 def is_test(cls: type[Object], name: str, rest: str) -> bool:

@@ -22,6 +22,7 @@ from ._node import Node, spaces_of_request
 from ._receipt import waits_for_second_machine
 from ._shard_changes import begin_request
 from ._space import Space
+from ._threads import not_inherited
 from ._waiting import Lasting, Pause, Steps, await_, steady_time, wait
 
 _SAVE_WITHIN = 30
@@ -32,7 +33,7 @@ _PUBLIC = re.compile(r"(?:^|,)\s*(?:public\s*(?:$|,)|s-maxage=0*[1-9])", re.IGNO
 # Other requests may hand their writes to a task of another request, as a batching loader does.
 _SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 # Each change sets the byte of its request (python/native/engine.cpp). Without one, its origin is unknown.
-_mark: ContextVar[bytearray] = ContextVar("dunlin.request")
+_mark: ContextVar[bytearray] = not_inherited(ContextVar("dunlin.request"), bytearray())
 _Headers: TypeAlias = list[tuple[str, str]]
 _Message: TypeAlias = MutableMapping[str, Any]
 _Receive: TypeAlias = Callable[[], Awaitable[_Message]]

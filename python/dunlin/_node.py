@@ -23,6 +23,7 @@ from ._life import Life, Part
 from ._sharded import Sharded
 from ._siblings import metrics_of_folder
 from ._space import Space, named_space
+from ._threads import not_inherited
 from ._transactions import USUAL_TIMEOUT, atransact, transact
 from ._waiting import Steps, await_, twins, wait
 
@@ -30,7 +31,7 @@ F = TypeVar("F", bound=Callable[[], object])
 H = TypeVar("H")
 # The spaces that the running request has asked for, if its middleware must wait for them.
 # With the mark of the request, which is empty once that has ended. Its thread keeps the variable.
-spaces_of_request: ContextVar[tuple[bytearray, set[Space]] | None] = ContextVar("dunlin.spaces", default=None)
+spaces_of_request: ContextVar[tuple[bytearray, set[Space]] | None] = not_inherited(ContextVar("dunlin.spaces", default=None), None)
 _RANGES = {  # the C++ node would name the times in milliseconds
     "voters": (0, 9, "a number from 1 to 9"),
     "expect": (0, 256, "a number of machines from 1 to 256"),
@@ -169,15 +170,20 @@ class Node(Space, Decisions):
 
     @contextlib.asynccontextmanager
     async def lifespan(self, app: object = None) -> AsyncIterator[None]:
-        """For FastAPI and Starlette. It does not wait for a slot: a server ends old workers only after this."""
+        """For FastAPI and Starlette. It does not wait for a slot: a server ends old workers only after this.
+
+        If several event loops of a process share the node, it stops when the last of their lifespans ends.
+        """
         self._life.allow_start()
         later = None if self._life.try_start() else asyncio.create_task(self._start_later())
+        self._life.count_lifespan(1)
         try:
             yield
         finally:
             if later:
                 later.cancel()
-            await self.astop()
+            if not self._life.count_lifespan(-1):
+                await self.astop()
 
     async def _start_later(self) -> None:
         try:

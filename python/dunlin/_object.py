@@ -175,7 +175,7 @@ class _ValueMember(_native.ValueMember):
     __slots__ = ("_general", "from_native", "read")
 
     def __init__(self, of: _native.Type, name: str, form: ValueForm) -> None:
-        super().__init__(of, name)
+        super().__init__(of, name, form.watched.is_constant)
         self._general = _Member(name, form)
         self.from_native = form.watched.shortest_from_native()
         self.read = self._general.__get__
@@ -185,6 +185,12 @@ class _ValueMember(_native.ValueMember):
 
     def __delete__(self, instance: "Object") -> None:
         self._general.__delete__(instance)
+
+
+class _CounterMember(_native.CounterMember):
+    """With a slot, the garbage collector knows it. Only then can free threads share it."""
+
+    __slots__ = ("_unused",)
 
 
 class _ConvertedMember(_Member):
@@ -260,6 +266,7 @@ class Object(View, metaclass=_WithoutDict):
     _dunlin_label: ClassVar[str] = ""
     _dunlin_columns: ClassVar[tuple[str, ...]] = ()
     _dunlin_sharded: ClassVar[Any] = None
+    _dunlin_names: ClassVar[dict[object, Any]] = {}  # what queries have found out about the names of its fields
     _dunlin_followers: ClassVar[list[Any]] = []  # their objects are in its space, and are erased with its own
 
     def __init_subclass__(
@@ -314,13 +321,14 @@ class Object(View, metaclass=_WithoutDict):
                 direct = _ValueMember(type_of(cls), field, form) if isinstance(form, ValueForm) and is_value else None
                 setattr(cls, field, _TransactionalMember(field, form, direct))
             elif isinstance(form, CounterForm):
-                setattr(cls, field, _native.CounterMember(type_of(cls), field))
+                setattr(cls, field, _CounterMember(type_of(cls), field))
             elif cls._dunlin_declared[field].convert:
                 setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
             elif isinstance(form, ValueForm) and is_value:
                 setattr(cls, field, _ValueMember(type_of(cls), field, form))
             else:
                 setattr(cls, field, _Member(field, form))
+            _native.share_between_threads(vars(cls)[field])
         _register(cls, sharded or next((base._dunlin_sharded for base in bases if base._dunlin_sharded), None))
 
     @classmethod
@@ -467,7 +475,7 @@ def place_of(cls: type[Object]) -> Place:
 
 
 def _register(cls: type[Object], sharded: ShardedSpace | None) -> None:
-    cls._dunlin_followers = []
+    cls._dunlin_followers, cls._dunlin_names = [], {}
     cls._dunlin_sharded = sharded
     if sharded is not None and not hasattr(sharded, "_adopt"):
         given = shown(sharded)

@@ -18,7 +18,9 @@ Handle: TypeAlias = Part[_native.Space] | _native.Space
 
 
 def space_of(handle: Handle) -> Steps[_native.Space]:
-    return (yield from handle.get()) if isinstance(handle, Part) else handle
+    if not isinstance(handle, Part):
+        return handle
+    return handle.native if handle.life.node else (yield from handle.get())
 
 
 class Place:

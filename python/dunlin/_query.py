@@ -2,6 +2,7 @@
 
 import dataclasses
 import inspect
+import itertools
 import json
 import operator
 import sys
@@ -20,7 +21,7 @@ from typing import (
 
 from . import _conditions, _native, _rules
 from ._aggregates import aggregate_of, sum_of
-from ._arguments import count_of, shown, text, typed
+from ._arguments import count_of, require_argument, shown, text
 from ._attempt import Scope, in_transaction, origin_in, running
 from ._caller import warn
 from ._collections import Set
@@ -30,7 +31,9 @@ from ._fields import BoundedCounter
 from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, declare_followers, type_of
+from ._origins import name_of_space
 from ._references import AnyKey, key_text, typed_key
+from ._totals import LaterTotal
 from ._values import Codec, as_number, stored_native
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Watch
@@ -44,8 +47,9 @@ _RANDOM_KEYS = range(10**15, 2**53)  # as in new_key_for(), lib/service/rules/wr
 _HALVES = {"range": ("gte", "lte"), "date__range": ("date__gte", "date__lte")}
 _DAY_BOUNDS = tuple(f"date__{how}" for how in BOUNDS)
 
+_Native = _native.Query
 _Make: TypeAlias = Callable[[], Steps[_native.Query]]
-_Change: TypeAlias = Callable[[_native.Query], _native.Query]
+_Change: TypeAlias = tuple[Callable[..., None], tuple[Any, ...]]  # a function that changes a native query, and its further arguments
 _Page: TypeAlias = tuple[list[tuple[str, object]], int, int, list[str]]
 
 
@@ -70,9 +74,27 @@ class Rows(list[Row]):
     has_more: bool
     """True if the limit has left out rows behind the last one."""
 
+    def _count(self) -> None:
+        """The count is from a later moment than the rows, so these have the last word."""
+        if not (later := vars(self).get("_later")):
+            return
+        total, size, has_more = later
+        first, counted = wait(total.count())
+        end = vars(self).setdefault("first", first) + size
+        self.total = max(counted, end + 1) if has_more else end
+        vars(self).pop("_later", None)
+
+    def __getstate__(self) -> dict[str, object]:
+        self._count()
+        return vars(self)
+
     if not TYPE_CHECKING:  # which would take any name for an attribute
 
-        def __getattr__(self, name: str) -> NoReturn:
+        def __getattr__(self, name: str) -> int:
+            if name in ("first", "total"):
+                self._count()
+                if name in vars(self):
+                    return vars(self)[name]
             why = "; the query has without_total(), so use has_more" if name in ("first", "total") else ""
             raise AttributeError(f"these rows have no {name!r}{why}")
 
@@ -99,7 +121,7 @@ class Page(list[T]):
 
     @property
     def total(self) -> int:
-        """How many rows there would be without `after`, `skip` and `limit`."""
+        """How many rows there would be without `after`, `skip` and `limit`. `page()` may leave the count to the first read."""
         return self.rows.total
 
     @property
@@ -129,12 +151,9 @@ class Explanation:
     """Those of the page."""
 
 
-@dataclasses.dataclass
 class Source(Generic[T]):
     """What a query knows besides its native part."""
 
-    cls: type[T]
-    scope: Callable[[], Steps[Scope]]
     scans: bool = False
     has_total: bool = True
     skip: int = 0
@@ -145,6 +164,10 @@ class Source(Generic[T]):
     has_order: bool = False  # a change can move an object to a later row
     may_join: bool = False  # a condition may lead to another class
     expects_sequence: bool = False  # the program orders by integer keys, probably to get the newest or the oldest
+
+    def __init__(self, cls: type[T], scope: Callable[[], Steps[Scope]]) -> None:
+        self.cls = cls
+        self.scope = scope
 
     def check_keys(self, keys: Iterable[str]) -> None:
         """Keys that the program has chosen, such as years, may well have a meaningful order."""
@@ -157,7 +180,6 @@ class Source(Generic[T]):
             )
 
     def changed(self, news: dict[str, Any]) -> "Source[T]":
-        """Like dataclasses.replace, which takes several times as long."""
         made = object.__new__(Source)
         made.__dict__ = self.__dict__ | news
         return made
@@ -199,8 +221,10 @@ class _Selection(Generic[T]):
             return Condition(self, self._name_of(others[0]))
         cls, query, joins = self._source.cls, self, {}
         for path, value in conditions.items():
-            name, how = _conditions.split(cls, path)
-            if _conditions.is_test(cls, name, how):
+            name, how, plain = cls._dunlin_names.get(path) or _conditions.resolve(cls, path)
+            if plain and plain.is_usual(value):
+                query = narrowed = query._narrowed((_Native.compare, (name, how, plain.kind, value)), (plain,), how != "exact")
+            elif plain or _conditions.is_test(cls, name, how):
                 query = narrowed = query._with_condition(name, how, value)
             else:
                 joins[path] = value
@@ -210,26 +234,20 @@ class _Selection(Generic[T]):
         """Selects the objects that `where` would leave out. As in Django, `exclude(year=2020)` keeps those with None."""
         return self.where(~Q(*others, **conditions))
 
-    @typed
     def order_by(self, field: object, *further: object, descending: bool = False) -> "Query[T]":
         """Orders the rows by up to 8 fields, the least value first. Name each as "created" or as `Article.created`.
 
         "-created" reverses one field, and `descending` all. It replaces an earlier order.
         """
-        fields = []
-        for name in map(self._name_of, (field, *further)):
-            bare = name.removeprefix("-")
-            falls = descending == (bare == name)
-            fields.append((*field_of(self._source.cls, bare), falls))
-
-        def change(query: _native.Query) -> _native.Query:
-            for at, (stored, _, falls) in enumerate(fields):
-                name = compared_as(self._source.cls, stored)
-                query = query.then_by(name, falls) if at else query.order_by(name, falls)
-            return query
-
-        codecs = tuple([one[1] for one in fields])
-        return self._then(change, codecs=codecs, is_sorted=True, has_order=True, expects_sequence=fields[0][0] == "$number")
+        if type(descending) is not bool:
+            require_argument("descending", descending, bool, "True or False")
+        cls, names = self._source.cls, (field,) if type(field) is str and not further else tuple(map(self._name_of, (field, *further)))
+        known = cls._dunlin_names.get((names, descending))
+        if not known:
+            known = _order_of(cls, names, descending)
+            if len(cls._dunlin_names) < _conditions.NAMES_MAX:
+                cls._dunlin_names[names, descending] = known
+        return self._then(*known)
 
     def after(self, row: Row | tuple[str, Any]) -> "Query[T]":
         """For the next page. Pass the last row of the page before."""
@@ -243,12 +261,12 @@ class _Selection(Generic[T]):
     def skip(self, count: int) -> "Query[T]":
         """Leaves out the first `count` rows."""
         count = count_of(count, "skip")
-        return self._then(lambda query: query.skip(count), skip=count)
+        return self._then((_Native.skip, (count,)), {"skip": count})
 
     def limit(self, count: int) -> "Query[T]":
         """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
         count = count_of(count, "limit")
-        return self._then(lambda query: query.limit(count), limit=count)
+        return self._then((_Native.limit, (count,)), {"limit": count})
 
     @overload
     def __getitem__(self, at: slice) -> Page[T]: ...
@@ -274,40 +292,50 @@ class _Selection(Generic[T]):
 
     def without_total(self) -> "Query[T]":
         """Does not count the rows outside of the page. They then have `has_more`, but not `first` and `total`."""
-        return self._then(lambda query: query.without_total(), has_total=False)
+        return self._then((_Native.without_total, ()), {"has_total": False})
 
-    def _converted(self, page: _Page) -> Rows:
-        rows = _rows(self._source.codecs, page[0])
-        self._source.check_keys(row.key for row in rows)
+    def _converted(self, page: _Page, total: LaterTotal | None = None) -> Rows:
+        source = self._source
+        rows = _rows(source.codecs, page[0])
+        if source.expects_sequence:
+            source.check_keys(row.key for row in rows)
         rows.has_more = page[1] + len(rows) < page[2]
-        if self._source.has_total:
+        if total:
+            vars(rows).update({} if source.after else {"first": page[1]}, _later=(total, len(rows), rows.has_more))
+        elif source.has_total:
             rows.first, rows.total = page[1:3]
-        if self._source.limit is None and rows.has_more:
+        if source.limit is None and rows.has_more:
             warn_of_cut(len(rows), "call limit(), or loop over the query")
         return rows
 
     def _rows(self) -> Steps[Rows]:
         """Reads one page. Without a limit it has 100 rows at most, and warns if more follow."""
-        return self._converted((yield (yield from self._make()).read()))
+        return self._converted((yield self._made_in((yield from self._source.scope())).read()))
 
-    def _page(self) -> Steps[Page[T]]:
+    def _page(self, *, blocks: bool) -> Steps[Page[T]]:
+        """An attribute cannot be awaited, and a transaction or a shard may be gone when it is read. So those count at once."""
         source = self._source
-        found, fields = yield (yield from self._make()).page()
-        page = Page(_rules.objects_of(source.cls, (yield from source.scope()), fields))
+        scope = yield from source.scope()
+        query = self._made_in(scope)
+        counts_later = blocks and source.has_total and isinstance(scope, _native.Space) and not running() and bool(name_of_space(scope))
+        found, fields, is_counted = yield query.page(not counts_later)
+        page = Page(_rules.objects_of(source.cls, scope, fields))
+        total = None if is_counted else LaterTotal(query)
         if source.limit is None:  # it may have to warn
-            page.rows = self._converted(found())
+            page.rows = self._converted(found(), total)
         else:
-            page._read_rows = lambda: self._converted(found())
-            source.check_keys(one.key() for one in fields)
+            page._read_rows = lambda: self._converted(found(), total)
+            if source.expects_sequence:
+                source.check_keys(one.key() for one in fields)
         return page
 
     def page(self) -> Page[T]:
         """The objects of `rows`, as snapshots."""
-        return wait(self._page())
+        return wait(self._page(blocks=True))
 
     async def apage(self) -> Page[T]:
         """`page` for asyncio."""
-        return await await_(self._page())
+        return await await_(self._page(blocks=False))
 
     rows, arows = twins(_rows)
 
@@ -360,17 +388,25 @@ class _Selection(Generic[T]):
         found = yield from self._aggregate(name, by=by)
         return {group: getattr(one, part) for group, one in found.items()} if isinstance(found, dict) else getattr(found, part)
 
+    def _extreme(self, part: str, field: object, by: object) -> Steps[Any]:
+        if by is not None:
+            return (yield from self._part_of_aggregate(part, field, by))
+        cls = self._source.cls
+        name, codec = field_of(cls, self._name_of(field))
+        found = yield (yield from self._make()).extreme(compared_as(cls, name), part == "max")
+        return codec.from_native(found[0]) if found else None
+
     def _sum(self, field: object, *, by: object = None) -> Steps[Any]:
         """That part of `aggregate`. It is 0 without values."""
         return self._part_of_aggregate("sum", field, by)
 
     def _min(self, field: object, *, by: object = None) -> Steps[Any]:
-        """That part of `aggregate`. None without values."""
-        return self._part_of_aggregate("min", field, by)
+        """That part of `aggregate`. None without values. For an indexed field, it reads one row of an index."""
+        return self._extreme("min", field, by)
 
     def _max(self, field: object, *, by: object = None) -> Steps[Any]:
-        """That part of `aggregate`. None without values."""
-        return self._part_of_aggregate("max", field, by)
+        """That part of `aggregate`. None without values. For an indexed field, it reads one row of an index."""
+        return self._extreme("max", field, by)
 
     def _average(self, field: object, *, by: object = None) -> Steps[Any]:
         """That part of `aggregate`. None without values."""
@@ -454,24 +490,24 @@ class _Selection(Generic[T]):
             return self._with_condition(field, _HALVES[how][0], value[0])._with_condition(field, _HALVES[how][1], value[1])
         if how in _DAY_BOUNDS:
             bound = _conditions.test(cls, field, how, value)
-            return self._narrowed(lambda query: query.where(bound), (field_of(cls, field)[1],), has_order=True)
+            return self._narrowed((_Native.where, (bound,)), (field_of(cls, field)[1],), True)
         if how != "exact" and how not in BOUNDS:
             return self._with_expression(_conditions.test(cls, field, how, value))
         codec = field_of(cls, field)[1]
         if value is None and how != "exact":
             _conditions.test(cls, field, how, value)  # it raises
         # The value is converted only when the query is read, because the class of a Ref may not have been defined before.
-        return self._narrowed(lambda query: query.where(_conditions.test(cls, field, how, value)), (codec,), has_order=how != "exact")
+        return self._narrowed((_where, (cls, field, how, value)), (codec,), how != "exact")
 
     def _with_expression(self, condition: _native.Lookup) -> "Query[T]":
         joining = self if self._source.may_join else Query(self._source.changed({"may_join": True}), self._changes)
-        return joining._narrowed(lambda query: query.where(condition), (), has_order=False)
+        return joining._narrowed((_Native.where, (condition,)), (), False)
 
-    def _narrowed(self, change: _Change, codecs: tuple[Codec, ...], *, has_order: bool) -> "Query[T]":
+    def _narrowed(self, change: _Change, codecs: tuple[Codec, ...], has_order: bool) -> "Query[T]":
         source = self._source
         if source.after and source.codecs and not source.is_sorted:  # that row is from the order of the last condition so far
             return Query(source, (change, *self._changes))
-        return self._then(change) if source.is_sorted else self._then(change, codecs=codecs, has_order=has_order)
+        return self._then(change, {} if source.is_sorted else {"codecs": codecs, "has_order": has_order})
 
     def _name_of(self, field: object) -> str:
         if isinstance(field, str):
@@ -500,21 +536,41 @@ class _Selection(Generic[T]):
         return True
 
     def _make(self) -> Steps[_native.Query]:
-        scope = yield from self._source.scope()
-        if self._source.may_join:
+        return self._made_in((yield from self._source.scope()))
+
+    def _made_in(self, scope: Scope) -> _native.Query:
+        """Threads share the result, so only a copy of it may be changed."""
+        source, made = self._source, self._made
+        if source.may_join:
             scope = in_transaction(scope)
-        made = self._made
         if not made or made[0] is not scope:
-            query = scope.query(type_of(self._source.cls))
-            for change in self._changes:
-                query = change(query)
-            if after := self._source.after:
-                query = query.after(after[0], _natives_of_row(self._source.codecs, after[1]))
+            query = scope.query(type_of(source.cls))
+            for change, arguments in self._changes:
+                change(query, *arguments)
+            if after := source.after:
+                query.after(after[0], _natives_of_row(source.codecs, after[1]))
             made = self._made = scope, query
         return made[1]
 
-    def _then(self, change: _Change, **news: Any) -> "Query[T]":
-        return Query(self._source.changed(news) if news else self._source, (*self._changes, change))
+    def _then(self, change: _Change, news: dict[str, Any]) -> "Query[T]":
+        return Query(self._source.changed(news), (*self._changes, change))
+
+
+def _where(query: _native.Query, cls: type[Object], field: str, how: str, value: object) -> None:
+    query.where(_conditions.test(cls, field, how, value))
+
+
+def _order_of(cls: type[Object], names: tuple[str, ...], descending: bool) -> tuple[_Change, dict[str, Any]]:
+    """The arguments of `_then`."""
+    fields = [(*field_of(cls, name.removeprefix("-")), descending != name.startswith("-")) for name in names]
+
+    def order(query: _native.Query) -> None:
+        for at, (stored, _, falls) in enumerate(fields):
+            (query.then_by if at else query.order_by)(compared_as(cls, stored), falls)
+
+    is_simple = len(fields) == 1 and type(fields[0][1]) is Codec  # the class of a Ref may not have been defined yet
+    news = {"codecs": tuple(one[1] for one in fields), "is_sorted": True, "has_order": True, "expects_sequence": fields[0][0] == "$number"}
+    return (_Native.order_by, fields[0][::2]) if is_simple else (order, ()), news
 
 
 class Condition(Generic[T, V]):
@@ -561,7 +617,7 @@ class Objects(_Selection[T]):
 
     def scan(self) -> "Objects[T]":
         """For a query that reads all objects for each page. Its fields need not be indexed, and it makes no index."""
-        return Objects(self._source.changed({"scans": True}), (_native.Query.scan,))
+        return Objects(self._source.changed({"scans": True}), ((_Native.scan, ()),))
 
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:
         """For a loop over each key and its object, as the gateway shows it."""
@@ -632,13 +688,17 @@ class _Cursor:
     def _read(self) -> Steps[list[tuple[str, object, str]] | None]:
         if not self._left:
             return None
-        rest = self._rest or (yield from self._make()).without_total()
-        page: _Page = yield rest.limit(min(self._left, self._size)).read()
+        rest = (self._rest or (yield from self._make())).copy()
+        rest.without_total()
+        rest.limit(min(self._left, self._size))
+        page: _Page = yield rest.read()
         rows, first, total, objects = page
         self._source.check_keys(key for key, _ in rows)
         if rows:  # the native value is exact, while a datetime has lost its nanoseconds
             key, value = rows[-1]
-            self._rest = rest.skip(0).after(key, value if isinstance(value, list) else [value])
+            self._rest = rest.copy()
+            self._rest.skip(0)
+            self._rest.after(key, value if isinstance(value, list) else [value])
             self._size = rest.rows_at_once(self._size)
         found = [
             (key, value, objects[at] if objects else "")
@@ -663,7 +723,10 @@ def _natives_of_row(codecs: tuple[Codec, ...], value: Any) -> list[object]:
 
 
 def _rows(codecs: tuple[Codec, ...], found: list[tuple[str, object]]) -> Rows:
-    read, new = _reader_of(codecs), tuple.__new__  # Row() takes twice as long
+    new = tuple.__new__  # Row() takes twice as long
+    if not codecs or (len(codecs) == 1 and type(codecs[0]) is Codec):
+        return Rows(map(new, itertools.repeat(Row), found))
+    read = _reader_of(codecs)
     return Rows([new(Row, (key, read(value))) for key, value in found])
 
 
@@ -678,7 +741,7 @@ class Query(_Selection[T]):
 
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:
         """For a loop over each key and its object, as the gateway shows it."""
-        return Loop(lambda: _Cursor(self._source, self._then(_native.Query.with_json)._make).objects)
+        return Loop(lambda: _Cursor(self._source, self._then((_Native.with_json, ()), {})._make).objects)
 
     def at_least(self, value: object) -> "Query[T]":
         """Keeps the rows whose value is this or greater."""
@@ -690,7 +753,7 @@ class Query(_Selection[T]):
 
     def scan(self) -> "Query[T]":
         """As that of Objects."""
-        return self._then(_native.Query.scan, scans=True)
+        return self._then((_Native.scan, ()), {"scans": True})
 
     def watch(self) -> Watch[Rows]:
         """Gives the present rows, and then the rows after each change."""
@@ -699,18 +762,18 @@ class Query(_Selection[T]):
         return Watch(wait(self._make()).watch(), self._converted)
 
     def _within(self, how: str, value: object) -> "Query[T]":
-        def change(query: _native.Query) -> _native.Query:
+        def change(query: _native.Query) -> None:
             if not self._source.codecs:
                 raise error("bad_call", "the rows of this query have no values; call order_by() first")
             codec = self._source.codecs[0]
             try:
-                return (query.at_least if how == "gte" else query.at_most)(codec.to_native(value))
+                (query.at_least if how == "gte" else query.at_most)(codec.to_native(value))
             except (TypeError, ValueError, OverflowError):
-                if number := as_number(codec, value):
-                    return query.within(how, *number)
-                raise
+                if not (number := as_number(codec, value)):
+                    raise
+                query.within(how, *number)
 
-        return self._then(change, has_order=True)
+        return self._then((change, ()), {"has_order": True})
 
     def _count(self) -> Steps[int]:
         """How many rows there are, whatever `after`, `skip` and `limit` say."""

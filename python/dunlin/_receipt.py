@@ -12,6 +12,7 @@ from ._arguments import Duration, count_of, seconds, shown
 from ._errors import error
 from ._life import running_loop
 from ._shard_changes import ShardChanges
+from ._totals import count_before_waits_end, uncounted
 from ._waiting import (
     Lasting,
     Steps,
@@ -154,6 +155,8 @@ class Atomic(Receipt):
         self._space = space
 
     def __enter__(self) -> Self:
+        if uncounted:
+            count_before_waits_end()
         self._open = _native.Atomic(self._space)
         self._native = None
         # The loop runs again only if the block awaits. All nodes of the process would stand still meanwhile.

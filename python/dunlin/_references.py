@@ -16,6 +16,7 @@ from typing import (
 )
 from uuid import UUID
 
+from . import _native
 from ._caller import warn
 from ._plain import Marked
 
@@ -29,7 +30,7 @@ class Later:
     name: ClassVar[str]
 
 
-class Ref(Marked, str, Generic[T_co]):
+class Ref(Marked, _native.Key, Generic[T_co]):
     """The key of an object of the class T. Assign the object or its key. `get` and `load` of a node take it."""
 
     __slots__ = ()
@@ -45,21 +46,14 @@ class Ref(Marked, str, Generic[T_co]):
             cls._of = found
         return cls._of
 
-    def __eq__(self, other: object) -> bool:
-        """It equals its key, and its object."""
-        if isinstance(other, str):
-            return str.__eq__(self, other)
+    def _equals(self, other: object) -> bool:
+        """It equals its key, and its object. The base class calls this for all that is no string."""
         if isinstance(other, UUID | int) and str.__eq__(self, str(other)):
             if key_type(self.target()) is not str:
                 return True
             kind = type(other).__name__
             warn(f"a Ref is a string, so it differs from this {kind}; compare it with str(...) of that, or declare a Key[{kind}]")
         return isinstance(other, self.target()) and str.__eq__(self, key_of(other))
-
-    def __ne__(self, other: object) -> bool:
-        return not self == other
-
-    __hash__ = str.__hash__
 
     def _dunlin_key(self) -> Any:
         """In the type that its class declares."""
@@ -92,7 +86,7 @@ def refs_to(target: type) -> type[Ref[Any]]:
     if made is None:
         made = type("Ref", (Ref,), {"__slots__": (), "_of": target})
         if issubclass(target, Later) or key_type(target) is not str:  # so a dict finds it under its key
-            made.__hash__ = lambda self: hash(self._dunlin_key())  # type: ignore[method-assign, misc, assignment]
+            made.__hash__ = lambda self: hash(self._dunlin_key())  # type: ignore[method-assign, attr-defined]
         target._dunlin_refs = made  # type: ignore[attr-defined]
     return made
 

@@ -235,13 +235,12 @@ def load(cls: type[T], scope: Scope, keys: Iterable[Any]) -> Steps[dict[Any, T]]
     names = list(dict.fromkeys([key_text(cls, one) for one in keys] if is_typed else keys))
     try:
         loading = _native.load(scope, type_of(cls), names)
-    except TypeError:
+    except (TypeError, UnicodeError):
         for name in names:  # only now, because that takes time
             text(name, "key")
         raise
-    fields: list[_native.Field] = yield loading
-    found = map(_native.Field.key, fields)
-    return dict(zip([typed_key(cls, one) for one in found] if is_typed else found, objects_of(cls, scope, fields), strict=True))
+    found = _native.instances_by_key(cls, (yield loading), (origin_in(scope), 0))
+    return {typed_key(cls, name): one for name, one in found.items()} if is_typed else found
 
 
 def class_of(refs: list[Ref[T]]) -> type[T]:

@@ -28,6 +28,8 @@ from ._places import space_of
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
 from ._references import AnyKey, Ref, key_text, typed_key
+from ._threads import not_inherited
+from ._totals import count_all
 from ._values import require
 from ._waiting import (
     Lasting,
@@ -62,7 +64,7 @@ class _Method:
         return self.atomic is not None and self.atomic._open is not None
 
 
-_method: ContextVar[_Method | None] = ContextVar("dunlin.method", default=None)
+_method: ContextVar[_Method | None] = not_inherited(ContextVar("dunlin.method", default=None), None)
 running_method = _method.get
 
 
@@ -315,6 +317,7 @@ class Space:
             raise error("bad_call", f"{call} is for a space from node.space(name), not for 'main' or a shard; to end a node, call stop()")
         assert of.space
         space = yield from of.get()
+        yield from count_all()
         was_open, ending = not space.has_ended(), begin(space)
         if was_open:
             of.life.spaces.discard(of.space)  # the stop of the node would open it again, also if the caller gives up now
@@ -564,7 +567,7 @@ class Space:
         if all(local := [space.instance(cls, kind, key) for key in keys]):  # so a method can open them in its atomic
             return local  # type: ignore[return-value]
         opened = []
-        for load in [space.open(kind, key) for key in keys]:  # all begin before the first is awaited
+        for load in [space.open(kind, key, len(keys) == 1) for key in keys]:  # all begin before the first is awaited
             field = yield load
             opened.append(read_from(space, cls._of(field)))
         return opened

@@ -99,7 +99,7 @@ def _made_live(found: Found) -> Steps[Found]:
     """After its transaction, a private copy would show no later change."""
     copy = found[0]._dunlin_own_field
     if (space := origin(found[0])[0]) and not running():
-        found[0]._field = _native.tied((yield space.open(found[0]._type, copy.key())), _native.life(copy))
+        found[0]._field = _native.tied((yield space.open(found[0]._type, copy.key(), True)), _native.life(copy))
     return found
 
 

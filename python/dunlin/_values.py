@@ -77,6 +77,7 @@ class Codec:
     empty: object = None  # the native that an empty field reads as, if the zero of its kind is no value of this type
     needs_default = False  # an empty field reads as a value that nobody has chosen
     has_order = True
+    is_constant = True  # nobody can change a value that was read, so several readers may share it
     has_validator = False  # reading runs code of the program, which may refuse a stored value
 
     def __init__(self, name: str, kind: str) -> None:
@@ -415,6 +416,7 @@ class _Json(Codec):
 
     def __init__(self) -> None:
         super().__init__("json", "s")
+        self.is_constant = False
 
     def to_native(self, value: object) -> str:
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
@@ -474,7 +476,7 @@ class _Optional(_Compound):
         super().__init__(f"variant<{of.name}>", "a")
         self.of = of
         self.structs = of.structs
-        self.has_validator = of.has_validator
+        self.has_validator, self.is_constant = of.has_validator, of.is_constant
         self.has_order = of.has_order
 
     def layout(self, name: str) -> _native.Layout:
@@ -499,7 +501,7 @@ class _Tuple(_Compound):
         self.of = of
         self.head = b"\xff[\xff]" + of.kind.encode()
         self.structs = of.structs
-        self.has_validator = of.has_validator
+        self.has_validator, self.is_constant = of.has_validator, of.is_constant
 
     def layout(self, name: str) -> _native.Layout:
         return _native.Layout(name, self.kind, [self.of.layout("")])
@@ -537,6 +539,7 @@ class _Struct(_Compound):
         self._compared = [f.name for f in dataclasses.fields(of) if f.compare]
         is_generated = getattr(getattr(of.__init__, "__code__", None), "co_filename", "") == "<string>"
         self._is_simple = is_generated and len(fields) == len(hints) and not hasattr(of, "__post_init__")
+        self.is_constant = False
         self.has_validator = not self._is_simple or any(codec.has_validator for codec in self.members.values())
 
     def layout(self, name: str) -> _native.Layout:
@@ -608,7 +611,7 @@ class Watched(Codec):
     def __init__(self, of: Codec, default: object = None) -> None:
         """`default` is a native."""
         super().__init__(of.name, of.kind)
-        self._of = of
+        self._of, self.is_constant = of, of.is_constant
         self._default = default
         self._read: Any = type("int", (_Int,), {"__slots__": ()})
         self._read._sum = type("int", (self._read,), {"__slots__": ()})  # type: ignore[attr-defined]

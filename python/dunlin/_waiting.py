@@ -19,6 +19,7 @@ from typing import Any, NamedTuple, NoReturn, ParamSpec, TypeAlias, TypeVar
 from . import _native
 from ._arguments import typed
 from ._errors import error
+from ._threads import not_inherited
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -54,7 +55,7 @@ class _LoopWaiters:
 
 
 BLOCKED_MAX = 0.02  # seconds
-impatience: ContextVar[Callable[[], NoReturn] | None] = ContextVar("dunlin.impatience", default=None)
+impatience: ContextVar[Callable[[], NoReturn] | None] = not_inherited(ContextVar("dunlin.impatience", default=None), None)
 """If it is set, a call that blocks an event loop for longer calls it."""
 _IDLE_MAX = 64
 _CALLS_IN_A_TURN = 32

@@ -1,6 +1,7 @@
 // Bindings: the parts of the module dunlin._native. python/dunlin/_native.pyi describes it.
 #pragma once
 #include "mailbox.hpp"
+#include "members.hpp"
 #include <dunlin/lib/sharded.hpp>
 
 namespace dunlin::python {
@@ -29,6 +30,22 @@ template <class T> auto as_object(held<T> const& of, dynamic_type type) {
     return [of, type](pinned object) {
         return object.is_empty() ? later() : later(of.with(dynamic_field(std::move(object), type.form())));
     };
+}
+
+/// Gives a list. It leaves out the empty ones. Only constant snapshots may be converted without the lock.
+template <class T> for_python as_fields(held<T> const& of, dynamic_type type, std::vector<pinned> objects) {
+    std::vector<held<dynamic_field>> all;
+    all.reserve(objects.size());
+    for (auto& one : objects)
+        if (!one.is_empty()) all.push_back(of.with(dynamic_field(std::move(one), type.form())));
+    return later_fields(std::move(all));
+}
+
+/// Lets a call try to end under the lock, which is far cheaper than an operation. f returns an optional. An atomic
+/// gets nothing, so that the operation refuses it.
+template <class T, class F> auto at_once(held<T> const& of, F f) {
+    engine::access const locked(of.its_engine());
+    return locked.is_in_atomic() ? std::nullopt : f(of.get());
 }
 
 /// For calls that may end the turn, or declare a type.

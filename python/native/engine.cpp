@@ -60,6 +60,9 @@ void engine::end() {
 }
 
 engine& engine::current() {
+    static mutex_without_gil making;
+    if (auto* const running = current_engine.load()) return *running;
+    std::lock_guard const locked(making);
     if (!current_engine) current_engine = new engine;
     return *current_engine;
 }
@@ -82,7 +85,7 @@ void engine::dispose(void* object, void (*destroy)(void*)) {
 }
 
 void engine::call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk) {
-    uses_disk = uses_disk && may_block && nb::handle(may_block)().is(Py_True);
+    uses_disk = uses_disk && may_block && nb::handle(may_block.load())().is(Py_True);
     std::optional<access> locked(std::in_place, *this);
     locked->require_no_atomic();
     std::optional<locked_loop::helper> here(std::in_place, loop_, std::move(has_ended), uses_disk);
@@ -95,44 +98,51 @@ void engine::call_here(std::function<void()> const& begin, std::function<bool()>
     without_unwinding([state] { PyEval_RestoreThread(state); });
 }
 
-/// The mark is a bytearray, which is empty once its request is answered.
-void engine::mark_request() {
+/// A mark is a bytearray, which is empty once its request or its transaction has ended.
+static nb::object open_mark(PyObject* variable) {
     PyObject* found = nullptr;
-    if (PyContextVar_Get(request_mark, nullptr, &found) < 0) throw nb::python_error();
-    auto const mark = nb::steal(found);
-    if (found && PyByteArray_Check(found) && PyByteArray_Size(found))
-        *PyByteArray_AsString(found) = 1;
-    else
-        ++unmarked_changes;
+    if (PyContextVar_Get(variable, nullptr, &found) < 0) throw nb::python_error();
+    auto mark = nb::steal(found);
+    return found && PyByteArray_Check(found) && PyByteArray_Size(found) ? mark : nb::object();
 }
 
-void engine::mark_transaction(bool is_part) {
-    PyObject* found = nullptr;
-    if (PyContextVar_Get(transaction_mark, nullptr, &found) < 0) throw nb::python_error();
-    auto const mark = nb::steal(found);
-    if (!found || !PyByteArray_Check(found) || !PyByteArray_Size(found)) return;
-    if (!is_part)
+/// False if another thread has just emptied it.
+static bool set_mark(nb::handle mark) {
+    nb::ft_object_guard const locked(mark);
+    return PyByteArray_Size(mark.ptr()) && (*PyByteArray_AsString(mark.ptr()) = 1);
+}
+
+void engine::mark_request() {
+    if (auto const mark = open_mark(request_mark); !mark.is_valid() || !set_mark(mark)) ++unmarked_changes;
+}
+
+void engine::mark_transaction(function_view<bool()> is_part) {
+    auto const mark = open_mark(transaction_mark);
+    if (!mark.is_valid()) return;
+    if (!is_part())
         throw_bad_call("a transaction can change only objects of transactional classes, through fields that it has "
                        "read itself, and while its function runs; change other objects afterwards, or in a job");
-    *PyByteArray_AsString(found) = 1;
+    set_mark(mark);
 }
 
 // ---- the lock
 
 void engine::lock() {
     require_own_process();
+    loop_.lock();
     if (atomic_ && atomic_->thread != std::this_thread::get_id()) wait_for_atomic();
     if (has_undone_elsewhere_ && !atomic_) atomic_now = nullptr;
-    loop_.lock();
+    ++accesses_;
     if (!halts_python_) return;
     loop_.unlock();
     sleep_for_ever();
 }
 
-/// The thread of the atomic needs the GIL to end it.
+/// The thread of the atomic needs the GIL to end it. If this throws, it has given up the lock.
 void engine::wait_for_atomic() {
     auto const until = std::chrono::steady_clock::now() + 10s;
-    while (atomic_) {
+    for (; atomic_; loop_.lock()) {
+        loop_.unlock();
         if (std::chrono::steady_clock::now() > until)
             throw boost::system::system_error(
                 reworded(node_errc::timed_out,
@@ -169,65 +179,80 @@ void engine::check_task() {
 }
 
 std::uint64_t engine::begin_atomic(space const& in) {
+    std::uint64_t id = 0;
     {
         access const locked(*this);
-        atomic_ = {++last_atomic_, std::this_thread::get_id(), std::make_unique<dynamic_objects::atomic>(in)};
+        id = ++last_atomic_;
+        atomic_ = {id, std::this_thread::get_id(), std::make_unique<dynamic_objects::atomic>(in)};
+        has_atomic_ = true;
         loop_.pause(true);
     }
-    auto const id = last_atomic_;
     if (nb::steal(PyContextVar_Set(atomic_of_task, nb::int_(id).ptr())).is_valid()) return id;
     undo_atomic(id);
     throw nb::python_error();
 }
 
 std::uint64_t engine::open_atomic_id() {
-    if (!atomic_) return 0;
+    if (!has_atomic_) return 0;
     access const locked(*this);
     return atomic_ ? atomic_->id : 0;
 }
 
 receipt engine::end_part(std::uint64_t id, space const& in, bool has_failed) {
-    if (has_failed && (!is_open(id) || atomic_->thread != std::this_thread::get_id()))
-        return interrupt_atomic(id), receipt();
+    if (has_failed && is_forked_) return {};
+    if (has_failed)
+        if (std::lock_guard const locked(loop_); !is_open(id) || atomic_->thread != std::this_thread::get_id())
+            return interrupt_atomic(id), receipt();
     access const locked(*this);
     if (!is_open(id)) throw_bad_call("the atomic around this one has ended already");
     return in.atomic([&] { return !has_failed; });
 }
 
-bool engine::is_open(std::uint64_t id) const { return !is_forked_ && atomic_ && atomic_->id == id; }
+std::uint64_t engine::count_changes() {
+    if (is_forked_) return 0;
+    std::lock_guard const locked(loop_);
+    return changes_;
+}
+
+bool engine::is_open(std::uint64_t id) const { return atomic_ && atomic_->id == id; }
 
 void engine::end_atomic() {
     if (atomic_->thread != std::this_thread::get_id()) has_undone_elsewhere_ = true;
-    std::lock_guard const locked(loop_);
     atomic_.reset();
+    has_atomic_ = false;
     loop_.pause(false);
 }
 
 receipt engine::commit_atomic(std::uint64_t id) {
     require_own_process();
+    std::lock_guard const locked(loop_);
     if (interrupted_.erase(id)) throw_interrupted();
     if (!is_open(id)) throw_bad_call("this atomic has ended already");
     std::unique_ptr<engine, void (*)(engine*)> const ends(this, [](engine* e) { e->end_atomic(); });
     if (atomic_->thread != std::this_thread::get_id())
         throw_bad_call("this atomic was undone, because it has begun on another thread; begin and end it on one");
-    std::lock_guard const locked(loop_);
     return atomic_->scope->commit();
 }
 
 void engine::undo_atomic(std::uint64_t id) {
-    if (is_forked_) return;
+    if (is_forked_ || has_ended_) return;
+    std::lock_guard const locked(loop_);
     if (!id && atomic_) interrupt_atomic(atomic_->id);
     interrupted_.erase(id ? id : last_atomic_of_task());
     if (is_open(id)) end_atomic();
 }
 
 void engine::interrupt_atomic(std::uint64_t id) {
+    if (is_forked_) return;
+    std::lock_guard const locked(loop_);
     if (!is_open(id)) return;
     interrupted_.insert(id);
     end_atomic();
 }
 
 void engine::refuse_other_tasks() {
+    if (!has_atomic_) return;
+    std::lock_guard const locked(loop_);
     if (atomic_) atomic_->refuses_other_tasks = true;
 }
 

@@ -3,15 +3,19 @@
 // These rules keep a Python program from crashing or blocking the process:
 //   - The engine's thread never takes the GIL, and touches no Python object. It answers through mailboxes.
 //   - A Python thread may stand in for it (call_here()). It gives up the GIL and the lock to use the disk.
-//   - No Python code runs under an `access`. So a thread may keep the GIL while it waits for the lock.
+//   - No Python code runs under an `access`, and nothing there waits for a lock of Python. So a thread may keep the GIL
+//     while it waits for the lock. In a free-threaded Python, "has the GIL" means that the thread is attached.
+//   - The GIL guards no data of this module. Constant snapshots need no lock, and all else has the engine's or its own.
 //   - An open atomic keeps all other threads out, also between calls. They wait for its end without the GIL.
 //   - Python has C++ objects only as `held`, which any thread may drop at any time.
 //   - An engine is never destroyed. A forked child closes the sockets and files of its parent's, and makes its own.
 //
 // Folder python/native/: the C++ half of the Python package. Read next: mailbox.hpp (calls that wait).
 #pragma once
+#include <dunlin/lib/call/function_view.hpp>
 #include <dunlin/lib/dynamic.hpp>
 #include <dunlin/lib/locked_loop.hpp>
+#include <dunlin/lib/space/core/object/snapshots.hpp>
 #include <dunlin/lib/store/store_runner.hpp>
 #include <mutex>
 #include <nanobind/nanobind.h>
@@ -38,6 +42,17 @@ template <class F> [[gnu::noinline]] void without_unwinding(F call) {
     guard.has_returned = true;
 }
 
+#ifdef Py_GIL_DISABLED
+constexpr bool is_free_threaded = true;
+using mutex_without_gil = std::mutex;
+#else
+constexpr bool is_free_threaded = false;
+struct mutex_without_gil {
+    void lock() {}
+    void unlock() {}
+};
+#endif
+
 class engine {
 public:
     /// The first call in a process starts the thread. It needs the GIL.
@@ -54,18 +69,20 @@ public:
     /// `uses_disk`, it also reads and commits, unless the thread has an event loop.
     void call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk);
     /// A Python function that tells whether this thread may block.
-    static inline constinit PyObject* may_block = nullptr;
-    /// Notes that the running request may change something (python/dunlin/_middleware.py). It needs the GIL.
+    static inline constinit std::atomic<PyObject*> may_block = nullptr;
+    /// Notes that the running request may change something (python/dunlin/_middleware.py). Call it without the lock.
     static void mark_change() {
-        ++changes;
         if (request_mark) mark_request();
     }
-    static inline constinit PyObject* request_mark = nullptr; // a ContextVar
-    static inline constinit std::uint64_t changes = 0, unmarked_changes = 0;
+    static inline constinit std::atomic<PyObject*> request_mark = nullptr; // a ContextVar
+    static inline constinit std::atomic<std::uint64_t> unmarked_changes = 0;
     /// If the caller is in a transaction (python/dunlin/_attempt.py), notes a change that is part of it, and refuses
-    /// any other.
-    static void mark_transaction(bool is_part);
-    static inline constinit PyObject* transaction_mark = nullptr; // a ContextVar, from the first transaction on
+    /// any other. Call it without the lock.
+    static void mark_transaction(function_view<bool()> is_part);
+    static inline constinit std::atomic<PyObject*> transaction_mark = nullptr; // a ContextVar, from the first on
+    /// How often Python has changed fields, and taken the lock.
+    std::uint64_t count_changes();
+    std::uint64_t count_accesses() { return access(*this), accesses_; }
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
     void halt_python() { halts_python_ = true; }
     /// No handler runs after this, because the libraries of the process end next.
@@ -89,8 +106,8 @@ public:
     /// An access that changes fields. Their turn ends at once, but at most once in a millisecond.
     class change : access {
     public:
-        explicit change(engine& e) : access(e) {
-            mark_change();
+        explicit change(engine& e) : access((mark_change(), e)) {
+            ++e.changes_;
             locked_loop::is_changing = true;
         }
         ~change() { locked_loop::is_changing = false; }
@@ -117,65 +134,82 @@ private:
         std::uint64_t id;
         std::thread::id thread;
         std::unique_ptr<dynamic_objects::atomic> scope;
-        bool refuses_other_tasks = false; // needs only the GIL
+        bool refuses_other_tasks = false;
     };
 
     locked_loop loop_;
-    std::atomic<bool> is_forked_ = false, has_ended_ = false;
-    // These change only with the GIL and the lock, so either is enough for reading.
+    std::atomic<bool> is_forked_ = false, has_ended_ = false, has_atomic_ = false;
+    // These need the lock.
     std::optional<open_atomic> atomic_;
-    std::uint64_t last_atomic_ = 0;
-    // These need only the GIL.
+    std::uint64_t last_atomic_ = 0, changes_ = 0, accesses_ = 0;
     bool has_undone_elsewhere_ = false; // an atomic was undone by another thread than its own
     std::set<std::uint64_t> interrupted_;
-    bool halts_python_ = false; // needs the lock
+    bool halts_python_ = false;
 
     engine();
     void lock();
     void wait_for_atomic();
     void check_task();
     static void mark_request();
+    // These two need the lock.
     bool is_open(std::uint64_t id) const;
     void end_atomic();
 };
 
-/// A C++ object that Python holds. Copies share it. It keeps its node from being destroyed.
+/// A C++ object that Python holds. Copies share it. It keeps its node from being destroyed, unless it is a constant
+/// snapshot, which needs neither the node nor the lock.
 template <class T> class held {
 public:
-    held(engine& e, std::shared_ptr<void> node, T value)
-        : box_(new box{e, std::move(node), std::move(value)}, [](box* last) { last->of.dispose(last, destroy); }) {}
+    held(engine& e, std::shared_ptr<void> node, T value) : box_(boxed(e, std::move(node), std::move(value))) {}
 
     engine& its_engine() const { return box_->of; }
     /// The node itself has none above it.
     std::shared_ptr<void> node() const { return box_->node ? box_->node : box_; }
     /// Another object of the same node.
-    template <class U> held<U> with(U other) const { return {box_->of, node(), std::move(other)}; }
+    template <class U> held<U> with(U other) const {
+        auto above = held<U>::needs_no_lock(other) ? nullptr : node();
+        return {box_->of, std::move(above), std::move(other)};
+    }
 
     /// These two call f with the object. f must not use Python.
     template <class F> auto read(F f) const {
+        if (needs_no_lock(box_->value)) return f(box_->value);
         engine::access const locked(box_->of);
         return f(box_->value);
     }
     template <class F> auto change(F f) const {
-        engine::change const locked(box_->of);
         if (engine::transaction_mark) [[unlikely]]
-            engine::mark_transaction(is_in_transaction());
+            engine::mark_transaction([this] { return is_in_transaction(); });
+        engine::change const locked(box_->of);
         if constexpr (std::same_as<T, dynamic_field>) box_->value.refuse_revival();
         return f(box_->value);
     }
     /// For the engine's thread, for code under an access, and for what never changes.
     T& get() const { return box_->value; }
 
+    static bool needs_no_lock(T const& value) {
+        if constexpr (std::same_as<T, dynamic_field>) return value.is_frozen() && is_constant(object_in(value));
+        return false;
+    }
+
 private:
     struct box {
         engine& of;
         std::shared_ptr<void> node; // it outlives the value
         T value;
+
+        box(engine& e, std::shared_ptr<void> above, T&& own) : of(e), node(std::move(above)), value(std::move(own)) {}
     };
     std::shared_ptr<box> box_;
 
+    static std::shared_ptr<box> boxed(engine& e, std::shared_ptr<void>&& node, T&& value) {
+        if constexpr (std::same_as<T, dynamic_field>)
+            if (needs_no_lock(value)) return std::make_shared<box>(e, nullptr, std::move(value));
+        return {new box{e, std::move(node), std::move(value)}, [](box* last) { last->of.dispose(last, destroy); }};
+    }
     bool is_in_transaction() const {
-        if constexpr (requires(T const& value) { value.is_in_transaction(); }) return box_->value.is_in_transaction();
+        if constexpr (requires(T const& value) { value.is_in_transaction(); })
+            return read([](T const& value) { return value.is_in_transaction(); });
         return false;
     }
     static void destroy(void* last) { delete static_cast<box*>(last); }

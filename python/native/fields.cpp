@@ -415,7 +415,7 @@ void bind_fields(nb::module_& m) {
     bind_types(m);
     bind_members(m);
     auto c = bind_class<any_field>(m, "Field");
-    c.def("key", [](any_field const& f) { return f.read([](dynamic_field const& d) { return d.key(); }); })
+    c.def("key", key_of)
         .def("identity", [](any_field const& f) { return f.read([](dynamic_field const& d) { return d.identity(); }); })
         .def("exists", reading(&dynamic_field::exists))
         .def("erase", changing(&dynamic_field::erase))

@@ -97,6 +97,8 @@ void follow_pipe(started_nodes& nodes) {
 
 /// It needs the GIL.
 started_nodes& own_nodes() {
+    static mutex_without_gil making;
+    std::lock_guard const locked(making);
     if (auto* const nodes = of_this_process.load()) return *nodes;
     std::unique_ptr<started_nodes> made(new started_nodes{engine::current()});
     if (::pipe(made->sigterm_pipe.data()) != 0)

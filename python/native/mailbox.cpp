@@ -61,16 +61,16 @@ void operation::state::fail(boost::system::error_code ec) {
 }
 
 void operation::state::finish(for_python result) {
-    has_ended = true;
     value = std::move(result);
+    has_ended = true;
     if (auto const who = std::exchange(waiter, std::nullopt)) who->first.put(later(who->second));
 }
 
 void operation::begin(run_by who, std::function<void()> const& start) const {
-    auto& e = state_.its_engine();
+    auto& e = state_->its_engine();
     if (who != run_by::engine)
         return e.call_here(
-            start, [this] { return state_.get()->has_ended; }, who == run_by::caller_with_disk);
+            start, [this] { return is_done(); }, who == run_by::caller_with_disk);
     engine::mark_change(); // some of these calls do
     engine::access const locked(e);
     locked.require_no_atomic();
@@ -78,25 +78,27 @@ void operation::begin(run_by who, std::function<void()> const& start) const {
 }
 
 bool operation::has_ended(mailbox const& box, std::uint64_t token) const {
-    engine::access const locked(state_.its_engine());
-    auto& s = *state_.get();
-    if (s.has_ended) return true;
+    if (is_done()) return true;
+    engine::access const locked(state_->its_engine());
+    if (is_done()) return true;
     locked.require_no_atomic();
-    s.waiter.emplace(box, token);
+    own_state().waiter.emplace(box, token);
     return false;
 }
 
 nb::object operation::result() const {
-    state_.read([](auto const& s) {
-        if (!s->has_ended) throw_bad_call("this operation has not ended");
-        if (s->failure) std::rethrow_exception(s->failure);
-    });
-    return state_.get()->value();
+    if (!state_) return result_;
+    state_->its_engine().require_own_process();
+    auto const& s = own_state();
+    if (!s.has_ended) throw_bad_call("this operation has not ended");
+    if (s.failure) std::rethrow_exception(s.failure);
+    return s.value();
 }
 
 void operation::cancel() const {
-    state_.its_engine().require_own_process();
-    boost::asio::post(state_.its_engine().executor(), [kept = state_] {
+    if (!state_) return;
+    state_->its_engine().require_own_process();
+    boost::asio::post(state_->its_engine().executor(), [kept = *state_] {
         if (auto& s = *kept.get(); !s.has_ended) s.signal.emit(boost::asio::cancellation_type::terminal);
     });
 }

@@ -52,14 +52,14 @@ public:
     template <class T, class Start, class Convert>
     operation(held<T> const& of, Start start, Convert convert, run_by who = run_by::engine)
         : state_(of.with(std::make_unique<state>(of.its_engine().executor()))) {
-        auto done = [kept = state_, convert](auto failure, auto... value) {
+        auto done = [kept = *state_, convert](auto failure, auto... value) {
             auto& s = *kept.get();
             s.fail(failure);
             s.finish(s.failure ? for_python() : convert(std::move(value)...));
         };
         begin(who, [&] {
             start(of.get(), boost::asio::bind_cancellation_slot(
-                                state_.get()->signal.slot(),
+                                own_state().signal.slot(),
                                 boost::asio::bind_executor(of.its_engine().executor(), std::move(done))));
         });
     }
@@ -68,20 +68,21 @@ public:
         : operation(
               of, start, [](auto... value) { return later(std::move(value)...); }, who) {}
 
+    /// One that has ended.
+    explicit operation(nb::object result) : result_(std::move(result)) {}
+
     /// If it has not ended, `token` is put into the mailbox when it does. That replaces an earlier wish.
     bool has_ended(mailbox const& box, std::uint64_t token) const;
-    bool is_done() const {
-        return state_.read([](auto const& s) { return s->has_ended; });
-    }
+    bool is_done() const { return !state_ || own_state().has_ended; }
     nb::object result() const;
     void cancel() const;
 
 private:
     struct state {
         stop_signal signal;
-        bool has_ended = false;
+        std::atomic<bool> has_ended = false; // after that, the next two do not change
         std::exception_ptr failure;
-        for_python value; // it does not change after the end
+        for_python value;
         std::optional<std::pair<mailbox, std::uint64_t>> waiter;
 
         explicit state(any_io_executor executor) : signal(std::move(executor)) {}
@@ -89,8 +90,10 @@ private:
         void fail(std::exception_ptr const& thrown) { failure = thrown; }
         void finish(for_python result);
     };
-    held<std::unique_ptr<state>> state_;
+    std::optional<held<std::unique_ptr<state>>> state_;
+    nb::object result_; // if there is no state
 
+    state& own_state() const { return *state_->get(); }
     void begin(run_by who, std::function<void()> const& start) const;
 };
 

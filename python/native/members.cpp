@@ -1,5 +1,6 @@
 #include "members.hpp"
 #include "bindings.hpp"
+#include "kept_values.hpp"
 #include <dunlin/dunlin.hpp>
 #include <structmember.h>
 
@@ -12,8 +13,17 @@ public:
     constexpr explicit slot(char const* name) : name_(name) {}
 
     nb::object get(nb::handle instance) {
+        auto* const member = member_in(instance);
+        if (!member) return nb::getattr(instance, name_);
+        auto value = nb::steal(PyMember_GetOne(reinterpret_cast<char const*>(instance.ptr()), member));
+        if (!value.is_valid()) throw nb::python_error();
+        return value;
+    }
+    /// For a slot that is set only once. It counts no reference, so threads that share the value do not meet.
+    nb::handle peek(nb::handle instance) {
         auto* const* const place = place_in(instance);
-        return place && *place ? nb::borrow(*place) : nb::getattr(instance, name_);
+        if (!place || !*place) throw nb::type_error("this descriptor is not complete");
+        return *place;
     }
     /// For a new instance.
     void fill(nb::handle instance, nb::object value) {
@@ -24,19 +34,25 @@ public:
 
 private:
     char const* name_;
-    PyMemberDescrObject* found_ = nullptr; // the GIL guards it
+    std::atomic<PyObject*> found_ = nullptr; // it is never freed, because another thread may be using it
 
+    PyMemberDef* member_in(nb::handle instance) {
+        auto* found = found_.load(std::memory_order_acquire);
+        if (!found || !PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(found))) found = search(instance);
+        return found ? reinterpret_cast<PyMemberDescrObject*>(found)->d_member : nullptr;
+    }
+    PyObject* search(nb::handle instance) {
+        nb::object descriptor = nb::none();
+        for (auto const base : instance.type().attr("__mro__")) // a subclass may hide it behind a property
+            if (!Py_IS_TYPE(descriptor.ptr(), &PyMemberDescr_Type)) descriptor = nb::getattr(base, name_, nb::none());
+        if (!Py_IS_TYPE(descriptor.ptr(), &PyMemberDescr_Type)) return nullptr;
+        if (!PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(descriptor.ptr()))) return nullptr;
+        return found_ = descriptor.release().ptr();
+    }
     PyObject** place_in(nb::handle instance) {
-        if (!found_ || !PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(found_))) {
-            nb::object descriptor = nb::none();
-            for (auto const base : instance.type().attr("__mro__")) // a subclass may hide it behind a property
-                if (!Py_IS_TYPE(descriptor.ptr(), &PyMemberDescr_Type))
-                    descriptor = nb::getattr(base, name_, nb::none());
-            if (!Py_IS_TYPE(descriptor.ptr(), &PyMemberDescr_Type)) return nullptr;
-            if (!PyObject_TypeCheck(instance.ptr(), PyDescr_TYPE(descriptor.ptr()))) return nullptr;
-            Py_XSETREF(found_, reinterpret_cast<PyMemberDescrObject*>(descriptor.release().ptr()));
-        }
-        return reinterpret_cast<PyObject**>(reinterpret_cast<char*>(instance.ptr()) + found_->d_member->offset);
+        auto const* const member = member_in(instance);
+        return member ? reinterpret_cast<PyObject**>(reinterpret_cast<char*>(instance.ptr()) + member->offset)
+                      : nullptr;
     }
 };
 
@@ -62,13 +78,48 @@ nb::list instances_around(nb::type_object const& cls, nb::list const& fields, nb
     for (auto const one : fields) all.append(instance_around(cls, nb::borrow(one), origin));
     return all;
 }
-} // namespace
 
-nb::object make_instance(nb::handle cls, any_field field, nb::handle origin) {
+nb::dict instances_by_key(nb::type_object const& cls, nb::list const& fields, nb::handle origin) {
+    nb::dict all;
+    for (auto const one : fields)
+        all[key_of(nb::cast<any_field const&>(one))] = instance_around(cls, nb::borrow(one), origin);
+    return all;
+}
+
+nb::object wrapped(any_field field) {
     auto wrapper = nb::inst_alloc(field_type());
     new (nb::inst_ptr<any_field>(wrapper)) any_field(std::move(field));
     nb::inst_mark_ready(wrapper);
-    return instance_around(cls, std::move(wrapper), origin);
+    return wrapper;
+}
+
+/// Returns the kept value, or else make(). That sets its argument to false if the value is not worth keeping. The
+/// reader 0 keeps none.
+template <class Make>
+nb::object read_once(any_field const& f, field_form::member const* member, std::uint64_t reader, Make make) {
+    auto* const room = reader ? kept_value_of(f.get(), member) : nullptr;
+    if (auto known = room ? room->find(reader) : nb::object(); known.is_valid()) return known;
+    bool keeps = room != nullptr;
+    auto made = make(keeps);
+    if (keeps) room->keep(reader, made);
+    return made;
+}
+} // namespace
+
+nb::object make_instance(nb::handle cls, any_field field, nb::handle origin) {
+    return instance_around(cls, wrapped(std::move(field)), origin);
+}
+
+for_python later_fields(std::vector<any_field> all) {
+    return [all = std::move(all)] {
+        nb::list made;
+        for (auto const& one : all) made.append(wrapped(one));
+        return made;
+    };
+}
+
+nb::object key_of(any_field const& f) {
+    return read_once(f, nullptr, 1, [&](bool&) { return from_value('s', f.get().key()); });
 }
 
 nb::object read_count(any_field const& f, field_form::member const* inside) {
@@ -94,6 +145,7 @@ struct counter_member {
 /// The base of _ValueMember, which has the attributes that get_value() names.
 struct value_member {
     field_form::member const* member;
+    std::uint64_t reader = 0; // see kept_value; 0 if its values can change
 };
 
 [[noreturn]] void throw_foreign() { throw nb::type_error("this object does not come from a node"); }
@@ -107,6 +159,14 @@ template <class Descriptor> field_form::member const* member_of(PyObject* self) 
 /// An object in a copy has a Snapshot (python/dunlin/_snapshot.py) instead of a Field. Then this is null.
 any_field const* as_field(nb::handle object) {
     return object.type().is(field_type()) && nb::inst_ready(object) ? nb::inst_ptr<any_field>(object) : nullptr;
+}
+
+/// Null if the object is a copy, or has another class than the member.
+any_field const* field_with(nb::handle object, field_form::member const* member) {
+    auto const* const f = as_field(object);
+    if (!f) return nullptr;
+    auto const& all = f->get().form().members;
+    return !std::less()(member, all.data()) && std::less()(member, all.data() + all.size()) ? f : nullptr;
 }
 
 /// Programs of release 0.5 may rely on the empty fields, so this does not raise.
@@ -135,9 +195,12 @@ PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
         auto const object = field_slot.get(instance);
         auto const* const member = member_of<counter_member>(self);
         if (auto const* const f = as_field(object)) {
-            auto count = read_count(*f, member);
-            if (!PyObject_IsTrue(count.ptr())) warn_if_gone(instance);
-            return count.release().ptr();
+            auto const make = [&](bool&) {
+                auto count = read_count(*f, member);
+                if (!PyObject_IsTrue(count.ptr())) warn_if_gone(instance);
+                return count;
+            };
+            return read_once(*f, member, field_with(object, member) ? 1 : 0, make).release().ptr();
         }
         return object.attr("member")(member->name).attr("count")().release().ptr();
     } catch (...) { return raise_in_python(), nullptr; }
@@ -156,14 +219,6 @@ int set_counter(PyObject* self, PyObject* instance, PyObject* value) {
     } catch (...) { return raise_in_python(), -1; }
 }
 
-/// Null if the object is a copy, or has another class than the member.
-any_field const* field_with(nb::handle object, field_form::member const* member) {
-    auto const* const f = as_field(object);
-    if (!f) return nullptr;
-    auto const& all = f->get().form().members;
-    return !std::less()(member, all.data()) && std::less()(member, all.data() + all.size()) ? f : nullptr;
-}
-
 PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
     if (!instance || instance == Py_None) return Py_NewRef(self);
     try {
@@ -171,32 +226,51 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
         auto const* const member = member_of<value_member>(self);
         auto const* const f = field_with(object, member);
         if (!f) return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
-        encoder bytes;
-        auto const [kind, is_gone] =
-            f->read([&](dynamic_field const& d) { return std::pair(d.put_value_of(*member, bytes), d.is_gone()); });
-        if (is_gone) warn_of_end(instance);
-        auto native = from_value(kind, bytes.view());
-        auto const from_native = from_native_slot.get(self);
-        return (from_native.is_none() ? native : from_native(native)).release().ptr();
+        auto const make = [&](bool& keeps) {
+            encoder bytes;
+            auto const [kind, is_gone] =
+                f->read([&](dynamic_field const& d) { return std::pair(d.put_value_of(*member, bytes), d.is_gone()); });
+            if (is_gone) warn_of_end(instance);
+            auto native = from_value(kind, bytes.view());
+            auto const from_native = from_native_slot.peek(self);
+            // Free threads that count the references of one string lose more than decoding it would cost.
+            keeps = keeps && bytes.size() <= snapshot_attachment::value_bytes_max &&
+                    !(is_free_threaded && from_native.is_none());
+            return from_native.is_none() ? native : from_native(native);
+        };
+        return read_once(*f, member, nb::inst_ptr<value_member>(self)->reader, make).release().ptr();
     } catch (...) { return raise_in_python(), nullptr; }
 }
 
-template <class Descriptor> void make_descriptor(Descriptor* self, dynamic_type const& type, std::string const& name) {
-    new (self) Descriptor{&type.form().at(name)};
+void make_counter_member(counter_member* self, dynamic_type const& type, std::string const& name) {
+    new (self) counter_member{&type.form().at(name)};
+}
+
+void make_value_member(value_member* self, dynamic_type const& type, std::string const& name, bool is_constant) {
+    static constinit std::atomic<std::uint64_t> last_reader = 1;
+    new (self) value_member{&type.form().at(name), is_constant ? ++last_reader : 0};
+}
+
+/// Otherwise all threads that use it would count its references in one word of memory.
+void share_between_threads([[maybe_unused]] nb::handle object) {
+#if defined(Py_GIL_DISABLED) && PY_VERSION_HEX >= 0x030E0000
+    PyUnstable_Object_EnableDeferredRefcount(object.ptr());
+#endif
 }
 } // namespace
 
 void bind_members(nb::module_& m) {
     m.def("instances", instances_around);
+    m.def("instances_by_key", instances_by_key);
     m.def("warn_if_gone", warn_if_gone);
     m.def("allow_revival", allow_revival);
+    m.def("share_between_threads", share_between_threads);
     static PyType_Slot const of_counter[] = {{Py_tp_descr_get, reinterpret_cast<void*>(get_counter)},
                                              {Py_tp_descr_set, reinterpret_cast<void*>(set_counter)},
                                              {}};
     static PyType_Slot const of_value[] = {{Py_tp_descr_get, reinterpret_cast<void*>(get_value)}, {}};
-    nb::class_<counter_member>(m, "CounterMember", nb::is_final(), nb::type_slots(of_counter))
-        .def("__init__", make_descriptor<counter_member>);
-    nb::class_<value_member>(m, "ValueMember", nb::type_slots(of_value)).def("__init__", make_descriptor<value_member>);
+    nb::class_<counter_member>(m, "CounterMember", nb::type_slots(of_counter)).def("__init__", make_counter_member);
+    nb::class_<value_member>(m, "ValueMember", nb::type_slots(of_value)).def("__init__", make_value_member);
 }
 
 } // namespace dunlin::python

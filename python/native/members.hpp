@@ -1,12 +1,17 @@
 // Members: the instances of Python's classes, and the descriptors of their fields. Each request uses them many times,
 // so they are in C++. python/dunlin/_object.py has the rest.
 #pragma once
+#include "mailbox.hpp"
 #include "states.hpp"
 
 namespace dunlin::python {
 
 /// An instance of a subclass of dunlin.Object, for an opened object. `origin` is (its space, 0).
 nb::object make_instance(nb::handle cls, any_field field, nb::handle origin);
+
+/// Gives a list.
+for_python later_fields(std::vector<any_field> all);
+nb::object key_of(any_field const& f);
 
 /// For a counter, or with `inside` for that member of a struct.
 nb::object read_count(any_field const& f, field_form::member const* inside);

@@ -22,43 +22,62 @@ nb::object from_row_values(std::string const& kinds, std::vector<std::string> co
 }
 
 /// Gives (rows, first, total, objects as JSON). A row is (key, value), or with `are_counts` (value, count).
+nb::object from_page(std::string const& kinds, bool are_counts, index_page const& page) {
+    if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
+    nb::list rows;
+    nb::object value;
+    for (std::string const* last = nullptr; auto const& row : page.rows) {
+        if (!last || *last != row.value) value = from_row_values(kinds, values_in_row(kinds, row.value));
+        last = kinds.size() < 2 ? &row.value : nullptr; // rows do not share a list
+        rows.append(are_counts ? nb::make_tuple(value, count_in(row))
+                               : nb::make_tuple(from_value('s', row.key), value));
+    }
+    return nb::make_tuple(rows, page.first, page.total, page.objects);
+}
+
 auto rows_for_python(dynamic_query const& of, bool are_counts = false) {
     return [kinds = of.builder().value_kinds(), are_counts](std::optional<index_page> page) -> for_python {
         if (!page) return later();
-        return [kinds, are_counts, page = std::move(*page)] {
-            if (!page.exact) throw boost::system::system_error(node_errc::object_unknown);
-            nb::list rows;
-            for (auto const& row : page.rows) {
-                auto const value = from_row_values(kinds, values_in_row(kinds, row.value));
-                rows.append(are_counts ? nb::make_tuple(value, count_in(row)) : nb::make_tuple(row.key, value));
-            }
-            return nb::make_tuple(rows, page.first, page.total, page.objects);
-        };
+        return [kinds, are_counts, page = std::move(*page)] { return from_page(kinds, are_counts, page); };
     };
 }
 
 /// Calls to shards have a deadline, so they must not block in the disk.
 run_by reader_of(any_query const& q) { return q.get().is_sharded() ? run_by::caller : run_by::caller_with_disk; }
 
+operation read_rows(any_query const& q) {
+    auto const convert = rows_for_python(q.get());
+    if (auto page = at_once(q, [](dynamic_query const& rows) { return rows.builder().body().answer_at_once(); }))
+        return operation(convert(std::move(page))());
+    return {q, [](auto& rows, auto done) { rows.read(std::move(done)); }, convert, reader_of(q)};
+}
+
 struct later_rows {
-    std::shared_ptr<for_python> make;
+    std::string kinds;
+    std::shared_ptr<index_page const> page;
 };
 
-/// Gives a function that returns the rows, and snapshots of their objects.
-operation read_page(any_query const& q) {
-    auto const start = [](dynamic_query const& rows, auto done) {
-        boost::asio::co_spawn(rows.executor(), rows.page(), std::move(done));
+/// Gives a function that returns the rows, snapshots of their objects, and whether the total is known. Without
+/// `must_count`, it is known only if that has cost nothing.
+operation read_page(any_query const& q, bool must_count) {
+    auto const body_of = [must_count](dynamic_query const& rows) {
+        auto body = rows.builder().body();
+        body.range().wants_total = body.range().wants_total && must_count;
+        return body;
     };
-    auto const convert = [q](loaded_page found) -> for_python {
-        std::vector<any_field> all;
-        all.reserve(found.objects.size());
-        for (auto& one : found.objects) all.push_back(q.with(dynamic_field(std::move(one), q.get().type().form())));
-        bool const is_exact = found.rows.exact;
-        auto rows = rows_for_python(q.get())(std::move(found.rows));
-        if (!is_exact) return rows; // it throws
-        return [rows = later_rows{std::make_shared<for_python>(std::move(rows))}, objects = later(std::move(all))] {
-            return nb::make_tuple(rows, objects());
+    auto const convert = [q, must_count](loaded_page found) -> for_python {
+        auto const& of = q.get().builder();
+        bool const is_counted = must_count || found.rows.is_counted || !(found.rows.has_more() || of.wish.page.after);
+        later_rows rows{of.value_kinds(), std::make_shared<index_page>(std::move(found.rows))};
+        return [rows = std::move(rows), objects = as_fields(q, q.get().type(), std::move(found.objects)), is_counted] {
+            if (!rows.page->exact) throw boost::system::system_error(node_errc::object_unknown);
+            return nb::make_tuple(rows, objects(), is_counted);
         };
+    };
+    if (auto found = at_once(q, [&](dynamic_query const& rows) { return load_page_at_once(body_of(rows)); }))
+        return operation(convert(std::move(*found))());
+    auto const start = [&](dynamic_query const& rows, auto done) {
+        boost::asio::co_spawn(rows.executor(), load_page(body_of(rows)), std::move(done));
     };
     return {q, start, convert, reader_of(q)};
 }
@@ -70,10 +89,7 @@ struct iterated_query {
 
 operation next_objects(held<iterated_query> const& i) {
     auto const convert = [i](opened_objects found) -> for_python {
-        std::vector<held<dynamic_field>> all;
-        all.reserve(found.objects.size());
-        for (auto& o : found.take()) all.push_back(i.with(dynamic_field(std::move(o), i.get().objects.type().form())));
-        return later(std::move(all));
+        return as_fields(i, i.get().objects.type(), found.take());
     };
     return {i, [](iterated_query const& q, auto done) { q.objects.next_objects(q.place, std::move(done)); }, convert};
 }
@@ -87,12 +103,7 @@ template <class Make, class Convert> operation running_query(any_query const& q,
 }
 
 auto as_objects(any_query const& q) {
-    return [q](std::vector<pinned> found) {
-        std::vector<any_field> all;
-        for (auto& one : found)
-            if (!one.is_empty()) all.push_back(q.with(dynamic_field(std::move(one), q.get().type().form())));
-        return later(std::move(all));
-    };
+    return [q](std::vector<pinned> found) { return as_fields(q, q.get().type(), std::move(found)); };
 }
 
 /// Gives (values of the group, objects, count, exact sum, real sum, least, greatest) for each group.
@@ -115,6 +126,20 @@ operation read_groups(any_query const& q, std::string const& field, std::vector<
     };
     return running_query(
         q, [&](auto const&) { return read_sums(sums); }, convert);
+}
+
+/// Gives a list with the value, or an empty one.
+operation read_least_or_greatest(any_query const& q, std::string const& field, bool is_greatest) {
+    auto const measured = dynamic_query::field_of(q.get().type(), field);
+    auto const convert = [kind = kind_of_terms(measured), is_greatest](value_sums found) -> for_python {
+        return [kind, is_greatest, found = std::move(found)] {
+            nb::list one;
+            if (found.count) one.append(from_sortable(kind, is_greatest ? found.greatest : found.least));
+            return one;
+        };
+    };
+    return running_query(
+        q, [&](auto const& rows) { return read_extreme(rows.builder(), measured, is_greatest); }, convert);
 }
 
 using kept_selection = std::shared_ptr<selected_objects>;
@@ -166,6 +191,7 @@ void bind_lookups(nb::module_& m) {
 
 void bind_results(nb::class_<any_query>& query) {
     query.def("aggregate", read_groups)
+        .def("extreme", read_least_or_greatest)
         .def("first",
              [](any_query const& q, bool is_reversed) {
                  auto of = q.get().builder();
@@ -206,11 +232,44 @@ struct followed_query {
     std::shared_ptr<reported_page> last = std::make_shared<reported_page>();
 };
 
-/// A query is a plain value, so these need no lock.
 auto with_bound(dynamic_query (dynamic_query::*call)(dynamic_value const&) const) {
     return [call](any_query const& q, nb::handle bound) {
-        return q.with((q.get().*call)(to_value(q.get().value_kind(), bound)));
+        q.get() = (q.get().*call)(to_value(q.get().value_kind(), bound));
     };
+}
+
+/// These change a query that only their caller has, so they need no lock.
+void bind_building(nb::class_<any_query>& query) {
+    using text = std::string const&;
+    static auto const order_of = [](any_query const& q, text field, bool is_descending) {
+        return field_order{dynamic_query::field_of(q.get().type(), field), is_descending};
+    };
+    query.def("copy", [](any_query const& q) { return q.with(q.get()); })
+        .def("where", [](any_query const& q, service::lookup const& l) { q.get().builder().where(l.expression()); })
+        .def("compare",
+             [](any_query const& q, text field, text how, char kind, nb::handle value) {
+                 q.get().builder().where(dynamic_query::test(q.get().type(), field, how, {to_value(kind, value)}));
+             })
+        .def("within", [](any_query const& q, text how, char kind,
+                          text number) { q.get().builder().keep_within(how, kind, number); })
+        .def("scan", [](any_query const& q) { q.get().builder().wish.origin = row_origin::scan; })
+        .def("without_total", [](any_query const& q) { q.get().builder().wish.page.wants_total = false; })
+        .def("with_json", [](any_query const& q) { q.get().builder().with_json = true; })
+        .def("order_by", [](any_query const& q, text field,
+                            bool is_descending) { q.get().builder().order_by(order_of(q, field, is_descending)); })
+        .def("then_by", [](any_query const& q, text field,
+                           bool is_descending) { q.get().builder().then_by(order_of(q, field, is_descending)); })
+        .def("at_least", with_bound(&dynamic_query::at_least))
+        .def("at_most", with_bound(&dynamic_query::at_most))
+        .def("after",
+             [](any_query const& q, text key, nb::list const& values) {
+                 std::vector<dynamic_value> all;
+                 for (char const kind : q.get().builder().value_kinds())
+                     all.push_back(to_value(kind, values[all.size()]));
+                 q.get() = q.get().after_values(key, all);
+             })
+        .def("skip", [](any_query const& q, std::size_t n) { q.get().builder().wish.page.skip = n; })
+        .def("limit", [](any_query const& q, std::size_t n) { q.get().builder().limit(n); });
 }
 
 } // namespace
@@ -218,17 +277,13 @@ auto with_bound(dynamic_query (dynamic_query::*call)(dynamic_value const&) const
 void bind_queries(nb::module_& m) {
     bind_lookups(m);
     bind_class<held<kept_selection>>(m, "Selection");
-    bind_class<later_rows>(m, "LaterRows").def("__call__", [](later_rows const& rows) { return (*rows.make)(); });
+    bind_class<later_rows>(m, "LaterRows").def("__call__", [](later_rows const& rows) {
+        return from_page(rows.kinds, false, *rows.page);
+    });
     auto query = bind_class<any_query>(m, "Query");
     bind_results(query);
+    bind_building(query);
     query
-        .def("where",
-             [](any_query const& q, service::lookup const& l) { return q.with(q.get().where(l.expression())); })
-        .def("within", [](any_query const& q, std::string const& how, char kind,
-                          std::string const& number) { return q.with(q.get().within(how, kind, number)); })
-        .def("scan", [](any_query const& q) { return q.with(q.get().scan()); })
-        .def("without_total", [](any_query const& q) { return q.with(q.get().without_total()); })
-        .def("with_json", [](any_query const& q) { return q.with(q.get().with_json()); })
         .def("count_rows",
              [](any_query const& q) {
                  return operation(
@@ -246,36 +301,12 @@ void bind_queries(nb::module_& m) {
                  return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
              })
         .def("page", read_page)
-        .def("order_by",
-             [](any_query const& q, std::string const& field, bool is_descending) {
-                 return q.with(q.get().order_by(field, is_descending ? descending : ascending));
-             })
-        .def("then_by",
-             [](any_query const& q, std::string const& field, bool is_descending) {
-                 return q.with(q.get().then_by(field, is_descending ? descending : ascending));
-             })
-        .def("at_least", with_bound(&dynamic_query::at_least))
-        .def("at_most", with_bound(&dynamic_query::at_most))
-        .def("after",
-             [](any_query const& q, std::string const& key, nb::list const& values) {
-                 std::vector<dynamic_value> all;
-                 for (char const kind : q.get().builder().value_kinds())
-                     all.push_back(to_value(kind, values[all.size()]));
-                 return q.with(q.get().after_values(key, all));
-             })
-        .def("skip", [](any_query const& q, std::size_t n) { return q.with(q.get().skip(n)); })
-        .def("limit", [](any_query const& q, std::size_t n) { return q.with(q.get().limit(n)); })
         .def("rank",
              [](any_query const& q, std::string const& key) {
                  return operation(
                      q, [&](auto& rows, auto done) { rows.read_rank(key, std::move(done)); }, reader_of(q));
              })
-        .def("read",
-             [](any_query const& q) {
-                 return operation(
-                     q, [](auto& rows, auto done) { rows.read(std::move(done)); }, rows_for_python(q.get()),
-                     reader_of(q));
-             })
+        .def("read", read_rows)
         .def("watch",
              [](any_query const& q) {
                  q.read([](auto const& rows) { rows.builder().body().require_watchable(); });

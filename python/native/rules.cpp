@@ -1,6 +1,6 @@
 // Rules: create, update, get and snapshots, in a space or at the holder of a shard. Also the check of types.
 #include "bindings.hpp"
-#include "states.hpp"
+#include "members.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <boost/json/object.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
@@ -51,21 +51,34 @@ std::function<awaitable<pinned>(query_scope const&)> getter_of(dynamic_type type
     };
 }
 
+/// They last as long as the strings.
+std::vector<bytes_view> views_of(nb::tuple const& keys) {
+    std::vector<bytes_view> all;
+    all.reserve(keys.size());
+    for (auto const key : keys) {
+        Py_ssize_t size = 0;
+        auto const* const text = PyUnicode_AsUTF8AndSize(key.ptr(), &size);
+        if (!text) throw nb::python_error();
+        all.emplace_back(text, std::size_t(size));
+    }
+    return all;
+}
+
 template <class T> void bind_reads(nb::module_& m) {
     m.def("get", [](held<T> const& of, dynamic_type type, nb::handle sought, bool may_miss) {
         auto const get = getter_of(type, sought);
         auto const make = [&](query_scope const& in) { return may_miss ? rules::unless_missing(get(in)) : get(in); };
         return spawning(of, make, as_object(of, type));
     });
-    m.def("load", [](held<T> const& of, dynamic_type type, std::vector<std::string> const& keys) {
-        auto const convert = [of, type](std::vector<pinned> found) {
-            std::vector<any_field> all;
-            for (auto& one : found)
-                if (one.is_frozen()) all.push_back(of.with(dynamic_field(std::move(one), type.form())));
-            return later(std::move(all));
-        };
-        return spawning(
-            of, [&](query_scope const& in) { return rules::load(in, type, keys); }, convert);
+    m.def("load", [](held<T> const& of, dynamic_type type, nb::list const& given) {
+        nb::tuple const kept(given); // another thread may change the list
+        auto const keys = views_of(kept);
+        auto const convert = [of, type](std::vector<pinned> found) { return as_fields(of, type, std::move(found)); };
+        if constexpr (std::same_as<T, dynamic_objects>)
+            if (auto found = at_once(of, [&](T const& all) { return rules::load_at_once(all.space(), type, keys); }))
+                return operation(convert(std::move(*found))());
+        auto const make = [&](query_scope const& in) { return rules::load(in, type, {keys.begin(), keys.end()}); };
+        return spawning(of, make, convert);
     });
 }
 
@@ -93,7 +106,8 @@ template <class T> for_python as_written(held<T> const& of, dynamic_type type, w
 
 template <class T, class Make, class Convert> nb::object writing(held<T> const& of, Make make, Convert convert) {
     engine::mark_change();
-    if (engine::transaction_mark && !std::same_as<T, query_scope>) engine::mark_transaction(false); // see note_write()
+    if (engine::transaction_mark && !std::same_as<T, query_scope>)
+        engine::mark_transaction([] { return false; }); // see note_write()
     return nb::cast(spawning(of, make, convert));
 }
 

@@ -34,6 +34,7 @@ class python_atomic {
 public:
     explicit python_atomic(any_space const& in) : in_(in), id_(in.its_engine().open_atomic_id()), is_part_(id_) {
         if (is_part_) end_part(false); // refuses another space
+        if (is_part_) changes_before_ = in.its_engine().count_changes();
         if (!is_part_) id_ = in.its_engine().begin_atomic(in.get().space());
     }
     python_atomic(python_atomic const&) = delete;
@@ -46,13 +47,13 @@ public:
     /// A part that has changed nothing leaves nothing to undo.
     void undo() const {
         if (!is_part_) return in_.its_engine().undo_atomic(id_);
-        if (engine::changes != changes_before_) end_part(true);
+        if (in_.its_engine().count_changes() != changes_before_) end_part(true);
     }
     void interrupt() const { in_.its_engine().interrupt_atomic(id_); }
 
 private:
     any_space in_;
-    std::uint64_t id_, changes_before_ = engine::changes;
+    std::uint64_t id_, changes_before_ = 0;
     bool is_part_; // of the atomic id_
 
     receipt end_part(bool has_failed) const { return in_.its_engine().end_part(id_, in_.get().space(), has_failed); }
@@ -150,10 +151,10 @@ void bind_objects(nb::module_& m) {
                  });
              })
         .def("open",
-             [](any_space const& s, dynamic_type type, std::string const& key) {
+             [](any_space const& s, dynamic_type type, std::string const& key, bool is_alone) {
                  return operation(
                      s, [&](auto& all, auto done) { all.open(type, key, std::move(done)); }, holding(s),
-                     run_by::caller);
+                     is_alone ? run_by::caller_with_disk : run_by::caller);
              })
         .def("has_ended",
              [](any_space const& s) {
@@ -204,7 +205,8 @@ void bind_objects(nb::module_& m) {
         .def("interrupt", &python_atomic::interrupt);
     m.def("ask_before_blocking", [](nb::callable may_block) { engine::may_block = may_block.release().ptr(); });
     m.def("mark_changes_in", [](nb::object variable) { engine::request_mark = variable.release().ptr(); });
-    m.def("unmarked_changes", [] { return engine::unmarked_changes; });
+    m.def("unmarked_changes", [] { return engine::unmarked_changes.load(); });
+    m.def("lock_acquisitions", [] { return engine::current().count_accesses(); });
     m.def("is_in_atomic", [] { return engine::current().open_atomic_id() != 0; });
     m.def("undo_atomic", [] { engine::current().undo_atomic(0); });
     bind_class<held<receipt>>(m, "Receipt")

@@ -30,8 +30,35 @@ struct count_note {
     std::optional<std::int64_t> difference{};
 };
 
-// An int has no documented room for more data, so the notes are kept beside the objects. The GIL guards them.
-auto& count_notes = *new boost::unordered_flat_map<PyObject*, count_note>;
+/// An int has no documented room for more data, so the notes are kept beside the objects. Free threads have many
+/// tables, so that they seldom meet.
+class locked_notes {
+    struct alignas(64) table {
+        mutex_without_gil mutex;
+        boost::unordered_flat_map<PyObject*, count_note> notes;
+    };
+    static inline auto &tables_ = *new std::array < table, is_free_threaded ? 256 : 1 > ;
+    table& own_;
+
+public:
+    /// Each thread allocates from pages of its own.
+    explicit locked_notes(PyObject* count)
+        : own_(tables_.at((reinterpret_cast<std::uintptr_t>(count) >> 16) % tables_.size())) {
+        own_.mutex.lock();
+    }
+    ~locked_notes() { own_.mutex.unlock(); }
+    locked_notes(locked_notes const&) = delete;
+    locked_notes& operator=(locked_notes const&) = delete;
+
+    auto* operator->() const { return &own_.notes; }
+};
+
+count_note note_of(PyObject* count) {
+    locked_notes const notes(count);
+    auto const known = notes->find(count);
+    return known == notes->end() ? count_note() : known->second;
+}
+
 PyTypeObject* count_type = nullptr;
 
 // math.nan. Python finds a NaN in a collection only by its identity, so every read gives this one.
@@ -48,22 +75,21 @@ PyObject* new_count(std::int64_t value, count_note note) noexcept {
     auto const arguments = nb::steal(number.is_valid() ? PyTuple_Pack(1, number.ptr()) : nullptr);
     auto count = nb::steal(arguments.is_valid() ? make(count_type, arguments.ptr(), nullptr) : nullptr);
     try {
-        if (count.is_valid()) count_notes[count.ptr()] = note;
+        if (count.is_valid()) locked_notes(count.ptr())->insert_or_assign(count.ptr(), note);
     } catch (std::bad_alloc const&) { return PyErr_NoMemory(); }
     return count.release().ptr();
 }
 
 void free_count(PyObject* count) {
     static auto const free_int = slot_of_int<destructor>(Py_tp_dealloc);
-    count_notes.erase(count);
+    locked_notes { count } -> erase(count);
     free_int(count);
     Py_DECREF(count_type);
 }
 
 template <int Sign> PyObject* add_to_count(PyObject* count, PyObject* other) {
     if (!PyLong_Check(other)) Py_RETURN_NOTIMPLEMENTED;
-    auto const known = count_notes.find(count);
-    auto note = known == count_notes.end() ? count_note() : known->second;
+    auto note = note_of(count);
     int too_large = 0, too_much = 0;
     wide_int const value = PyLong_AsLongLongAndOverflow(count, &too_large);
     auto const more = wide_int(PyLong_AsLongLongAndOverflow(other, &too_much)) * Sign;
@@ -94,13 +120,30 @@ void bind_count(nb::module_& m) {
     m.attr("Counter") = nb::handle(reinterpret_cast<PyObject*>(count_type));
 }
 
+/// Each lookup of a reference in a dict compares it. Python would take longer for that than for the whole read.
+PyObject* compare_key(PyObject* key, PyObject* other, int how) {
+    if ((how != Py_EQ && how != Py_NE) || PyUnicode_Check(other)) return PyUnicode_Type.tp_richcompare(key, other, how);
+    auto const equals = nb::steal(PyObject_CallMethod(key, "_equals", "(O)", other));
+    return equals.is_valid() ? PyBool_FromLong(equals.is(Py_True) == (how == Py_EQ)) : nullptr;
+}
+
+void bind_key(nb::module_& m) {
+    PyType_Slot slots[] = {{Py_tp_richcompare, reinterpret_cast<void*>(compare_key)},
+                           {Py_tp_hash, reinterpret_cast<void*>(PyUnicode_Type.tp_hash)},
+                           {}};
+    PyType_Spec spec{"dunlin._native.Key", 0, 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE, slots};
+    m.attr("Key") = checked_object(PyType_FromSpecWithBases(&spec, reinterpret_cast<PyObject*>(&PyUnicode_Type)));
+}
+
 /// A C++ string may have any bytes. Those that are no UTF-8 become surrogates, as in file names.
 std::string utf8_of(nb::handle text) {
     if (!PyUnicode_Check(text.ptr())) throw_other_type("a str", text);
+    if (PyUnicode_IS_ASCII(text.ptr()))
+        return {static_cast<char const*>(PyUnicode_DATA(text.ptr())), std::size_t(PyUnicode_GET_LENGTH(text.ptr()))};
     auto const bytes = checked_object(PyUnicode_AsEncodedString(text.ptr(), "utf-8", "surrogateescape"));
     auto utf8 = string_of(nb::borrow<nb::bytes>(bytes));
     auto const length = PyUnicode_GetLength(text.ptr());
-    if (!PyUnicode_IS_ASCII(text.ptr()) && PyUnicode_GetLength(from_value({'s', utf8}).ptr()) != length)
+    if (PyUnicode_GetLength(from_value({'s', utf8}).ptr()) != length)
         throw nb::value_error("the surrogates in this str would read back as other characters; store it as bytes");
     return utf8;
 }
@@ -184,8 +227,9 @@ bool value_layout::describes(bytes_view value) const {
 nb::object make_count(std::int64_t value, std::uint64_t field) { return checked_object(new_count(value, {field})); }
 
 std::int64_t take_difference(nb::handle count, std::uint64_t field) {
-    auto const note = count_notes.find(count.ptr());
-    if (note == count_notes.end() || note->second.field != field || !note->second.difference)
+    locked_notes const notes(count.ptr());
+    auto const note = notes->find(count.ptr());
+    if (note == notes->end() || note->second.field != field || !note->second.difference)
         throw nb::type_error("a Counter changes only by += and -= with an int, or by del; assigning would lose the "
                              "concurrent additions of other nodes");
     return *std::exchange(note->second.difference, std::nullopt);
@@ -193,6 +237,7 @@ std::int64_t take_difference(nb::handle count, std::uint64_t field) {
 
 void bind_values(nb::module_& m) {
     bind_count(m);
+    bind_key(m);
     the_nan = nb::object(nb::module_::import_("math").attr("nan")).release();
     nb::class_<value_layout>(m, "Layout", nb::is_final()).def(nb::init<std::string, char, std::vector<value_layout>>());
     m.def(

@@ -210,7 +210,7 @@ int object_row_of(bytes_view state, bytes_view records) {
     }
     auto names = full_names(s.body->table());
     auto once = encode_object(*o, s.body->table(), names);
-    std::shared_ptr<object> again(object::make(*s.body, *o->type, "k"), object::destroy);
+    std::shared_ptr<object> again(object::make(*s.body, *o->type(), "k"), object::destroy);
     must(decode_object(*again, once, names, s.body->self(), s.body->types().registry.kinds()),
          "a state that was written is refused");
     must(encode_object(*again, s.body->table(), names) == once, "a state is written otherwise than it was read");

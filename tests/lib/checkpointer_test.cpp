@@ -79,8 +79,8 @@ TEST_F(changed_rows, are_written_near_their_neighbours_in_the_file) {
         std::uint64_t last_written = 0, first_left = hash_max;
         for (auto o : objects().cache().all()) {
             auto range = o->hash >> (hash_bits - 7);
-            if (o->saving.is_dirty()) first_left = std::min(first_left, range);
-            if (o->saving.queued_writes()) last_written = std::max(last_written, range);
+            if (o->saving().is_dirty()) first_left = std::min(first_left, range);
+            if (o->saving().queued_writes()) last_written = std::max(last_written, range);
         }
         EXPECT_LE(last_written, first_left);
     }
@@ -129,7 +129,7 @@ TEST_F(changed_rows, are_all_written_at_a_stop_if_they_are_few) {
     checkpoint();
     objects().saver().changed_without_entry(a);
     checkpoints().finish();
-    EXPECT_TRUE(a.saving.is_dirty()) << "the log has not grown since the last checkpoint";
+    EXPECT_TRUE(a.saving().is_dirty()) << "the log has not grown since the last checkpoint";
     setup().thresholds.checkpoint_at_stop_objects = 10;
     change_many(10);
     checkpoints().finish();

@@ -176,11 +176,11 @@ TEST(ephemeral_table, a_turn_of_them_alone_makes_no_entry_and_describes_nothing)
     s.get<bird>().height = 4;
     EXPECT_EQ(s.body->seal(), 0u);
     EXPECT_EQ(s.number_of(s.writer), 0u);
-    EXPECT_FALSE(s.of<bird>().type->described);
+    EXPECT_FALSE(s.of<bird>().type()->described);
     s.get<bird>().eggs += 1;
     s.get<bird>().height = 5;
     EXPECT_EQ(s.body->seal(), 1u);
-    EXPECT_TRUE(s.of<bird>().type->described);
+    EXPECT_TRUE(s.of<bird>().type()->described);
     auto digest = s.digest();
     s.get<bird>().height = 6;
     EXPECT_EQ(s.body->seal(), 0u);

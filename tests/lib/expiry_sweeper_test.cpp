@@ -17,7 +17,7 @@ DUNLIN_OBJECT_AS("ending lamp", ending_lamp, colour, until)
 struct lamp_events final : space_observer {
     int expired = 0, erased = 0;
     void object_changed(object& o, object_change const& change) override {
-        if (o.made_by != &struct_of<ending_lamp>()) return;
+        if (o.made_by() != &struct_of<ending_lamp>()) return;
         expired += change.cause == change_cause::time;
         erased += change.cause == change_cause::entry && !change.remote && !o.live();
     }

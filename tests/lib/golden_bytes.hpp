@@ -142,8 +142,8 @@ public:
             auto bytes = file_.bytes("row_" + when + "_" + type, made,
                                      "the state of " + type + " in a row of a file: writers by number");
             auto names = row_names(fresh_.body->table());
-            auto again = read.all[o.type->name] =
-                read_state(fresh_, *fresh_.body->find_type(o.type->name), bytes, names);
+            auto again = read.all[o.type()->name] =
+                read_state(fresh_, *fresh_.body->find_type(o.type()->name), bytes, names);
             EXPECT_EQ(hex(encode_object(*again, fresh_.body->table(), names)), hex(bytes)) << type;
         }
         return read;

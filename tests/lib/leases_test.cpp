@@ -54,7 +54,7 @@ TEST_F(leased_runs, end_at_once_if_they_say_so) {
     announce();
     ASSERT_GT(left(), 0ms);
     advance(5s);
-    object_watch watch(theirs.body, nullptr, room.type, object_watch::when::applied);
+    object_watch watch(theirs.body, nullptr, room.type(), object_watch::when::applied);
     std::optional<change_record> told;
     watch.next([&](boost::system::error_code, std::optional<change_record> c) { told = c; });
     advance(5s);

@@ -22,7 +22,7 @@ struct saved_objects : stored_lamps {
 TEST_F(saved_objects, are_in_their_rows) {
     auto& o = add_resident("a");
     save(o);
-    EXPECT_TRUE(o.saving.is(save_state::stage::clean));
+    EXPECT_TRUE(o.saving().is(save_state::stage::clean));
     EXPECT_EQ(lit_in_row("a"), 1);
     EXPECT_EQ(space.alarms, keys{});
 }
@@ -55,8 +55,8 @@ TEST_F(saved_objects, stay_in_memory_and_keep_the_checkpoint_row_low_if_the_writ
     space.settle();
     EXPECT_EQ(alarms_with("could not be saved"), 1);
     ASSERT_EQ(resident(refused_key), &o);
-    EXPECT_TRUE(o.saving.is_dirty());
-    EXPECT_EQ(o.saving.since(), 0u);
+    EXPECT_TRUE(o.saving().is_dirty());
+    EXPECT_EQ(o.saving().since(), 0u);
     space->checkpoints().begin();
     space.settle();
     EXPECT_EQ(space.file().checkpoint_row(), 0u);
@@ -64,12 +64,12 @@ TEST_F(saved_objects, stay_in_memory_and_keep_the_checkpoint_row_low_if_the_writ
 
 TEST_F(saved_objects, are_written_again_if_the_store_asks_for_the_whole_state) {
     auto& o = add_large(std::string(200'000, 'x'));
-    for (char c = 'a'; c < 'k' && !o.saving.is_dirty(); ++c) {
+    for (char c = 'a'; c < 'k' && !o.saving().is_dirty(); ++c) {
         space.change<stored_lamp>("a", [&](auto& lamp) { lamp.note = std::string(30'000, c); });
         save(o);
     }
-    ASSERT_TRUE(o.saving.is(save_state::stage::lacks_state));
-    EXPECT_EQ(o.saving.since(), space->log().position()) << "the row lacks no earlier entry";
+    ASSERT_TRUE(o.saving().is(save_state::stage::lacks_state));
+    EXPECT_EQ(o.saving().since(), space->log().position()) << "the row lacks no earlier entry";
     EXPECT_FALSE(row("a").deltas.empty());
     save(o);
     EXPECT_TRUE(row("a").deltas.empty());

@@ -14,7 +14,8 @@ struct plain_host : object_host {
 
     void touched(object& o) override { take_in_turn(o); }
     void take_in_turn(object& o) override {
-        if (!std::exchange(o.in_turn, true)) changed.push_back(&o);
+        if (!o.in_turn) changed.push_back(&o);
+        o.in_turn = true;
     }
     bool may_begin_anew(object&) const override { return true; }
     void rights_changed(object&) override {}

@@ -18,7 +18,7 @@ bounded_counter& coins_of(object& purse) { return static_cast<spent_purse*>(purs
 struct first_spend final : space_observer {
     dot at;
     void object_changed(object& o, object_change const& change) override {
-        if (!at && o.type->holds_rights && coins_of(o).spent()) at = change.at;
+        if (!at && o.type()->holds_rights && coins_of(o).spent()) at = change.at;
     }
 };
 

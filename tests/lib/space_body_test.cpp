@@ -102,7 +102,7 @@ TEST(first_use_of_a_type, keeps_the_rights_of_an_object_that_is_due_for_eviction
     peer.get<moved_purse>().coins.deposit(1);
     ASSERT_TRUE(here.take(peer.seal()));
     auto& purse = here.open(*here->find_type("moved_purse"), "k");
-    for (auto& field : *purse.undeclared) static_cast<bounded_counter*>(field.value)->deposit(5);
+    for (auto& field : *purse.undeclared()) static_cast<bounded_counter*>(field.value)->deposit(5);
     here->unpin(purse);
     here.advance(20s);
     auto& lamp = here.of<other_lamp>();

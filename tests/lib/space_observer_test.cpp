@@ -31,7 +31,7 @@ struct recorder final : space_observer {
     }
 
     void object_flushed(object& o, std::vector<ephemeral_update>&, bool, std::uint64_t) override {
-        add(changes, "object_flushed", *o.type, o.key);
+        add(changes, "object_flushed", *o.type(), o.key);
     }
     void entry_logged(entry const&, bool remote) override {
         changes.push_back(remote ? "entry_logged remote" : "entry_logged own");
@@ -40,8 +40,8 @@ struct recorder final : space_observer {
         add(changes, "delta_arrived", type, key);
     }
     void object_changed(object& o, object_change const& c) override {
-        add(changes, "object_changed" + text(c), *o.type, o.key);
-        if (o.made_by == &struct_of<observed_kite>()) on_change(c);
+        add(changes, "object_changed" + text(c), *o.type(), o.key);
+        if (o.made_by() == &struct_of<observed_kite>()) on_change(c);
     }
     void cold_object_changed(object_type& type, std::string_view key, object_change const& c) override {
         add(changes, "cold_object_changed" + text(c), type, key);
@@ -51,11 +51,11 @@ struct recorder final : space_observer {
     void rows_replaced() override { changes.push_back("rows_replaced"); }
     void changes_ended() override { changes.push_back("changes_ended"); }
 
-    void object_made(object& o) override { add(memory, "object_made", *o.type, o.key); }
-    void object_loaded(object& o) override { add(memory, "object_loaded", *o.type, o.key); }
+    void object_made(object& o) override { add(memory, "object_made", *o.type(), o.key); }
+    void object_loaded(object& o) override { add(memory, "object_loaded", *o.type(), o.key); }
     bool keeps(object& o) override { return o.key == "kept"; }
     void row_queued(std::int64_t) override { memory.push_back("row_queued"); }
-    void object_evicted(object& o) override { add(memory, "object_evicted", *o.type, o.key); }
+    void object_evicted(object& o) override { add(memory, "object_evicted", *o.type(), o.key); }
 
     void file_found(stored_space const&) override { life.push_back("file_found"); }
     void run_began() override { life.push_back("run_began"); }

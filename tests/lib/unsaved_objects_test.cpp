@@ -26,8 +26,8 @@ protected:
         type_.ops = &dunlin::struct_of<tally>();
         for (std::uint64_t position = 1000; position; --position) {
             auto& o = *all.emplace_back(dunlin::object::make(host_, type_, std::to_string(position)));
-            o.hash = dunlin::object_hash(type_.name, o.key);
-            o.saving.change(position);
+            o.hash = dunlin::object_hash(type_.name, o.key) & dunlin::hash_max;
+            o.extras().saving.change(position);
             o.counted_bytes = 10;
             unsaved.add(o);
         }
@@ -40,13 +40,13 @@ protected:
 TEST_F(unsaved_thousand, come_roughly_in_the_order_of_their_rows_but_only_those_before_a_position) {
     std::vector<std::uint64_t> ranges;
     while (auto o = unsaved.next(501)) {
-        EXPECT_LE(o->saving.since(), 500u);
+        EXPECT_LE(o->saving().since(), 500u);
         ranges.push_back(o->hash / (dunlin::hash_max / 64 + 1));
-        o->unsaved.unlink();
+        o->extras().unsaved.unlink();
     }
     EXPECT_EQ(ranges.size(), 500u);
     EXPECT_TRUE(std::is_sorted(ranges.begin(), ranges.end()));
-    EXPECT_EQ(unsaved.oldest()->saving.since(), 501u);
+    EXPECT_EQ(unsaved.oldest()->saving().since(), 501u);
 }
 
 TEST_F(unsaved_thousand, are_counted_by_number_and_by_bytes) {

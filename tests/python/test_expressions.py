@@ -240,7 +240,9 @@ def test_a_query_examines_what_its_best_index_gives(library):
     assert explained(volumes.order_by("-rank", "done").limit(4)) == ("rank", 6, 4)
     assert explained(volumes.where(year=None, done=True).without_total().limit(5)) == ("year", 6, 5)
     assert explained(volumes.where(done=True).scan().limit(1)) == ("scan", 3000, 1)
-    for query in (volumes.where(done=True), volumes.exclude(rank=1), volumes.where(Q(rank=1) | Q(done=True)), volumes.where(shelf__year=0)):
+    assert explained(volumes.exclude(done=False).without_total().limit(5))[1:] == (6, 5)
+    assert volumes.exclude(rank=1).count() == 2997
+    for query in (volumes.where(done=True), volumes.exclude(rank=1).where(done=True), volumes.where(Q(rank=1) | Q(done=True)), volumes.where(shelf__year=0)):
         with pytest.raises(dunlin.BadCall, match=r"scan\(\)"):
             query.count()
 

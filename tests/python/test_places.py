@@ -385,7 +385,7 @@ MAY_ASK = {
     "lib/gateway/objects.cpp": (3, "the same, by the name in a URL"),
     "lib/service/calls/write.cpp": (3, "a write may begin a transaction"),
     "lib/service/calls/get.cpp": (1, "warm reads stay direct"),
-    "lib/query_body.cpp": (2, "the same"),
+    "lib/query_body.cpp": (4, "the same"),
     "python/dunlin/_space.py": (3, "the same"),
     "lib/gateway/object_changes.cpp": (1, "so do plain changes"),
     "lib/dynamic.hpp": (1, "a public function"),

@@ -139,7 +139,7 @@ std::string history::difference(std::size_t a, std::size_t b) {
         c.node(i).body()->spaces.at("main")->lister().list(
             nullptr, -1, 100'000, [found, done](auto ec, auto const& objects, auto, bool) {
                 for (auto& o : objects)
-                    if (o->live()) (*found)[o->type->name + " " + o->key] = dunlin::object_json(*o);
+                    if (o->live()) (*found)[o->type()->name + " " + o->key] = dunlin::object_json(*o);
                 if (ec) (*found)["error"] = ec.message();
                 *done = true;
             });
@@ -174,9 +174,9 @@ namespace {
 /// difference, or an empty string.
 std::string difference_to_what_is_known(dunlin::space_body& space, dunlin::object& o) {
     using namespace dunlin;
-    std::unique_ptr<object, void (*)(object*)> made(object::make(o.host, *o.type, o.key), object::destroy);
+    std::unique_ptr<object, void (*)(object*)> made(object::make(o.host(), *o.type(), o.key), object::destroy);
     auto at = [](object& of, struct_ops::member const& m) { return static_cast<char*>(of.value()) + m.offset; };
-    for (auto& m : o.made_by->members()) {
+    for (auto& m : o.made_by()->members()) {
         if (m.type->ephemerals() == ephemerals_in::all) continue;
         slot_set used;
         m.type->each_slot(at(o, m), used);
@@ -193,14 +193,14 @@ std::string difference_to_what_is_known(dunlin::space_body& space, dunlin::objec
         state_reader l{in, slots, writers::none, &space.types().registry.kinds()};
         m.type->decode(at(*made, m), l);
     }
-    space.features().ephemerals.table().each(o.type->name, o.key,
+    space.features().ephemerals.table().each(o.type()->name, o.key,
                                              [&](ephemeral_table::place const& place, ephemeral_table::value const& v) {
-                                                 auto m = o.made_by->ephemeral_at(place.field);
+                                                 auto m = o.made_by()->ephemeral_at(place.field);
                                                  decoder path(place.below), below(place.below);
                                                  if (m && v.held && m->type->ephemeral_at(path))
                                                      m->type->show(at(*made, *m), {below, v.bytes, v.stamp, 0});
                                              });
-    for (auto& m : o.made_by->members()) {
+    for (auto& m : o.made_by()->members()) {
         boost::json::value is, should;
         m.type->to_json(at(o, m), is);
         m.type->to_json(at(*made, m), should);

@@ -69,7 +69,7 @@ inline std::size_t left(cluster& c, std::size_t i) {
         bool done = false;
         std::function<void(std::int64_t)> page = [&](std::int64_t after) {
             body->lister().list(nullptr, after, 256, [&](auto, auto& all, std::int64_t last, bool end) {
-                for (auto& o : all) found += o->type->name != "dunlin.schema" && o->live();
+                for (auto& o : all) found += o->type()->name != "dunlin.schema" && o->live();
                 end ? void(done = true) : page(last);
             });
         };

@@ -77,7 +77,7 @@ struct member {
         body->lister().list(nullptr, -1, 1000, [&](auto, auto const& objects, std::int64_t, bool) {
             for (auto& o : objects)
                 if (!o->fields().vacant(o->value()))
-                    all[{o->type->name, o->key}] = dunlin::encode_object(*o, body->table(), names);
+                    all[{o->type()->name, o->key}] = dunlin::encode_object(*o, body->table(), names);
         });
         for (auto& [name, bytes] : all) out.bytes(name.first), out.bytes(name.second), out.bytes(bytes);
         return out.take();

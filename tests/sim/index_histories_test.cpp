@@ -9,6 +9,7 @@
 #include <dunlin/lib/space/features/indexes.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system/rare_path.hpp>
+#include <ranges>
 
 namespace index_histories {
 namespace {
@@ -154,6 +155,41 @@ struct question {
     }
 };
 
+/// What makes an ordered question more than one index can answer.
+struct refinement {
+    std::optional<question::condition> excluded; // an equality
+    std::string then_by;
+    bool then_descends = false;
+
+    dynamic_query of(question q, dunlin::node& n, dynamic_type type) const {
+        using dunlin::query_expression;
+        q.after.reset();
+        auto made = q.at(n, type);
+        if (!then_by.empty()) made = made.then_by(then_by, then_descends ? dunlin::descending : dunlin::ascending);
+        if (!excluded) return made;
+        auto const& [field, values] = std::tie(excluded->field, excluded->values);
+        auto const test = dynamic_query::test(type, field, "exact", {native(field, values[0])});
+        return made.where(query_expression::combined(query_expression::form::none, {test}));
+    }
+
+    std::vector<std::string> all_keys(question const& q, std::map<std::string, json::object> const& objects) const {
+        auto rows = q.all_rows(objects);
+        std::erase_if(rows, [&](auto const& row) {
+            return excluded &&
+                   std::ranges::count(values_in(objects.at(row.second), excluded->field), excluded->values[0]) > 0;
+        });
+        auto const second = [&](auto const& row) { return values_in(objects.at(row.second), then_by).at(0); };
+        std::ranges::stable_sort(rows, [&](auto const& a, auto const& b) {
+            if (a.first != b.first) return (a.first < b.first) != q.descending;
+            return !then_by.empty() && (then_descends ? second(b) < second(a) : second(a) < second(b));
+        });
+        std::vector<std::string> keys;
+        keys.reserve(rows.size());
+        for (auto const& row : rows) keys.push_back(row.second);
+        return keys;
+    }
+};
+
 std::string shown(dunlin::index_page const& page, bool with_total = true) {
     std::string text;
     for (auto const& row : page.rows) text += dunlin::printable(row.key) + ":" + dunlin::to_hex(row.value) + " ";
@@ -264,6 +300,19 @@ private:
             q.after = {q.last_field().empty() ? any_value() : any_value_of(q.last_field()),
                        key_of(int(draw_.below(99)))};
         return q;
+    }
+
+    /// Each shape has two, so that their indexes stay few.
+    refinement any_refinement(question const& q) {
+        static std::array<std::string, 4> const fields{"author", "score", "tags", "price"};
+        auto const chosen = q.conditions.size() + q.order.size() + draw_.below(2);
+        refinement r{.excluded = {},
+                     .then_by = fields.at(std::array{0U, 1U, 3U}.at(chosen % 3)),
+                     .then_descends = chosen % 2 == 0};
+        if (draw_.happens(0.3)) r.then_by.clear();
+        if (auto const& field = fields.at(draw_.below(3)); r.then_by.empty() || draw_.happens(0.5))
+            r.excluded = {field, {any_value_of(field)}, question::condition::equal};
+        return r;
     }
 
     // ---- what the programs do
@@ -496,7 +545,46 @@ private:
         std::size_t count = 0;
         std::optional<std::size_t> rank, rank_at_once;
         std::vector<std::string> iterated;
+        std::optional<refinement> refined;
+        dunlin::index_page refined_page;
+        objects snapshots;
+        std::string greatest_score;
     };
+
+    awaitable<void> ask_further(dunlin::node& n, question q, answers& a) {
+        a.refined = any_refinement(q);
+        auto const query = a.refined->of(q, n, type_);
+        auto const found = co_await query.page();
+        a.refined_page = found.rows;
+        for (auto const& one : found.objects) {
+            auto const& o = object_in(one);
+            json::value fields;
+            o.made_by()->to_json(o.value(), fields);
+            a.snapshots[o.key] = fields.as_object();
+        }
+        auto whole = query.builder();
+        whole.wish.page.skip = 0;
+        whole.wish.page.limit = 1;
+        whole.has_limit = false;
+        auto const sums = co_await read_extreme(whole, dynamic_query::field_of(type_, "score"), true);
+        if (sums.count) a.greatest_score = sums.greatest;
+    }
+
+    static void expect_further(question const& q, answers const& a, objects const& all) {
+        auto const keys = a.refined->all_keys(q, all);
+        auto const page = keys | std::views::drop(q.skip) | std::views::take(q.limit);
+        EXPECT_TRUE(std::ranges::equal(page, a.refined_page.rows, {}, {}, &dunlin::index_row::key))
+            << q.order << " then " << a.refined->then_by << ": " << shown(a.refined_page);
+        EXPECT_EQ(a.refined_page.total, keys.size());
+        EXPECT_EQ(a.snapshots.size(), a.refined_page.rows.size());
+        for (auto const& [key, fields] : a.snapshots)
+            for (auto const* const name : {"author", "score", "price", "tags"})
+                EXPECT_TRUE(values_in(fields, name) == values_in(all.at(key), name)) << key << ", " << name;
+        any_value greatest;
+        for (auto const& key : keys) greatest = std::max(greatest, values_in(all.at(key), "score").at(0));
+        auto const number = native("score", greatest);
+        EXPECT_EQ(a.greatest_score, keys.empty() ? "" : dunlin::sortable_value(number.kind(), number.bytes()));
+    }
 
     awaitable<answers> ask(dunlin::node& n, question const& q, std::string const& key) {
         answers a;
@@ -508,6 +596,7 @@ private:
         if (!q.scans) a.rank = co_await query.read_rank(key, use_awaitable);
         if (draw_.happens(0.05)) a.rank_at_once = query.rank(key);
         if (q.limit > 20) co_return a; // they are pinned together
+        if (!q.order.empty() && draw_.happens(0.6)) co_await ask_further(n, q, a);
         auto const place = query.begin_iteration();
         auto opened = co_await query.next_objects(place, use_awaitable);
         for (auto const& o : opened.take()) a.iterated.push_back(o.key());
@@ -527,6 +616,7 @@ private:
         EXPECT_EQ(a.rank, rank);
         EXPECT_TRUE(!a.rank_at_once || a.rank_at_once == rank);
         EXPECT_TRUE(q.limit > 20 || std::ranges::equal(a.iterated, right.rows, {}, {}, &dunlin::index_row::key));
+        if (a.refined) expect_further(q, a, all);
     }
 
     /// 48 KiB hold the patches of only about 60 objects that exist through expiring elements

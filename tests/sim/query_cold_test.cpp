@@ -3,6 +3,7 @@
 #include "damage.hpp"
 #include "query_fixture.hpp"
 #include <boost/asio/use_awaitable.hpp>
+#include <dunlin/net/system/rare_path.hpp>
 
 using namespace queries;
 
@@ -57,6 +58,22 @@ TEST(query, answers_at_once_only_when_nothing_has_to_be_read) {
     c.kill(0);
     c.restart(0);
     EXPECT_EQ(by_index(c, 0), by_hand(c, 0)) << "and one that was not closed";
+}
+
+TEST(query, a_busy_index_reaches_memory_right_after_many_inserts) {
+    cluster c(1, seed(1));
+    EXPECT_EQ(by_index(c, 0), "");
+    c.stop(0);
+    c.restart(0);
+    fill(c, 0, 9000);
+    auto const& from_file = dunlin::mark_of<"index: the file answers a query">.count;
+    auto const trips_for = [&](int queries) {
+        auto const before = from_file.load();
+        for (int k = 0; k < queries; ++k) by_index(c, 0);
+        return from_file - before;
+    };
+    EXPECT_GT(trips_for(200), 0U);
+    EXPECT_EQ(trips_for(10), 0U);
 }
 
 TEST(query, follows_what_peers_change_of_objects_that_are_not_in_memory) {

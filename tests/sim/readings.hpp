@@ -31,7 +31,7 @@ public:
     std::string read(std::string const& who, dunlin::space_body& s,
                      std::vector<std::shared_ptr<dunlin::object>> const& page, std::int64_t last) {
         std::map<name, dunlin::object*> listed;
-        for (auto& o : page) listed[{o->type->name, o->key}] = o.get();
+        for (auto& o : page) listed[{o->type()->name, o->key}] = o.get();
         for (auto& [called, known] : objects_) {
             if (known.hash > last) continue;
             reading now{who, {}, "nothing"};

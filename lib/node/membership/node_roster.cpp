@@ -47,7 +47,7 @@ public:
         if (&type != &directory_) f_(true);
     }
     void object_changed(object& o, object_change const& change) override {
-        if (!change.remote && o.type != &directory_) f_(false);
+        if (!change.remote && o.type() != &directory_) f_(false);
     }
     void state_joined(std::map<std::string, changes_by_key> const&) override { f_(true); }
 };

@@ -20,7 +20,7 @@ std::string terms_key(std::string const& space) { return key_with("/", space); }
 
 /// Unpins an entry. An erased one leaves memory and the file at once, because its key will hardly be used again.
 void let_go(space_body& roster, object& o) {
-    auto& type = *o.type;
+    auto& type = *o.type();
     auto const key = o.key;
     roster.unpin(o);
     auto const left = roster.find(type, key);

@@ -201,9 +201,9 @@ awaitable<std::string> shard_after_shard(address in, usage_request r) {
 awaitable<std::string> send_snapshot(space here, std::string arguments) {
     auto const asked = sharding::decoded<std::string, std::string>(arguments);
     auto const o = co_await rules::held_object::open(here, std::get<0>(asked), std::get<1>(asked));
-    if (!o->type->known)
+    if (!o->type()->known)
         throw system_error(node_errc::unknown_type,
-                           "'" + printable(o->type->name) + "' at a holder; declare it on every node");
+                           "'" + printable(o->type()->name) + "' at a holder; declare it on every node");
     o->prepare();
     if (o->in_turn) here.body()->seal();
     co_return sharding::encoded(o->shows(), o->shows() ? snapshot_bytes(*o) : std::string(), o->now_ms());

@@ -138,7 +138,7 @@ private:
 
 boost::json::value fields_as_json(object const& o) {
     boost::json::value json;
-    o.made_by->to_json(o.value(), json);
+    o.made_by()->to_json(o.value(), json);
     return json;
 }
 } // namespace

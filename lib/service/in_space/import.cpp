@@ -46,7 +46,9 @@ class trial_host final : public object_host {
     space_body& space_;
 
 public:
-    explicit trial_host(space_body& space) : space_(space) {}
+    object_home home;
+
+    trial_host(space_body& space, object_type& type) : space_(space), home(*this, type) {}
     void touched(object&) override {}
     void take_in_turn(object&) override {}
     bool may_begin_anew(object&) const override { return false; }
@@ -116,7 +118,8 @@ struct importer {
 
     using trial_object = std::unique_ptr<object, void (*)(object*)>;
     trial_object try_row(trial_host& host, boost::json::value const& row, std::vector<operation>* made = nullptr) {
-        trial_object trial(object::make(host, type, row.at(0).get_string()), object::destroy);
+        std::string_view const key = row.at(0).get_string();
+        trial_object trial(object::make(host.home, key, object_hash(type.name, key)), object::destroy);
         fill(row, [&](operation const& one) {
             dunlin::apply(trial->fields(), trial->value(), one, &body.types().registry.kinds());
             if (made) made->push_back(one);
@@ -125,10 +128,10 @@ struct importer {
     }
 
     static void release_names(object& wanted, object& o) {
-        for (auto const& m : o.made_by->members()) {
+        for (auto const& m : o.made_by()->members()) {
             // Several empty fields with a default would all have that value.
             if (m.rules && m.rules->is_unique && !m.type->has_default() &&
-                unique_name_in(*o.made_by, o.value(), m) != unique_name_in(*o.made_by, wanted.value(), m))
+                unique_name_in(*o.made_by(), o.value(), m) != unique_name_in(*o.made_by(), wanted.value(), m))
                 m.type->erase(static_cast<char*>(o.value()) + m.offset);
         }
     }
@@ -136,11 +139,11 @@ struct importer {
     /// Empties an object that exists.
     void clear(object& o) { o.has_lives() ? clear_fields(o) : body.turns().erase(o); }
     static void clear_fields(object& o) {
-        for (auto const& m : o.made_by->members())
+        for (auto const& m : o.made_by()->members())
             if (auto* const field = static_cast<char*>(o.value()) + m.offset; m.id && !m.type->vacant(field))
                 m.type->erase(field); // erasing an empty one would also erase the earlier value that the row brings
-        if (o.undeclared)
-            for (auto const& other : *o.undeclared)
+        if (o.undeclared())
+            for (auto const& other : *o.undeclared())
                 if (!is_own_field(*other.name)) other.type->erase(other.value);
     }
 
@@ -148,20 +151,20 @@ struct importer {
 
     void change(boost::json::value const& row, any_ref const& to, bool is_new) {
         auto& o = *body.find(type, to.key());
-        if (trial_host host(body); how == "release") return release_names(*try_row(host, row), o);
+        if (trial_host host(body, type); how == "release") return release_names(*try_row(host, row), o);
         is_new ? o.begin_anew() : clear(o);
         fill(row, [&](operation const& one) { to.change(one); });
         rules::keep_if_empty(body, o);
-        if (is_new && !is_verbatim) check_new_object(*o.made_by, o.key, o.value(), type.schema);
+        if (is_new && !is_verbatim) check_new_object(*o.made_by(), o.key, o.value(), type.schema);
     }
 
     /// No factory runs here, so such a field would get the value that it shows while it is empty.
     void check_new(object const& o) {
-        check_new_object(*o.made_by, o.key, o.value(), type.schema);
-        for (auto const& m : o.made_by->members()) {
+        check_new_object(*o.made_by(), o.key, o.value(), type.schema);
+        for (auto const& m : o.made_by()->members()) {
             auto const& said = m.description;
             if (!said || !said->is_unique || !said->has_factory || !m.type->has_default() ||
-                o.made_by->has_value(o.value(), m.id))
+                o.made_by()->has_value(o.value(), m.id))
                 continue;
             field = m.name;
             throw std::runtime_error(
@@ -174,7 +177,7 @@ struct importer {
         constexpr std::size_t atomic_bytes = 2 << 20; // an atomic has room for that, and the schema
         std::string const key(row.at(0).get_string());
         if (key.empty() || key.size() > key_max) throw std::runtime_error("a key has 1 to 512 bytes");
-        trial_host host(body);
+        trial_host host(body, type);
         auto const trial = try_row(host, row);
         // A crash may keep only the first entries of a large turn. Such a part must not be skipped as if it were whole.
         if (how != "try" && o.exists() && trial->fields().weigh(trial->value()) > atomic_bytes &&
@@ -221,7 +224,7 @@ struct ruled_import {
     /// The operations are made first, because the transaction may run on another executor. A large row takes several.
     awaitable<bool> transact(boost::json::value const& row) {
         std::vector<operation> changes;
-        trial_host host(to.body);
+        trial_host host(to.body, to.type);
         auto const wanted = to.try_row(host, row, &changes);
         bool is_taken = false;
         std::size_t first = 0, end = 0, bytes_max = SIZE_MAX;
@@ -231,7 +234,7 @@ struct ruled_import {
             is_taken = first || to.takes(!is_new);
             if (!is_taken) return;
             if (to.how == "release") return importer::release_names(*wanted, o);
-            if (is_new && !to.is_verbatim) check_new_object(*wanted->made_by, o.key, wanted->value(), &one.schema);
+            if (is_new && !to.is_verbatim) check_new_object(*wanted->made_by(), o.key, wanted->value(), &one.schema);
             if (!first) is_new ? one.create() : importer::clear_fields(o);
             end = first;
             for (std::size_t bytes = 0; end < changes.size() && bytes < bytes_max; ++end) {

@@ -79,11 +79,11 @@ struct usage_step {
     bool end = false;
 
     void add(object const& o, std::uint64_t bytes) {
-        auto& of_type = types[o.type->name];
+        auto& of_type = types[o.type()->name];
         ++of_type.objects;
         of_type.bytes += bytes;
         if (largest.size() == largest_max && bytes <= largest.begin()->first) return;
-        largest.emplace(bytes, type_and_key{o.type, o.key});
+        largest.emplace(bytes, type_and_key{o.type(), o.key});
         if (largest.size() > largest_max) largest.erase(largest.begin());
     }
 

@@ -1,6 +1,7 @@
 #include "scan.hpp"
 #include "../../../crdt/type/table.hpp"
 #include "../../../net/explain.hpp"
+#include "../../../net/system/rare_path.hpp"
 #include "../../call/awaited.hpp"
 #include "../../rules.hpp"
 #include "../../space/core/index/narrowing.hpp"
@@ -9,6 +10,7 @@
 #include "../../space/features/past_states.hpp"
 #include "../../space/space_body.hpp"
 #include <boost/unordered/unordered_flat_set.hpp>
+#include <ranges>
 
 namespace dunlin::service {
 
@@ -19,10 +21,10 @@ public:
     answer_at(query_plan const& plan, past_states& past, sharding::query_moment at)
         : query_answer(plan.shape, plan.range), past_(past), at_(at) {}
 
-    void take(object const& o) {
+    void take(object const& o, known is = known::nothing) {
         if (at_.pin && (past_.has_state_of(at_.pin, o) || !taken_.insert(hash_bytes(o.key)).second)) return;
-        if (!at_.time_ms || !o.made_by->may_end()) return add(o);
-        if (o.made_by->deadline_ms(o.value()) <= at_.time_ms) return;
+        if (!at_.time_ms || !o.made_by()->may_end()) return add(o, is);
+        if (o.made_by()->deadline_ms(o.value()) <= at_.time_ms) return;
         o.is_over() ? add(*past_.at_time(o, at_.time_ms)) : add(o);
     }
     void take_changed(object_type const& type) {
@@ -38,6 +40,14 @@ private:
     boost::unordered_flat_set<std::uint64_t> taken_;
 };
 
+/// How far a scan has followed a supply.
+struct trail {
+    row_supply const& from;
+    index_range rest;
+    bool stops_early, may_repeat;
+    bool has_ended = false; // later rows do not matter
+};
+
 class scanning {
 public:
     scanning(space in, object_type& type, query_plan plan, std::optional<sharding::query_moment> at)
@@ -46,6 +56,7 @@ public:
           batch_max_(body_.context().setup.thresholds.index_page_objects) {}
 
     awaitable<index_page> run();
+    std::optional<index_page> run_at_once();
 
 private:
     static constexpr std::size_t work_in_a_step = 256 << 10;
@@ -57,30 +68,44 @@ private:
     std::shared_ptr<answer_at> const answer_;
     std::size_t const batch_max_;
     std::vector<narrowing> ways_;
+    std::optional<row_supply> in_order_; // all objects; it competes with the ways
+    std::optional<std::size_t> total_;   // by an index
     boost::unordered_flat_set<std::uint64_t> seen_;
-    std::array<std::string, object_cache::prefetched_max> ahead_;
     std::size_t work_ = 0; // since other work has run
 
     field_index& index_of(row_supply const& from) const { return body_.features().indexes.of(type_, from.plan.shape); }
     void find_ways();
+    void keep_existing_ways();
     awaitable<index_page> read(row_supply const& from, index_range const& range);
     awaitable<std::size_t> size_of(narrowing const& way, std::size_t most);
     awaitable<std::size_t> choose_way();
     std::size_t orders_count() const { return plan_.shape.examined ? plan_.shape.examined->orders.size() : 1; }
-    std::string first_value_in(index_row const& row) const;
-    index_range first_range(row_supply const& from, bool stops_early) const;
-    bool is_behind_page(index_row const& row) const;
-    awaitable<void> follow(row_supply const& from);
-    awaitable<bool> examine(std::vector<index_row> const& rows, bool stops_early, bool may_repeat);
+    bool has_ties(row_supply const& from) const { return orders_count() > 1 && !from.has_tuples; }
+    std::string value_in(row_supply const& from, index_row const& row) const;
+    trail begin(row_supply const& from) const;
+    bool is_behind_page(trail const& on, bytes_view key, bytes_view value) const;
+    awaitable<void> follow(trail& on, std::size_t objects_max = SIZE_MAX);
+    bool walk(trail& on, std::size_t& objects_left);
+    void take_total(trail& on, index_page const& some);
+    awaitable<bool> examine(trail const& on, std::vector<index_row> const& rows);
     bool is_step_over(std::size_t more_work);
     void prefetch(std::span<index_row const> rows);
     awaitable<void> read_all();
+    index_page finish();
 };
 
 /// An index hides what has expired by now, so it cannot serve an earlier time.
 void scanning::find_ways() {
-    if (plan_.origin == row_origin::scan || (at_ && at_->time_ms && type_.ops->may_end())) return;
-    if (!plan_.shape.examined) {
+    if (at_ && at_->time_ms && type_.ops->may_end()) return;
+    auto const* const what = plan_.shape.examined.get();
+    if (plan_.origin == row_origin::scan) {
+        bool const excludes = what && !what->where.parts.empty() && only_excludes(what->where);
+        if (auto all = excludes ? all_in_order(*what, plan_.range) : std::nullopt;
+            all && !plan_.range.wants_total && indexes::exists(index_of(*all)))
+            ways_.push_back({std::move(*all)});
+        return;
+    }
+    if (!what) {
         row_supply own{plan_, {}, true};
         own.plan.shape.is_counted = false;
         own.plan.range.result = index_result::rows;
@@ -88,13 +113,27 @@ void scanning::find_ways() {
         own.plan.range.after.reset();
         return ways_.push_back({std::move(own)});
     }
-    ways_ = narrowings_of(*plan_.shape.examined, plan_.range);
-    if (plan_.origin != row_origin::existing_index || ways_.empty()) return;
+    ways_ = narrowings_of(*what, plan_.range);
+    auto const is_ordered = [](narrowing const& way) { return std::ranges::all_of(way, &row_supply::is_ordered); };
+    if (ways_.empty()) {
+        bool const needs_all = what->orders.empty() && plan_.range.wants_total && !what->where.has_join();
+        if (auto all = needs_all ? std::nullopt : all_in_order(*what, plan_.range)) ways_.push_back({std::move(*all)});
+    } else if (plan_.origin == row_origin::index && !plan_.range.wants_total && !what->orders.empty() &&
+               std::ranges::none_of(ways_, is_ordered)) {
+        in_order_ = all_in_order(*what, plan_.range);
+    }
+    if (plan_.origin == row_origin::existing_index && !ways_.empty()) keep_existing_ways();
+}
+
+/// An index may have only the first of the orders, or none of them.
+void scanning::keep_existing_ways() {
     auto const first = ways_.front();
     auto const is_missing = [&](row_supply const& one) { return !one.keys && !indexes::exists(index_of(one)); };
-    auto without_order = *plan_.shape.examined;
-    for (auto& by : without_order.orders) by.field.is_indexed = false;
-    std::ranges::move(narrowings_of(without_order, plan_.range), std::back_inserter(ways_));
+    auto simpler = *plan_.shape.examined;
+    for (auto& by : simpler.orders | std::views::reverse) {
+        by.field.is_indexed = false;
+        std::ranges::move(narrowings_of(simpler, plan_.range), std::back_inserter(ways_));
+    }
     std::erase_if(ways_, [&](narrowing const& way) { return std::ranges::any_of(way, is_missing); });
     if (ways_.empty() && plan_.range.result != index_result::estimate)
         throw_missing_index(*type_.ops, std::ranges::find_if(first, is_missing)->plan.shape);
@@ -130,66 +169,82 @@ awaitable<std::size_t> scanning::size_of(narrowing const& way, std::size_t most)
 }
 
 /// Moves a short way to the front, and returns its size. A row of an index costs far less than an object.
+///
+/// Each time that all ways are longer than some number, it examines that many objects in the order of the page. If
+/// these fill the page, no way is left. So it costs little more than the better of the two plans.
 awaitable<std::size_t> scanning::choose_way() {
     auto const longest = batch_max_ * (plan_.range.wants_total ? 256 : 32);
-    for (auto most = batch_max_ / 2 + 1; most < 2 * longest; most *= 8)
+    std::optional<trail> all;
+    if (in_order_) all.emplace(begin(*in_order_));
+    for (auto most = batch_max_ / 2 + 1; all || most < 2 * longest; most *= 8) {
         for (auto& way : ways_) {
             auto const size = co_await size_of(way, most);
             if (size > most) continue;
             way.swap(ways_.front());
             co_return size;
         }
+        if (!all) continue;
+        co_await follow(*all, most);
+        if (!rare_path<"query: the order alone fills its page">(all->has_ended)) continue;
+        ways_.assign(1, {});
+        break;
+    }
     co_return 2 * longest;
 }
 
 /// The value that an ordered supply has for this row of the query.
-std::string scanning::first_value_in(index_row const& row) const {
-    auto const orders = orders_count();
-    if (orders == 0 || row.value.empty()) return {};
-    return orders == 1 ? row.value : split_tuple(row.value).front();
+std::string scanning::value_in(row_supply const& from, index_row const& row) const {
+    if (orders_count() == 0 || row.value.empty()) return {};
+    return has_ties(from) ? split_tuple(row.value).front() : row.value;
 }
 
-index_range scanning::first_range(row_supply const& from, bool stops_early) const {
-    auto const orders = orders_count();
-    auto range = from.plan.range;
-    range.descending = plan_.range.descending;
-    range.wants_total = stops_early && plan_.range.wants_total;
-    range.limit = stops_early ? std::min(rows_needed(plan_.range), batch_max_) + 2 : 4 * batch_max_;
-    if (auto const& after = plan_.range.after;
-        after && stops_early && (orders || after->value == plan_.shape.examined->constant)) {
+trail scanning::begin(row_supply const& from) const {
+    auto const& page = plan_.range;
+    bool const stops_early =
+        from.is_ordered && page.result == index_result::rows && ((from.is_exact && !at_) || !page.wants_total);
+    bool const is_by_keys = from.plan.range.to == "";
+    trail made{from, from.plan.range, stops_early, at_ || in_order_ || ways_.front().size() > 1 || !is_by_keys};
+    auto& range = made.rest;
+    range.descending = page.descending;
+    range.wants_total = stops_early && page.wants_total;
+    range.limit = stops_early ? std::min(rows_needed(page), batch_max_) + 2 : 4 * batch_max_;
+    if (page.after && stops_early && (orders_count() || page.after->value == plan_.shape.examined->constant)) {
         auto const* const before_all_keys = range.descending ? "\xFF" : "";
-        range.after = index_row{orders > 1 ? before_all_keys : after->key, first_value_in(*after)};
+        range.after = index_row{has_ties(from) ? before_all_keys : page.after->key, value_in(from, *page.after)};
     }
-    return range;
+    return made;
 }
 
-/// With several orders, all rows with the same first value must be examined.
-bool scanning::is_behind_page(index_row const& row) const {
-    auto const* const last = answer_->last_row();
+/// If the supply lacks the further orders, all rows with the same first value must be examined.
+bool scanning::is_behind_page(trail const& on, bytes_view key, bytes_view value) const {
+    auto const* const last = on.stops_early ? answer_->last_row() : nullptr;
     if (!last) return false;
-    return index_order{plan_.range.descending}({orders_count() > 1 ? row.key : last->key, first_value_in(*last)}, row);
+    auto const last_value = value_in(on.from, *last);
+    auto const order =
+        std::pair<bytes_view, bytes_view>(last_value, has_ties(on.from) ? key : last->key) <=> std::pair(value, key);
+    return plan_.range.descending ? std::is_gt(order) : std::is_lt(order);
 }
 
-/// Most of the time of a warm query is the wait for memory.
 void scanning::prefetch(std::span<index_row const> rows) {
-    auto const count = std::min(rows.size(), ahead_.size());
-    std::ranges::transform(rows.first(count), ahead_.begin(), &index_row::key);
-    body_.objects().cache().prefetch(type_, std::span(ahead_).first(count));
+    std::array<bytes_view, object_cache::prefetched_max> keys;
+    auto const count = std::min(rows.size(), keys.size());
+    std::ranges::transform(rows.first(count), keys.begin(), &index_row::key);
+    body_.objects().cache().prefetch(type_, std::span(keys).first(count));
 }
 
 /// Returns false if later rows do not matter.
-awaitable<bool> scanning::examine(std::vector<index_row> const& rows, bool stops_early, bool may_repeat) {
+awaitable<bool> scanning::examine(trail const& on, std::vector<index_row> const& rows) {
     constexpr std::size_t work_of_object = 128, cold_at_once = 64;
     auto row = rows.begin();
-    auto const goes_on = [&] { return row != rows.end() && !(stops_early && is_behind_page(*row)); };
+    auto const goes_on = [&] { return row != rows.end() && !is_behind_page(on, row->key, row->value); };
     while (goes_on()) {
         body_.turns().try_seal();
         std::vector<index_row> cold;
         bool pauses = false;
         for (bool const serves = rules::serves_at_once(in_); !pauses && cold.size() < cold_at_once && goes_on();
              ++row) {
-            if (std::size_t(row - rows.begin()) % ahead_.size() == 0) prefetch({row, rows.end()});
-            if (may_repeat && !seen_.insert(hash_bytes(row->key)).second) continue;
+            if (std::size_t(row - rows.begin()) % object_cache::prefetched_max == 0) prefetch({row, rows.end()});
+            if (on.may_repeat && !seen_.insert(hash_bytes(row->key)).second) continue;
             auto const* const o = serves ? body_.find(type_, row->key) : nullptr;
             o ? answer_->take(*o) : cold.push_back(*row);
             pauses = is_step_over(work_of_object);
@@ -205,33 +260,82 @@ awaitable<bool> scanning::examine(std::vector<index_row> const& rows, bool stops
     co_return row == rows.end() && !answer_->is_too_large();
 }
 
-awaitable<void> scanning::follow(row_supply const& from) {
+/// From the first page of a supply that has just the selected objects.
+void scanning::take_total(trail& on, index_page const& some) {
+    if (!std::exchange(on.rest.wants_total, false)) return;
+    answer_->page.first = some.first;
+    total_ = some.total;
+}
+
+/// Examines the objects at which an index in memory points. Returns true if it has stopped only to let other work run.
+bool scanning::walk(trail& on, std::size_t& objects_left) {
+    constexpr std::size_t work_of_object = 32;
+    using known = query_answer::known;
+    if (!rules::serves_at_once(in_)) return false;
+    auto& all = body_.features().indexes;
+    auto& index = index_of(on.from);
+    if (on.rest.wants_total) {
+        auto counted = on.rest;
+        counted.limit = 0;
+        auto const found = on.rest.is_contiguous() ? all.page_at_once(index, counted) : std::nullopt;
+        if (!found) return false;
+        take_total(on, *found);
+    }
+    auto const is = type_.may_end ? known::nothing : on.from.is_exact ? known::to_be_selected : known::to_exist;
+    bool is_cut = false, pauses = false;
+    std::optional<index_row> last;
+    auto const step = [&](std::span<walked_row const> rows) {
+        std::size_t count = 0;
+        for (auto const& row : rows) {
+            auto const* const o = *row.target;
+            if (is_behind_page(on, row.key, row.value)) return false;
+            if ((is_cut = !o || o->in_turn || count == objects_left)) break;
+            if (!on.may_repeat || seen_.insert(hash_bytes(row.key)).second) answer_->take(*o, is);
+            ++count;
+        }
+        objects_left -= count;
+        if (count) {
+            if (!last) last.emplace();
+            last->key = rows[count - 1].key;
+            last->value = rows[count - 1].value;
+        }
+        pauses = is_step_over(count * work_of_object);
+        is_cut = is_cut || pauses;
+        return !is_cut && !answer_->is_too_large();
+    };
+    if (!rare_path<"query: an index points at its objects">(all.walk_at_once(index, on.rest, step))) return false;
+    on.has_ended = !is_cut;
+    if (last) on.rest.after = std::move(last);
+    return pauses;
+}
+
+awaitable<void> scanning::follow(trail& on, std::size_t objects_max) {
     auto& page = answer_->page;
-    page.note_index(from.keys ? "keys" : index_title(definition_of(from.plan.shape, *type_.ops)));
+    auto const& from = on.from;
+    page.note_index(from.keys ? "keys" : indexes::title_of(index_of(from)));
     if (from.keys) {
         std::vector<index_row> rows;
         for (auto const& key : *from.keys)
             if (rules::can_be_key(key)) rows.push_back({key, {}});
-        co_await examine(rows, false, true);
+        co_await examine(on, rows);
         co_return;
     }
-    bool const stops_early = from.is_ordered && plan_.range.result == index_result::rows &&
-                             ((from.is_exact && !at_) || !plan_.range.wants_total);
-    bool const may_repeat =
-        at_ || ways_.front().size() > 1 || from.plan.range.to != ""; // otherwise it is ordered by the keys
-    std::optional<std::size_t> total;
-    for (auto range = first_range(from, stops_early);; range.limit = std::min(2 * range.limit, 4 * batch_max_)) {
-        auto const some = co_await read(from, range);
-        page.exact = page.exact && some.exact;
-        if (std::exchange(range.wants_total, false)) {
-            page.first = some.first;
-            total = some.total;
+    while (!on.has_ended && objects_max) {
+        if (walk(on, objects_max)) {
+            co_await boost::asio::post(in_.executor(), boost::asio::use_awaitable);
+            continue;
         }
-        bool const goes_on = co_await examine(some.rows, stops_early, may_repeat);
-        if (!goes_on || !some.has_more() || some.rows.empty()) break;
-        range.after = some.rows.back();
+        if (on.has_ended || !objects_max) break;
+        on.rest.limit = std::min(on.rest.limit, objects_max);
+        auto const some = co_await read(from, on.rest);
+        page.exact = page.exact && some.exact;
+        take_total(on, some);
+        bool const goes_on = co_await examine(on, some.rows);
+        on.has_ended = !goes_on || !some.has_more() || some.rows.empty();
+        if (!on.has_ended) on.rest.after = some.rows.back();
+        on.rest.limit = std::min(2 * on.rest.limit, 4 * batch_max_);
+        objects_max -= some.rows.size();
     }
-    page.total = total.value_or(page.total);
 }
 
 awaitable<void> scanning::read_all() {
@@ -255,24 +359,92 @@ awaitable<void> scanning::read_all() {
     }
 }
 
+index_page scanning::finish() {
+    auto& page = answer_->page;
+    page.total = total_.value_or(page.total);
+    answer_->take_changed(type_);
+    if (at_) page.since_ms = at_->time_ms ? at_->time_ms : body_.now_ms();
+    if (!plan_.shape.examined) page.indexes.clear(); // a caller of an older release could not read them
+    return answer_->finish();
+}
+
 awaitable<index_page> scanning::run() {
     find_ways();
     bool const only_estimates = plan_.range.result == index_result::estimate;
     index_page estimate;
-    if (ways_.size() > 1 || only_estimates) estimate.first = estimate.total = co_await choose_way();
+    if (ways_.size() > 1 || in_order_ || only_estimates) estimate.first = estimate.total = co_await choose_way();
     if (only_estimates) co_return estimate;
     if (ways_.empty()) co_await read_all();
-    for (std::size_t k = 0; !ways_.empty() && k < ways_.front().size(); ++k) co_await follow(ways_.front()[k]);
-    answer_->take_changed(type_);
-    if (at_) answer_->page.since_ms = at_->time_ms ? at_->time_ms : body_.now_ms();
-    if (!plan_.shape.examined) answer_->page.indexes.clear(); // a caller of an older release could not read them
-    co_return answer_->finish();
+    for (std::size_t k = 0; !ways_.empty() && k < ways_.front().size(); ++k) {
+        auto on = begin(ways_.front()[k]);
+        co_await follow(on);
+    }
+    co_return finish();
+}
+
+std::optional<index_page> scanning::run_at_once() {
+    find_ways();
+    if (ways_.size() != 1 || ways_[0].size() != 1 || ways_[0][0].keys) return std::nullopt;
+    auto on = begin(ways_[0][0]);
+    auto const has_several_terms = [](auto const& f) { return f.term == term_kind::words || has_elements(*f.type); };
+    // Nothing can move meanwhile.
+    on.may_repeat = on.may_repeat && std::ranges::any_of(on.from.plan.shape.fields, has_several_terms);
+    auto objects_max = 4 * batch_max_;
+    walk(on, objects_max);
+    if (!on.has_ended) return std::nullopt;
+    answer_->page.note_index(indexes::title_of(index_of(on.from)));
+    return finish();
+}
+
+/// An index that spares this query examining the objects behind its page.
+std::optional<counting_index> counter_for(query_plan const& plan) {
+    auto const& [what, page] = std::tie(plan.shape.examined, plan.range);
+    if (!what || plan.origin != row_origin::index || page.result != index_result::rows || !page.wants_total ||
+        page.after || what->orders.empty() || !what->orders[0].field.is_indexed ||
+        conditions::of({&what->where, 1}, row_origin::index))
+        return std::nullopt;
+    return index_to_count(what->where);
+}
+
+awaitable<index_page> count_rows(space in, object_type& type, query_plan of) {
+    auto& all = in.body()->features().indexes;
+    auto& index = all.of(type, of.shape);
+    of.range.limit = 0;
+    if (auto page = all.page_at_once(index, of.range)) co_return std::move(*page);
+    co_return co_await awaited<index_page>([&](auto done) { all.read(index, of.range, std::nullopt, done); });
+}
+
+/// The count is from a moment after the page, so that has the last word.
+awaitable<index_page> scan_and_count(space in, object_type& type, query_plan plan, counting_index counter) {
+    plan.range.wants_total = false;
+    auto page = co_await scan(in, type, std::move(plan));
+    if (!page.has_more()) co_return page;
+    auto counted = co_await count_rows(in, type, std::move(counter.rows.plan));
+    if (counter.has_others) {
+        auto const all = co_await count_rows(in, type, query_plan());
+        counted.total = all.total - std::min(all.total, counted.total);
+    }
+    page.total = std::max(page.total, counted.total);
+    page.exact = page.exact && counted.exact;
+    co_return page;
+}
+
+awaitable<index_page> scan_all(space in, object_type& type, query_plan plan, std::optional<sharding::query_moment> at) {
+    scanning work(std::move(in), type, std::move(plan), at);
+    co_return co_await work.run();
 }
 } // namespace
 
 awaitable<index_page> scan(space in, object_type& type, query_plan plan, std::optional<sharding::query_moment> at) {
-    scanning work(std::move(in), type, std::move(plan), at);
-    co_return co_await work.run();
+    if (auto counter = at ? std::nullopt : counter_for(plan))
+        return scan_and_count(std::move(in), type, std::move(plan), std::move(*counter));
+    return scan_all(std::move(in), type, std::move(plan), at);
+}
+
+std::optional<index_page> scan_at_once(space const& in, object_type& type, query_plan const& plan) {
+    if (plan.origin != row_origin::index || plan.range.result != index_result::rows || counter_for(plan))
+        return std::nullopt;
+    return scanning(in, type, plan, {}).run_at_once();
 }
 
 awaitable<std::vector<pinned>> open_rows(space const& in, object_type& type, std::span<index_row const> rows) {

@@ -13,6 +13,18 @@ pinned in_memory(space const& in, object_type& type, std::string_view key) {
     return {in.body(), o};
 }
 
+/// Empty if the object does not exist. It may evict others.
+pinned snapshot_of(space const& in, object& o) {
+    auto& objects = in.body()->objects();
+    if (o.kept_snapshot() && o.shows()) {
+        if (!o.pins) objects.cache().release(o);
+        return {nullptr, objects.snapshot(o)};
+    }
+    objects.pin(o);
+    pinned const live(in.body(), &o);
+    return live.exists() ? live.frozen() : pinned();
+}
+
 /// The cold objects are read together, but only a few at a time are pinned.
 awaitable<std::vector<pinned>> load_in_space(space in, struct_ops const& type, std::vector<std::string> keys) {
     auto const at_once = std::min<std::size_t>(32, in.body()->context().setup.thresholds.opened_together);
@@ -22,8 +34,8 @@ awaitable<std::vector<pinned>> load_in_space(space in, struct_ops const& type, s
         std::vector<std::size_t> places;
         std::vector<std::string> cold;
         for (bool const serves = rules::serves_at_once(in); next < keys.size() && cold.size() < at_once; ++next) {
-            if (auto const object = serves ? in_memory(in, known, keys[next]) : pinned(); !object.is_empty()) {
-                if (object.exists()) found[next] = object.frozen();
+            if (auto* const o = serves ? in.body()->find(known, keys[next]) : nullptr) {
+                found[next] = snapshot_of(in, *o);
             } else if (rules::can_be_key(keys[next])) {
                 places.push_back(next);
                 cold.push_back(keys[next]);
@@ -108,6 +120,20 @@ namespace dunlin::rules {
 pinned get_at_once(space const& in, struct_ops const& type, std::string_view key) {
     auto object = serves_at_once(in) ? service::in_space::in_memory(in, in.body()->type_of(type), key) : pinned();
     return !object.is_empty() && object.exists() ? std::move(object).tied() : pinned();
+}
+
+std::optional<std::vector<pinned>> load_at_once(space const& in, struct_ops const& type,
+                                                std::span<bytes_view const> keys) {
+    if (!serves_at_once(in)) return std::nullopt;
+    auto& known = in.body()->type_of(type);
+    std::vector<pinned> found;
+    found.reserve(keys.size());
+    for (auto const key : keys) {
+        auto* const o = in.body()->find(known, key);
+        if (!o) return std::nullopt;
+        found.push_back(service::in_space::snapshot_of(in, *o));
+    }
+    return found;
 }
 
 pinned get_at_once(space const& in, struct_ops const& type, std::size_t offset, bytes_view value) {

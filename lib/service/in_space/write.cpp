@@ -40,7 +40,7 @@ private:
     std::chrono::milliseconds deadline() const { return r_.deadline.value_or(std::chrono::seconds(10)); }
     bool is_repeat() const { return kept_ && kept_->has_answer(); }
     bool is_other_life() const {
-        return r_.condition.life && !found().made_by->find_life(found().value(), *r_.condition.life);
+        return r_.condition.life && !found().made_by()->find_life(found().value(), *r_.condition.life);
     }
 
     void take_callers_type();
@@ -120,13 +120,13 @@ awaitable<void> space_writer::open_declared() {
 
 bool space_writer::needs_rules() const {
     if (r_.action != write_action::change) return r_.action != write_action::erase;
-    auto const& type = *found().type;
+    auto const& type = *found().type();
     auto const* const list = r_.as<operation_list>();
     return type.has_lives && list && (r_.creates() || sets_guarded_field(type, list->all));
 }
 
 bool space_writer::needs_atomic() const {
-    auto const& type = *found().type;
+    auto const& type = *found().type();
     auto const* const list = r_.as<operation_list>();
     return r_.as<own_edit>() || kept_ || (list && list->all.size() > 1) ||
            (!result_.existed && checks_new_objects(*type.ops, type.schema));
@@ -158,7 +158,7 @@ void space_writer::change() {
 
     auto const& o = found();
     bool const is_new = r_.action == write_action::create || (!result_.existed && o.shows());
-    if (is_new && !r_.lines) check_new_object(*o.made_by, o.key, o.value(), o.type->schema);
+    if (is_new && !r_.lines) check_new_object(*o.made_by(), o.key, o.value(), o.type()->schema);
     if (r_.shows_json && !(kept_ && r_.repeat.shows_current)) result_.json = object_.json();
     if (kept_) kept_->keep(result_);
 }
@@ -289,7 +289,7 @@ awaitable<write_result> space_writer::transact() {
     bool const is_kept = !r_.repeat.key.empty();
     if (is_kept && context.kept_replies.sum(context.setup.clock->wall_now()) > r_.repeat.kept_max)
         co_return write_result{verdict::too_many_kept};
-    if (found().made_by->is_transactional()) r_.declared = found().made_by;
+    if (found().made_by()->is_transactional()) r_.declared = found().made_by();
     r_.confirm = confirmation::saved;
     query_scope const scope(in_);
     result_ = co_await write_by_transaction(scope, r_);

@@ -114,8 +114,8 @@ awaitable<bool> has_life_in_any_type(space here, holding one) {
     });
     for (auto const& type : types) {
         auto const o = co_await held_object::open(here, type, one.key);
-        auto const* const fields = o->made_by->find_life(o->value(), one.life);
-        if (fields && o->made_by->live(fields)) co_return true;
+        auto const* const fields = o->made_by()->find_life(o->value(), one.life);
+        if (fields && o->made_by()->live(fields)) co_return true;
     }
     co_return false;
 }

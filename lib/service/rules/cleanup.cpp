@@ -76,8 +76,8 @@ awaitable<bool> lives_elsewhere(space in, query_scope here, note_content note) {
 void compare_with(space_body& in, object const& o, ended_target& target) {
     in.turns().try_seal();
     std::erase_if(target.lives, [&](std::uint64_t life) {
-        auto const* const fields = o.made_by->find_life(o.value(), life);
-        return fields && o.made_by->live(fields);
+        auto const* const fields = o.made_by()->find_life(o.value(), life);
+        return fields && o.made_by()->live(fields);
     });
     target.exists = o.shows();
 }

@@ -18,7 +18,7 @@ json_value const& part_of(json_value const& whole, std::string_view name) {
 
 /// The creation records that again.
 static bool changes_only_origin(object const& o) {
-    return o.undeclared && std::ranges::all_of(*o.undeclared, [](auto const& one) {
+    return o.undeclared() && std::ranges::all_of(*o.undeclared(), [](auto const& one) {
                return !one.head().dirty || *one.name == origin_line;
            });
 }
@@ -53,25 +53,26 @@ first_run::first_run(space const& in, object const& own) : body_(*in.body()) {
         auto& o = turn[k];
         if (o.was_only_looked_at() || &o == body_.types().schema.get()) continue;
         auto const dirty = o.head().dirty;
-        auto const* const life = o.made_by->life_in(o.value());
+        auto const* const life = o.made_by()->life_in(o.value());
         // An erase does more than to change fields.
         bool const is_plain =
             !(dirty & header::erased) && (!(dirty & header::undeclared_left) || changes_only_origin(o));
         body_.objects().pin(o);
-        all_.push_back({pinned(in.body(), &o), &o, is_plain ? o.made_by->redo(o.value()) : redo_step(), dirty,
+        all_.push_back({pinned(in.body(), &o), &o, is_plain ? o.made_by()->redo(o.value()) : redo_step(), dirty,
                         life && !life->beginning() && &o != &own ? life->shown() : 0});
-        o.made_by->to_json(o.value(), all_.back().after);
+        o.made_by()->to_json(o.value(), all_.back().after);
     }
 }
 
 std::string first_run::state_of(object const& o) const {
-    return o.shows() ? body_.types().codec.encode_for_peers(o) : std::string(o.made_by->is_blank(o.value()) ? "" : "-");
+    return o.shows() ? body_.types().codec.encode_for_peers(o)
+                     : std::string(o.made_by()->is_blank(o.value()) ? "" : "-");
 }
 
 void first_run::undone() {
     for (auto& one : all_) {
         one.state_before = state_of(*one.at);
-        one.at->made_by->to_json(one.at->value(), one.before);
+        one.at->made_by()->to_json(one.at->value(), one.before);
     }
 }
 
@@ -95,19 +96,19 @@ void first_run::require_kept_values() const {
         if (!std::ranges::count(all_, &turn[k], &changed_object::at)) others.push_back(&turn[k]);
     for (auto const& one : all_) {
         // A function that makes objects gets new keys in each run, so these are matched by their order.
-        auto const twin = one.at->live() ? others.end() : std::ranges::find(others, one.at->type, &object::type);
+        auto const twin = one.at->live() ? others.end() : std::ranges::find(others, one.at->type(), &object::type);
         auto& o = twin == others.end() ? *one.at : **twin;
         if (twin != others.end()) others.erase(twin);
         if (!o.in_turn || !o.live()) continue;
         boost::json::value now;
-        o.made_by->to_json(o.value(), now);
-        for (auto const& m : o.made_by->members()) {
+        o.made_by()->to_json(o.value(), now);
+        for (auto const& m : o.made_by()->members()) {
             // Assigning an empty text or collection to an empty one is no change.
             auto const written = m.type->kind()[0] == 'R' ? one.members & o.head().dirty : one.members;
             if (!m.id || !(written & header::bit(m.number))) continue;
             auto const& before =
                 m.type->kind()[0] == 'R' ? json_value() : one.before.at(m.name); // a value is set as a whole
-            if (is_emptied(before, one.after.at(m.name), now.at(m.name))) throw_emptied(o.type->name, m.name);
+            if (is_emptied(before, one.after.at(m.name), now.at(m.name))) throw_emptied(o.type()->name, m.name);
         }
     }
 }

@@ -7,7 +7,7 @@
 namespace dunlin::rules {
 
 guard::guard(object const& o, struct_ops::member const& m) : member(&m), value(value_in(o.value(), m)) {
-    if (m.rules->is_unique) name = unique_name_in(*o.made_by, o.value(), m);
+    if (m.rules->is_unique) name = unique_name_in(*o.made_by(), o.value(), m);
 }
 
 void guard::throw_taken(struct_ops const& type) const {
@@ -21,18 +21,18 @@ std::string shown_target(struct_ops::member const& m, std::string const& key) {
 
 std::vector<guard> guards_of(object const& o) {
     std::vector<guard> all;
-    for (auto const& m : o.made_by->members())
+    for (auto const& m : o.made_by()->members())
         if (m.is_guarded() && (m.type->live(field_in(o.value(), m)) || m.type->has_default())) all.emplace_back(o, m);
     return all;
 }
 
 void fill_guarded_fields(object& o, bool may_be_empty) {
-    for (auto const& m : o.made_by->members()) {
+    for (auto const& m : o.made_by()->members()) {
         if (!m.is_guarded() || m.type->live(field_in(o.value(), m))) continue;
         if (m.type->has_default())
             static_cast<register_ops const*>(m.type)->offer(field_in(o.value(), m), value_in(o.value(), m));
         else if (m.type->kind() != "Ra" && !may_be_empty)
-            throw_bad_call(printable(o.type->name + "." + m.name) +
+            throw_bad_call(printable(o.type()->name + "." + m.name) +
                            " needs a value; set it, or make the field optional");
     }
 }

@@ -33,13 +33,13 @@ struct holding_question {
 
 /// Null unless the life has begun here, and has not ended.
 void const* fields_of(object const& o, std::uint64_t life) {
-    auto const* const fields = o.made_by->find_life(o.value(), life);
-    return fields && o.made_by->live(fields) ? fields : nullptr;
+    auto const* const fields = o.made_by()->find_life(o.value(), life);
+    return fields && o.made_by()->live(fields) ? fields : nullptr;
 }
 
 /// A newer program may have written the field as an optional, and only that.
 bool has_name(object const& o, void const* fields, struct_ops::member const& m, std::string const& hash) {
-    if (m.rules->has_computed_name() && hash == hash_of_name(m, unique_name_in(*o.made_by, fields, m))) return true;
+    if (m.rules->has_computed_name() && hash == hash_of_name(m, unique_name_in(*o.made_by(), fields, m))) return true;
     if (m.type->live(field_in(fields, m))) return is_hash_of(hash, m.type->kind()[1], value_in(fields, m));
     auto const* const optional = struct_ops::find_own_field(fields, m.name, "Ra");
     return optional && is_hash_of(hash, 'a', raw_register('a').shown(optional));
@@ -56,7 +56,7 @@ standing standing_in(space_body& body, object const& o, holding_question const& 
         if (has_name(o, fields, m, q.hash)) return standing::held;
         is_over = register_ops::stamp(field_in(fields, m)) > q.of.version || (has_token && is_confirmed);
     } else {
-        auto const* const life = o.made_by->life_in(o.value());
+        auto const* const life = o.made_by()->life_in(o.value());
         is_over = has_token || (life && life->is_barred(q.of.life));
     }
     return is_over ? standing::over : is_confirmed ? standing::held : standing::unfinished;
@@ -120,10 +120,10 @@ awaitable<void> outrank_rename(space here, held_object o, holding_question q) {
     auto version = is_paired ? next_paired_version(body.context(), q.of.version) : q.of.version + 1;
     std::vector<std::pair<struct_ops::member const*, std::string>> values;
     std::vector<name_claim> claims;
-    for (auto const& m : o->made_by->members()) {
+    for (auto const& m : o->made_by()->members()) {
         if (&m != &named && !(is_paired && m.rules && m.rules->is_paired)) continue;
         values.emplace_back(&m, value_in(o->value(), m));
-        if (auto const hash = hash_of_name(m, unique_name_in(*o->made_by, o->value(), m));
+        if (auto const hash = hash_of_name(m, unique_name_in(*o->made_by(), o->value(), m));
             m.rules->is_unique && !hash.empty())
             claims.emplace_back(here, scope, q.type, m.name, hash, body.context().now() + usual_decision_deadline);
     }

@@ -29,7 +29,7 @@ awaitable<std::string> tell_life(space here, std::string arguments) {
     auto const asked = sharding::decoded<std::string, std::string>(arguments);
     auto const o = co_await held_object::open(here, std::get<0>(asked), std::get<1>(asked));
     if (o->in_turn) here.body()->seal();
-    auto const* const life = o->made_by->life_in(o->value());
+    auto const* const life = o->made_by()->life_in(o->value());
     co_return sharding::encoded(o->shows(), life ? life->shown() : 0,
                                 token_of(*here.body(), life ? life->beginning() : dot()));
 }
@@ -78,7 +78,7 @@ awaitable<remaining_children> erase_if_orphan(space here, child_name child, ende
     remaining_children left;
     auto const is_orphan = [&] { return is_orphan_of(target, *o, child.field, left); };
     if (!is_orphan()) co_return left;
-    if (o->type->is_transactional) {
+    if (o->type()->is_transactional) {
         std::vector const keys{child.key};
         child.is_erased = member_of(*o, child.field).rules->with_target == on_erase::cascade;
         co_return co_await erase_by_transaction(here, child, keys, target);
@@ -234,7 +234,7 @@ void warn_of_missing_cascade(space const& here, struct_ops::member const& refere
 
 void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target) {
-    auto* const field = o.made_by->own_field(o.value(), schema, binding_name(m), "Rs");
+    auto* const field = o.made_by()->own_field(o.value(), schema, binding_name(m), "Rs");
     if (!target) return raw_register('s').erase(field);
     encoder bytes;
     bytes.u64(target->life);

@@ -19,9 +19,10 @@ void offer_steps(sharding::offers& to) {
 }
 
 struct_ops::member const& member_of(object const& o, std::string const& field) {
-    for (auto const& m : o.made_by->members())
+    for (auto const& m : o.made_by()->members())
         if (m.name == field && m.rules && (m.is_guarded() || m.rules->is_set)) return m;
-    throw boost::system::system_error(node_errc::unknown_type, "the rule of " + printable(o.type->name + "." + field) +
+    throw boost::system::system_error(node_errc::unknown_type, "the rule of " +
+                                                                   printable(o.type()->name + "." + field) +
                                                                    " at a holder; declare it on every node");
 }
 
@@ -31,7 +32,7 @@ std::string value_in(void const* fields, struct_ops::member const& m) {
 
 bool scoped_field::has_value(object const& o, bytes_view value) const {
     return member->type->live(field_in(o.value(), *member)) &&
-           sortable_value(kind(), is_name ? unique_name_in(*o.made_by, o.value(), *member)
+           sortable_value(kind(), is_name ? unique_name_in(*o.made_by(), o.value(), *member)
                                           : value_in(o.value(), *member)) == sortable_value(kind(), std::string(value));
 }
 
@@ -55,7 +56,7 @@ std::string name_text(struct_ops const& type, struct_ops::member const& m, bytes
 }
 
 std::string guarded_state(object const& o, struct_ops::member const& m) {
-    return value_in(o.value(), m) + (m.rules->has_computed_name() ? unique_name_in(*o.made_by, o.value(), m) : "");
+    return value_in(o.value(), m) + (m.rules->has_computed_name() ? unique_name_in(*o.made_by(), o.value(), m) : "");
 }
 
 std::string token_of(space_body& in, dot entry) {

@@ -16,27 +16,27 @@ namespace dunlin::rules {
 
 namespace {
 [[noreturn]] void throw_key_taken(object const& o) {
-    throw boost::system::system_error(node_errc::taken, printable(o.type->name) + " '" + printable(o.key) + "'");
+    throw boost::system::system_error(node_errc::taken, printable(o.type()->name) + " '" + printable(o.key) + "'");
 }
 
 std::uint64_t new_life(space_body& in) { return in.context().setup.chance->next() | 1; }
 
 /// A node of an older release would not converge in a numbered life.
 std::uint64_t shared_life(space_body& in, object const& o) {
-    auto const* const lives = o.made_by->life_in(o.value());
+    auto const* const lives = o.made_by()->life_in(o.value());
     auto const next = lives ? lives->next_shared() : 0;
     return next && in.context().cluster.shares_no_lives ? new_life(in) : next;
 }
 
 void record_origin(space_body& in, object& o, bool is_whole_entry) {
     if (!o.has_lives() && !o.live()) return; // it has no initial values
-    in.types().schema.add_own_field(*o.type, origin_line, "Rs");
-    origins(*o.made_by, o.value()).record(in.types().registry.kinds(), is_whole_entry);
+    in.types().schema.add_own_field(*o.type(), origin_line, "Rs");
+    origins(*o.made_by(), o.value()).record(in.types().registry.kinds(), is_whole_entry);
 }
 
 void set_created(space_body& in, object& o) {
-    in.types().schema.add_own_field(*o.type, "dunlin.created", "F");
-    static_cast<flag*>(o.made_by->own_field(o.value(), in.types().registry.kinds(), "dunlin.created", "F"))->enable();
+    in.types().schema.add_own_field(*o.type(), "dunlin.created", "F");
+    static_cast<flag*>(o.made_by()->own_field(o.value(), in.types().registry.kinds(), "dunlin.created", "F"))->enable();
 }
 
 /// Without a single value or a life, an object would cease to exist when its sets and maps are empty.
@@ -44,15 +44,15 @@ void mark_as_created(space_body& in, object& o) {
     auto const has_value = [&](auto const& m) {
         return m.type->kind()[0] == 'R' && m.type->live(field_in(o.value(), m));
     };
-    if (!o.has_lives() && std::ranges::none_of(o.made_by->members(), has_value)) set_created(in, o);
+    if (!o.has_lives() && std::ranges::none_of(o.made_by()->members(), has_value)) set_created(in, o);
 }
 
 /// Throws `taken` if the key exists. Erases an expired object first, because a life needs a blank struct.
 void make_room_for_life(space_body& in, object& o) {
     if (o.shows()) throw_key_taken(o);
-    if (!o.has_lives() || o.made_by->is_blank(o.value())) return;
+    if (!o.has_lives() || o.made_by()->is_blank(o.value())) return;
     if (in.turns().in_atomic())
-        throw_bad_call("an atomic cannot create " + printable(o.type->name) + " '" + printable(o.key) +
+        throw_bad_call("an atomic cannot create " + printable(o.type()->name) + " '" + printable(o.key) +
                        "', because it has just been erased, or has expired; create it outside");
     in.turns().erase(o);
     in.seal();
@@ -60,7 +60,7 @@ void make_room_for_life(space_body& in, object& o) {
 }
 
 void begin(space_body& in, object& o, std::uint64_t life) {
-    if (o.has_lives() && !life) in.types().schema.add_own_field(*o.type, origin_line, "Rs");
+    if (o.has_lives() && !life) in.types().schema.add_own_field(*o.type(), origin_line, "Rs");
     o.has_lives() ? in.turns().begin_life(o, life) : o.begin_anew();
 }
 
@@ -125,7 +125,7 @@ private:
 std::vector<guard> writing::make_change() {
     auto& o = *o_;
     std::vector<guard> all;
-    for (auto const& m : o.made_by->members())
+    for (auto const& m : o.made_by()->members())
         if (m.is_guarded()) all.emplace_back(o, m);
     bool const repeats = first() && first()->can_repeat();
     if (what_.creates) begin(body_, o, life_);
@@ -164,7 +164,7 @@ awaitable<void> writing::find_target(guard wanted) {
     auto const& type = wanted.member->rules->cascade_from;
     auto const key = wanted.parent_key();
     auto found = co_await find_parent(in_, type, key);
-    if (wanted.needs_parent(*o_->made_by) && !found.life && !what_.is_import)
+    if (wanted.needs_parent(*o_->made_by()) && !found.life && !what_.is_import)
         throw_not_found(type, shown_target(*wanted.member, key));
     if (found.life && is_named(in_) && name_of(found.in) != in_.name()) warn_of_missing_cascade(in_, *wanted.member);
     targets_.push_back({wanted.member, std::move(found.in), std::move(found.life)});
@@ -190,18 +190,18 @@ awaitable<void> writing::prepare_name(guard wanted) {
     auto& own = names_.emplace_back(name{wanted, version});
     if (!wanted.takes_name()) co_return;
     auto const beginning =
-        life_ ? o_->made_by->life_in(o_->value())->beginning() : origins(*o_->made_by, o_->value()).any();
+        life_ ? o_->made_by()->life_in(o_->value())->beginning() : origins(*o_->made_by(), o_->value()).any();
     holding const mine{.key = what_.key,
                        .life = life_,
                        .version = version,
                        .token = token_of(body_, what_.creates ? dot() : beginning)};
     auto const scope = co_await scope_of(in_);
-    scoped_field const where{scope, o_->made_by, &m, true};
+    scoped_field const where{scope, o_->made_by(), &m, true};
     for (bool is_sure = !scope.shards() || what_.is_import;; is_sure = true) {
         auto keys = co_await run_at(in_, scope.executor(), keys_with(where, wanted.name, 2));
         std::erase(keys, what_.key);
         if (keys.empty()) break;
-        if (is_sure) wanted.throw_taken(*o_->made_by);
+        if (is_sure) wanted.throw_taken(*o_->made_by());
         co_await catch_up_on(scope, keys.front());
     }
     for (auto const& hash : hashes_of_name(m, wanted.name))
@@ -223,7 +223,7 @@ awaitable<void> writing::await_names() {
     for (auto& one : names_)
         for (auto& claim : one.claims) {
             bool const is_ours = co_await claim.take(one.version);
-            if (!is_ours) one.of.throw_taken(*o_->made_by);
+            if (!is_ours) one.of.throw_taken(*o_->made_by());
             if (!what_.creates) one.version = std::max(one.version, claim.version());
         }
 }
@@ -231,7 +231,7 @@ awaitable<void> writing::await_names() {
 /// It is above the stamps of the paired fields, and above the holdings that an earlier attempt has met.
 void writing::choose_paired_version() {
     std::optional<std::uint64_t> seen;
-    for (auto const& m : o_->made_by->members())
+    for (auto const& m : o_->made_by()->members())
         if (m.rules && m.rules->is_paired)
             seen = std::max(seen.value_or(0), register_ops::stamp(field_in(o_->value(), m)));
     if (!seen) return;
@@ -242,7 +242,7 @@ void writing::choose_paired_version() {
 bool writing::is_as_before() const {
     auto const& o = *o_;
     if (what_.creates && !o.has_lives()) return !o.shows();
-    if (what_.creates) return o.made_by->is_blank(o.value()) && !o.made_by->life_in(o.value())->is_barred(life_);
+    if (what_.creates) return o.made_by()->is_blank(o.value()) && !o.made_by()->life_in(o.value())->is_barred(life_);
     return o.shows() && o.life() == life_ && std::ranges::all_of(names_, [&](name const& one) {
                return register_ops::stamp(field_in(o.value(), *one.of.member)) < one.version &&
                       (!one.of.member->rules->is_paired || one.version == paired_version_);
@@ -257,7 +257,7 @@ awaitable<receipt> writing::try_change(bool may_stay) {
         if (time > std::chrono::seconds(1) || !body_.features().cleanups.awaits_cascade(*o_)) break;
         co_await pause(in_, time);
     }
-    bool const is_replaced = what_.life && !o_->made_by->find_life(o_->value(), *what_.life);
+    bool const is_replaced = what_.life && !o_->made_by()->find_life(o_->value(), *what_.life);
     if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
     life_ = !what_.creates ? o_->life() : what_.shares_life ? shared_life(body_, *o_) : new_life(body_);
     key_.reset();
@@ -298,7 +298,7 @@ bool writing::make(bool is_first) {
     cleanups::names freed;
     for (auto const& one : names_)
         if (auto const& m = *one.of.member; !what_.creates && m.rules->is_unique)
-            freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by, o.value(), m));
+            freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by(), o.value(), m));
     if (make_change() != wanted_) return false;
     for (auto const& one : names_) register_ops::raise_stamp(field_in(o.value(), *one.of.member), one.version);
     for (auto const& one : targets_)
@@ -323,7 +323,7 @@ awaitable<void> writing::finish(std::string token, bool is_confirmed) {
             bool const is_ours = co_await claim.confirm(token);
             if (!rare_path<"names: a holding was revoked">(!is_ours)) continue;
             if (what_.creates) erase_own_life();
-            one.of.throw_taken(*o_->made_by);
+            one.of.throw_taken(*o_->made_by());
         }
     // The caller may erase the old target next. No order of entries ties that erase to this move.
     auto const is_elsewhere = [&](target const& one) { return name_of(one.in) != in_.name(); };
@@ -495,7 +495,7 @@ void bind_in_space(space const& in, object& o) {
     auto const place = body.context().setup.is_shard ? in.name().substr(0, in.name().rfind('#')) : in.name();
     fill_guarded_fields(o, false);
     for (auto const& one : guards_of(o)) {
-        if (!one.needs_parent(*o.made_by)) continue;
+        if (!one.needs_parent(*o.made_by())) continue;
         auto const &type = one.member->rules->cascade_from, key = one.parent_key();
         auto const parent =
             can_be_key(key) ? pinned(in.body(), &body.objects().open_now(registry.named(type), key)) : pinned();
@@ -533,16 +533,16 @@ awaitable<std::vector<written>> write_together(space in, std::span<change const>
 
 /// Without lives, two nodes that create the same key both keep their additions.
 void warn_of_first_counts(space_body& in, object const& o) {
-    if (o.has_lives() || o.type->has_warned_of_counts) return;
+    if (o.has_lives() || o.type()->has_warned_of_counts) return;
     bool const counts_once = struct_ops::find_own_field(o.value(), origin_line, "Rs");
-    for (auto const& m : o.made_by->members()) {
+    for (auto const& m : o.made_by()->members()) {
         bool const adds_up = m.type->kind() == "B" || (m.type->kind() == "C" && !counts_once);
         if (!adds_up || !m.type->live(field_in(o.value(), m))) continue;
-        o.type->has_warned_of_counts = true;
-        node_alarm warning("create() gives the counter " + printable(o.type->name + "." + m.name) +
+        o.type()->has_warned_of_counts = true;
+        node_alarm warning("create() gives the counter " + printable(o.type()->name + "." + m.name) +
                                " a first value. If two nodes create the same key at once, their values add up; give "
                                "the struct erase_wins, let create() choose the key, or claim the key first",
-                           severity::warning, "first counts of " + o.type->name);
+                           severity::warning, "first counts of " + o.type()->name);
         warning.kind = alarm_kind::setting;
         return in.context().setup.alarm(warning);
     }

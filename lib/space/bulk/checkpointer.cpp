@@ -46,7 +46,7 @@ void checkpointer::log_is_long() {
 object* checkpointer::next_to_save(std::uint64_t until, bool oldest_first) {
     auto& unsaved = objects_.saver().unsaved();
     auto* const o = oldest_first ? unsaved.oldest() : unsaved.next(until);
-    return o && o->saving.since() < until ? o : nullptr;
+    return o && o->saving().since() < until ? o : nullptr;
 }
 
 /// Writes some objects that were changed before the log position `until`.
@@ -78,7 +78,7 @@ void checkpointer::step(std::uint64_t until) {
 /// Raises the checkpoint row to just below the oldest entry that the row of some object still lacks.
 void checkpointer::raise_checkpoint_row() {
     auto oldest = objects_.saver().unsaved().oldest();
-    auto position = oldest ? oldest->saving.since() : log_.position();
+    auto position = oldest ? oldest->saving().since() : log_.position();
     log_.checkpoint_at(std::min(position, objects_.deltas().oldest().value_or(position)));
 }
 

@@ -21,7 +21,7 @@ template <class F> void object_pages::each_resident(object_type& type, std::int6
     type.by_hash->each_after(after, [&](object& o) {
         if (std::int64_t(o.hash) > last) return false;
         f(o);
-        bool same_hash = std::exchange(before, o.hash) == o.hash;
+        bool same_hash = std::exchange(before, std::uint64_t(o.hash)) == o.hash;
         return ++n <= limit || same_hash;
     });
 }
@@ -168,7 +168,7 @@ bool object_pages::add_resident_states(std::int64_t after, std::size_t limit, st
         auto& o = *all[n];
         objects_.fold(o);
         if (o.fields().vacant(o.value())) continue;
-        to.objects.push_back({o.type->name, o.key, codec_.encode_for_peers(o)});
+        to.objects.push_back({o.type()->name, o.key, codec_.encode_for_peers(o)});
         bytes += to.objects.back().state.size();
     }
     if (n == all.size()) return true;

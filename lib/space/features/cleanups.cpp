@@ -67,15 +67,15 @@ bool is_hash_of(std::string const& hash, char kind, bytes_view value) {
 cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_type)
     : space_(parts), note_type_(std::move(note_type)) {
     parts.turns.erase_later = [this](object const& o) {
-        if (auto& keys = due_.expired[o.type->name]; keys.size() < keys_max) keys.insert(o.key);
+        if (auto& keys = due_.expired[o.type()->name]; keys.size() < keys_max) keys.insert(o.key);
         wake();
     };
     parts.turns.before_ending = [this](object& o) {
-        auto const* const life = o.made_by->life_in(o.value());
+        auto const* const life = o.made_by()->life_in(o.value());
         names freed;
-        for (auto const& m : o.made_by->members())
+        for (auto const& m : o.made_by()->members())
             if (m.rules && m.rules->is_unique)
-                freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by, o.value(), m));
+                freed[m.name] = hashes_of_name(m, unique_name_in(*o.made_by(), o.value(), m));
         if (!freed.empty() && struct_ops::find_own_field(o.value(), origin_line, "Rs"))
             freed[""] = {hash_of_key(o.key)};
         if (away_of_parent_ && is_childless_ && freed.empty()) return;
@@ -88,7 +88,7 @@ void cleanups::note(object const& o, std::vector<std::uint64_t> const& lives, na
     std::unique_ptr<object, decltype(unpin)> const made(&space_.objects.create(note_type_(), new_key(space_.context)),
                                                         unpin);
     auto& fields = *static_cast<cleanup_note*>(made->value());
-    fields.type = o.type->name;
+    fields.type = o.type()->name;
     fields.key = o.key;
     fields.made_ms = space_.context.now_ms();
     for (auto const life : lives) fields.lives.insert(life);
@@ -111,7 +111,7 @@ cleanups::node_names cleanups::away() const {
 }
 
 void cleanups::erase_child(object& o, node_names const& away, bool is_leaf) {
-    is_childless_ = is_leaf && is_alone() && !has_cascade_in(space_.types.registry.kinds(), o.type->name);
+    is_childless_ = is_leaf && is_alone() && !has_cascade_in(space_.types.registry.kinds(), o.type()->name);
     away_of_parent_ = &away;
     auto const end = [](cleanups* self) { self->away_of_parent_ = nullptr; };
     std::unique_ptr<cleanups, decltype(end)> const erasing(this, end);

@@ -81,7 +81,7 @@ public:
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
-        if (o.type == type_ && o.live()) add(o.key, change.remote);
+        if (o.type() == type_ && o.live()) add(o.key, change.remote);
     }
     void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override {
         if (&type == type_ && !is_marked_as_erase(change.delta)) add(key, true);

@@ -17,7 +17,7 @@ std::string withheld_text(ended_pockets::report const& r) {
 void ended_pockets::report::add(object const& o, wide_int n) {
     if (!n) return;
     rights = saturated(rights + n);
-    if (objects++ < named_max) first.push_back({o.type->name, o.key, saturated(n)});
+    if (objects++ < named_max) first.push_back({o.type()->name, o.key, saturated(n)});
 }
 
 void ended_pockets::started() {

@@ -35,7 +35,8 @@ void on_its_way(ephemeral_table::value const* known, ephemeral_ops const& type, 
 void ephemeral_exchange::object_flushed(object& o, std::vector<ephemeral_update>& values, bool erased,
                                         std::uint64_t stamp) {
     // The erase of the object is collected first, so that it does not remove values that the turn set after it.
-    if (erased && may_have(*o.type, o.key)) collected_.push_back({&o, {ephemeral_table::erased, {}, stamp, false, {}}});
+    if (erased && may_have(*o.type(), o.key))
+        collected_.push_back({&o, {ephemeral_table::erased, {}, stamp, false, {}}});
     for (auto& a : values)
         if (a.held || !erased) collected_.push_back({&o, std::move(a)});
 }
@@ -46,7 +47,7 @@ void ephemeral_exchange::publish() {
     std::vector<ephemeral_table::place> gone;
     auto now_ms = context_.now_ms();
     for (auto& [o, a] : std::exchange(collected_, {})) {
-        ephemeral_value c{o->type->name,      o->key, a.field, a.stamp, context_.writer(), a.held,
+        ephemeral_value c{o->type()->name,    o->key, a.field, a.stamp, context_.writer(), a.held,
                           std::move(a.value), a.below};
         auto later_than = [&](ephemeral_table::value const* v) {
             if (v && when_of(c) <= when_of(*v)) c.stamp = v->stamp + 1;
@@ -60,7 +61,7 @@ void ephemeral_exchange::publish() {
         bool same_stamp = c.stamp == a.stamp;
         bool taken = table_.take(std::move(c), ephemeral_table::here, now_ms, gone);
         if (!taken || !same_stamp) show(*o, a.field, a.below);
-        if (a.field != ephemeral_table::erased) changed(*o->type, o->key, a.field, false);
+        if (a.field != ephemeral_table::erased) changed(*o->type(), o->key, a.field, false);
     }
     dropped(gone);
     ask_links();
@@ -116,16 +117,17 @@ void ephemeral_exchange::erased(object_type const& type, std::string_view key, s
 }
 
 void ephemeral_exchange::object_made(object& o) {
-    if (!table_.size() || !o.made_by->ephemeral_members()) return;
-    table_.each(o.type->name, o.key,
+    if (!table_.size() || !o.made_by()->ephemeral_members()) return;
+    table_.each(o.type()->name, o.key,
                 [&](ephemeral_table::place const& at, ephemeral_table::value const&) { show(o, at.field, at.below); });
 }
 
 void ephemeral_exchange::show(object& o, std::uint32_t field, bytes_view below) {
-    auto type = ephemeral_in(*o.made_by, field, below);
+    auto type = ephemeral_in(*o.made_by(), field, below);
     if (!type) return;
-    auto& m = *o.made_by->ephemeral_at(field);
-    on_its_way(table_.find(o.type->name, o.key, field, below), *type, below,
+    o.is_measured = false;
+    auto& m = *o.made_by()->ephemeral_at(field);
+    on_its_way(table_.find(o.type()->name, o.key, field, below), *type, below,
                [&](showing const& s) { m.type->show(static_cast<char*>(o.value()) + m.offset, s); });
 }
 
@@ -201,9 +203,9 @@ void ephemeral_exchange::draining() {
 /// and converted to JSON from there.
 void ephemeral_exchange::show_undeclared(object const& o, boost::json::object& out) const {
     undeclared_fields made;
-    table_.each(o.type->name, o.key, [&](ephemeral_table::place const& at, ephemeral_table::value const& v) {
+    table_.each(o.type()->name, o.key, [&](ephemeral_table::place const& at, ephemeral_table::value const& v) {
         auto line =
-            v.held && !o.made_by->ephemeral_at(at.field) ? types_.kinds().find(o.type->name, at.field) : nullptr;
+            v.held && !o.made_by()->ephemeral_at(at.field) ? types_.kinds().find(o.type()->name, at.field) : nullptr;
         if (!line || line->type->ephemerals() != ephemerals_in::all) return;
         decoder path(at.below);
         auto ops = line->type->ephemeral_at(path);

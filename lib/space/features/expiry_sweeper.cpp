@@ -30,10 +30,10 @@ std::int64_t expiry_sweeper::now_ms() const { return time_.wall_now().count(); }
 
 void expiry_sweeper::set_due(object& o, one& x, std::int64_t at_ms) {
     if (at_ms == x.due_ms) return;
-    if (x.due_ms != never_ms) due_.erase({x.due_ms, o.hash, &o});
+    if (x.due_ms != never_ms) due_.erase({x.due_ms, std::uint64_t(o.hash), &o});
     x.due_ms = at_ms;
     if (at_ms == never_ms) return void(all_.erase(&o));
-    due_.emplace(at_ms, o.hash, &o);
+    due_.emplace(at_ms, std::uint64_t(o.hash), &o);
     wake_at(at_ms);
 }
 
@@ -41,9 +41,9 @@ void expiry_sweeper::object_leaving(object& o) {
     auto it = all_.find(&o);
     if (it == all_.end()) return;
     auto x = it->second;
-    due_.erase({x.due_ms, o.hash, &o});
+    due_.erase({x.due_ms, std::uint64_t(o.hash), &o});
     all_.erase(it);
-    if (watched_.contains(o.type) && !x.expired) plan_sweep(report_since(o, x.scanned_ms, false).next_ms);
+    if (watched_.contains(o.type()) && !x.expired) plan_sweep(report_since(o, x.scanned_ms, false).next_ms);
 }
 
 void expiry_sweeper::deadlines_changed(object& o) {
@@ -75,7 +75,7 @@ void expiry_sweeper::report_leases() {
         if (file_.exists()) indexes_.outdated(*type);
         runs_changed(*type, runs);
         for (auto o : type->by_hash->all())
-            if ((o->watches || type->watches || type->indexes) && has_writes_of(*o, runs)) report(*o);
+            if ((o->watches() || type->watches || type->indexes) && has_writes_of(*o, runs)) report(*o);
     }
 }
 
@@ -90,7 +90,7 @@ void expiry_sweeper::changed(object& o) {
     if (stopped_) return;
     auto deadline = o.fields().deadline_ms(o.value());
     auto it = all_.find(&o);
-    if (it == all_.end() && deadline == never_ms && !o.type->may_end_below) return;
+    if (it == all_.end() && deadline == never_ms && !o.type()->may_end_below) return;
     auto now = now_ms();
     if (it == all_.end()) {
         it = all_.emplace(&o, one()).first;
@@ -100,7 +100,7 @@ void expiry_sweeper::changed(object& o) {
     auto& x = it->second;
     x.scanned_ms = std::min(x.scanned_ms, now); // in case the clock was set back
     if (deadline > now) x.expired = false;
-    if (o.type->may_end_below) x.scan_ms = std::min(x.scan_ms, std::max(now, x.scanned_ms + x.pause_ms));
+    if (o.type()->may_end_below) x.scan_ms = std::min(x.scan_ms, std::max(now, x.scanned_ms + x.pause_ms));
     set_due(o, x, std::min(std::max(deadline, now), x.scan_ms));
 }
 
@@ -109,9 +109,9 @@ void expiry_sweeper::changed(object& o) {
 void expiry_sweeper::leases_changed(std::int64_t ended_ms) {
     std::vector<object*> all;
     for (auto& [o, x] : all_)
-        if (o->type->may_end_below) all.push_back(o);
+        if (o->type()->may_end_below) all.push_back(o);
     std::sort(all.begin(), all.end(),
-              [](auto a, auto b) { return std::tie(a->hash, a->key) < std::tie(b->hash, b->key); });
+              [](auto a, auto b) { return a->hash != b->hash ? a->hash < b->hash : a->key < b->key; });
     auto now = now_ms();
     for (auto o : all) {
         auto& x = all_.find(o)->second;
@@ -182,7 +182,7 @@ void expiry_sweeper::look_at_clock() {
         indexes_.outdated(*type);
         context_.observer().type_changed(*type, false);
         for (auto o : type->by_hash->all())
-            if (o->watches) report(*o);
+            if (o->watches()) report(*o);
     }
     context_.observer().changes_ended();
 }
@@ -252,7 +252,7 @@ bool expiry_sweeper::take_away(object& o) {
     // The erase throws if the object has texts or lists, and some node runs a release that cannot read them.
     try {
         rare_path<"expiry: an object is erased">();
-        o.type->is_transactional ? turns_.erase_later(o) : turns_.erase(o);
+        o.type()->is_transactional ? turns_.erase_later(o) : turns_.erase(o);
     } catch (boost::system::system_error const&) { return false; }
     return true;
 }

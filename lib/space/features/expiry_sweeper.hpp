@@ -54,7 +54,7 @@ public:
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
-        if (o.type->may_end && (change.cause == change_cause::entry || change.cause == change_cause::state))
+        if (o.type()->may_end && (change.cause == change_cause::entry || change.cause == change_cause::state))
             deadlines_changed(o);
     }
     /// Schedules a check, because the delta may change the object's deadline.

@@ -76,9 +76,9 @@ bool expiry_sweeper::has_writes_of(object const& o, std::set<std::uint32_t> cons
 /// A program opens the object that a watch reports. If memory is short, that loads the object again. So a load must not
 /// repeat the report of an earlier one, or the two would drive each other until the next pass.
 void expiry_sweeper::object_loaded(object& o) {
-    if (!o.type->may_end) return;
+    if (!o.type()->may_end) return;
     changed(o);
-    auto it = watched_.find(o.type);
+    auto it = watched_.find(o.type());
     if (it == watched_.end() || stopped_) return;
     auto& w = it->second;
     auto const now = now_ms();
@@ -184,7 +184,7 @@ void expiry_sweeper::load_due(due_item const& item) {
     if (!type) return context_.post([done] { done(true); });
     objects_.visit(*type, item.key, [this, ends_ms = item.at.ends_ms, done](object* o, bool has_failed) {
         if (o) look_at(*o);
-        if (o && !o->saving.is_dirty() && !o->in_turn) {
+        if (o && !o->saving().is_dirty() && !o->in_turn) {
             auto first = first_deadline_ms(*o);
             if (first < ends_ms || (first > ends_ms && ends_ms <= now_ms())) objects_.saver().changed_without_entry(*o);
         }

@@ -21,7 +21,7 @@ public:
     folder_indexes(space_parts const& parts, indexes& all, std::function<object_type&()> list_type);
 
     void object_changed(object& o, object_change const& change) override {
-        if (o.type == type_ && change.remote) look_soon();
+        if (o.type() == type_ && change.remote) look_soon();
     }
     void cold_object_changed(object_type& type, std::string_view, object_change const&) override {
         if (&type == type_) look_soon();

@@ -21,6 +21,7 @@ struct field_index {
 
     indexed_type& of;
     index_shape shape;
+    std::string title;
     std::uint64_t members = 0; // the bits of its fields
     bool wanted = false;       // a query has read it in this run
 

@@ -9,8 +9,8 @@ namespace dunlin {
 
 field_index::field_index(space_parts const& parts, indexed_type& type, index_shape fields,
                          std::function<void()> progressed)
-    : of(type), shape(std::move(fields)), builder(parts, type.type, shape, std::move(progressed)),
-      stored(parts, type.type, shape, builder, type.version),
+    : of(type), shape(std::move(fields)), title(index_title(definition_of(shape, *type.type.ops))),
+      builder(parts, type.type, shape, std::move(progressed)), stored(parts, type.type, shape, builder, type.version),
       sets(shape, parts.context.setup.thresholds.index_set_elements) {
     for (auto const* some : {&shape.fields, &shape.filters})
         for (auto const& field : *some)
@@ -43,6 +43,8 @@ bool indexes::exists(field_index const& x) { return x.wanted || x.builder.is_kep
 
 index_shape const& indexes::shape_of(field_index const& x) { return x.shape; }
 
+std::string const& indexes::title_of(field_index const& x) { return x.title; }
+
 field_index* indexes::find(object_type const& type, std::string_view field) const {
     if (type.indexes)
         for (auto& x : type.indexes->all) {
@@ -57,15 +59,15 @@ field_index* indexes::find(object_type const& type, std::string_view field) cons
 // ---- changes
 
 void indexes::changed(object const& o, std::uint64_t members) {
-    if (o.made_by != o.type->ops) return;
-    for (auto& x : o.type->indexes->all) {
+    if (o.made_by() != o.type()->ops) return;
+    for (auto& x : o.type()->indexes->all) {
         x->stored.changed(o);
         if (x->newer) x->newer->emplace(o.key);
         if (x->is == field_index::none) {
             auto const few = x->is_watched ? x->sets.follow(o) : std::nullopt;
             if (x->is_watched && !few) read_terms(x->shape, o, scratch_);
             note_change(*x, o.key, few ? few->added : scratch_);
-        } else if (x->is == field_index::reading || (members & x->members) || o.type->may_end ||
+        } else if (x->is == field_index::reading || (members & x->members) || o.type()->may_end ||
                    !x->rows.is_held(o.key)) {
             take(*x, o);
         }
@@ -73,16 +75,17 @@ void indexes::changed(object const& o, std::uint64_t members) {
 }
 
 void indexes::evicted(object const& o) {
-    for (auto& x : o.type->indexes->all) {
+    for (auto& x : o.type()->indexes->all) {
         x->stored.evicted(o);
         x->sets.forget(o.key);
+        if (o.is_pointed_at) x->rows.forget_target(o.key);
     }
 }
 
 void indexes::add_terms(object const& o, row_terms& to) {
-    if (o.made_by != o.type->ops) return;
-    to.version = ++o.type->indexes->version;
-    for (auto& x : o.type->indexes->all) {
+    if (o.made_by() != o.type()->ops) return;
+    to.version = ++o.type()->indexes->version;
+    for (auto& x : o.type()->indexes->all) {
         x->stored.saved(o);
         if (x->builder.is_kept())
             read_terms(x->shape, o, to.by_definition.emplace_back(x->builder.definition_hash(), object_terms()).second);
@@ -204,7 +207,7 @@ void indexes::look_at_ends(field_index& x) {
     for (auto& [ends_ms, name] : x.rows.expired(now)) {
         bytes_view key = name;
         // An object in the turn has changes of an atomic, which may still be undone.
-        if (auto o = objects_.find(x.of.type, key); o && !o->in_turn && o->made_by == x.of.type.ops)
+        if (auto o = objects_.find(x.of.type, key); o && !o->in_turn && o->made_by() == x.of.type.ops)
             take(x, *o);
         else if (x.rows.ends_surely(key)) {
             x.hidden_ms = std::max(x.hidden_ms, ends_ms);

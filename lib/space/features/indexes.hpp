@@ -46,13 +46,16 @@ public:
     /// True if a query has made the index, in this run or in the file.
     static bool exists(field_index const& x);
     static index_shape const& shape_of(field_index const& x);
+    static std::string const& title_of(field_index const& x);
     /// The index by which objects can be ordered by this field; null if none exists.
     field_index* find(object_type const& type, std::string_view field) const;
 
     // ---- queries (indexes_queries.cpp)
     /// The rows in the range, if the memory has them.
     std::optional<index_page> page_at_once(field_index& x, index_range const& range);
-    /// The same, but if read() has been called for the index, it blocks to load it from the file.
+    /// True if it has called f as object_index::walk() does. A target is null only if its object is not in memory.
+    bool walk_at_once(field_index& x, index_range const& range, walk_step f);
+    /// Like page_at_once(), but if read() has been called for the index, it blocks to load it from the file.
     std::optional<index_page> page(field_index& x, index_range const& range);
     /// Calls the handler when the index includes everything that is applied now, and the rows differ from `last`.
     void read(field_index& x, index_range const& range, std::optional<index_page> last, page_handler handler);
@@ -81,14 +84,14 @@ public:
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
-        if (o.type->indexes && change.cause != change_cause::ephemeral) changed(o, change.members);
+        if (o.type()->indexes && change.cause != change_cause::ephemeral) changed(o, change.members);
     }
     /// Loads the object if its terms may change.
     void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override;
     /// Answers for the type are marked as not exact from now on.
     void object_unknown(object_type& type) override;
     void object_evicted(object& o) override {
-        if (o.type->indexes) evicted(o);
+        if (o.type()->indexes) evicted(o);
     }
     void add_terms(object const& o, row_terms& to) override;
     void type_declared(object_type& type) override;
@@ -105,7 +108,8 @@ public:
 
 private:
     using error_code = boost::system::error_code;
-    static constexpr std::size_t query_work = 800; // the way to the storage thread costs as much as so many rows
+    static constexpr std::size_t query_work = 320; // the way to the storage thread costs as much as so many rows
+    static constexpr std::size_t row_work = 8;     // so does a row that comes back, with the search for its object
 
     space_parts const space_;
     space_context& context_;
@@ -162,7 +166,7 @@ private:
     bool take_terms(field_index& x, index_answer const& page);
 
     // ---- indexes_queries.cpp
-    void look(field_index& x);
+    bool is_current_in_memory(field_index& x);
     index_page page_now(field_index& x, index_range const& range);
     static bool has_news(field_index const& x, index_question& q);
     void answer(field_index& x, bool is_between_turns = false);

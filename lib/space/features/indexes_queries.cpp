@@ -1,6 +1,7 @@
 // How the indexes answer queries, at once or when their rows have changed. indexes.cpp keeps the rows up to date.
 #include "../../../crdt/type/table.hpp"
 #include "../../../net/explain.hpp"
+#include "../../../net/system/prefetch.hpp"
 #include "../../error.hpp"
 #include "../context/stuck_join.hpp"
 #include "indexed_type.hpp"
@@ -14,23 +15,41 @@ index_page indexes::page_now(field_index& x, index_range const& range) {
     auto p = x.rows.page(range);
     p.exact = !x.lacks;
     p.version = x.version;
-    x.work += query_work;
+    x.work += query_work + row_work * p.rows.size();
     return p;
 }
 
-/// The first step of a query that cannot wait: ends the running turn, and drops expired rows.
-void indexes::look(field_index& x) {
+/// The first step of a query that cannot wait. It ends the running turn, and drops expired rows.
+bool indexes::is_current_in_memory(field_index& x) {
     space_.turns.try_seal();
     look_at_ends(x);
     notify_soon();
+    return x.is == field_index::whole && x.of.loads.empty() && !context_.state.is_rebuilding() &&
+           !context_.state.is(run_stage::shut_out);
 }
 
 std::optional<index_page> indexes::page_at_once(field_index& x, index_range const& range) {
     thread_check::scope inside(context_.threads());
-    look(x);
-    bool const is_exact = x.is == field_index::whole && x.of.loads.empty() && !context_.state.is_rebuilding() &&
-                          !context_.state.is(run_stage::shut_out);
-    return is_exact ? std::optional(page_now(x, range)) : std::nullopt;
+    return is_current_in_memory(x) ? std::optional(page_now(x, range)) : std::nullopt;
+}
+
+/// Most of the time of a warm query is the wait for memory, so the objects of a step are fetched together.
+bool indexes::walk_at_once(field_index& x, index_range const& range, walk_step f) {
+    thread_check::scope const inside(context_.threads());
+    if (!range.is_contiguous() || !is_current_in_memory(x) || x.lacks) return false;
+    constexpr std::size_t fetched_max = 256;
+    auto const bytes = std::min(sizeof(object) + sizeof(header) + x.of.type.ops->size(), fetched_max);
+    x.work += query_work;
+    x.rows.walk(range, [&](std::span<walked_row const> rows) {
+        for (auto const& row : rows) {
+            auto*& target = *row.target;
+            if (!target && (target = objects_.find(x.of.type, row.key))) target->is_pointed_at = true;
+            if (target) prefetch_bytes(target, bytes);
+        }
+        x.work += row_work * rows.size();
+        return f(rows);
+    });
+    return true;
 }
 
 std::optional<index_page> indexes::page(field_index& x, index_range const& range) {
@@ -82,8 +101,8 @@ std::string_view indexes::last_holder(object_type const& type, std::size_t offse
 
 /// A hint is of use only while its object is in memory, which limits their number.
 void indexes::note_holder(object const& o, std::size_t offset, bytes_view value) {
-    if (!o.type->indexes) return;
-    auto& all = o.type->indexes->holders;
+    if (!o.type()->indexes) return;
+    auto& all = o.type()->indexes->holders;
     if (all.size() > 2 * objects_.cache().size()) all.clear();
     all[hash_bytes(value) + offset] = o.key;
 }

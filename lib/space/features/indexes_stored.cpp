@@ -179,7 +179,7 @@ void indexes::ask_file(field_index& x, std::shared_ptr<index_question> const& q)
         q->is_at_file = false;
         if (!is_answer(x, ec, answer)) return;
         rare_path<"index: the file answers a query">();
-        x.work += query_work + answer.work;
+        x.work += query_work + answer.work + row_work * answer.page.rows.size();
         answer.page.exact = answer.page.exact && !objects_.cold().has_unknown(x.of.type);
         answer.page.version = version;
         auto const it = std::ranges::find(x.waiting, q);
@@ -214,7 +214,7 @@ void indexes::copy_after(field_index& x, std::int64_t after) {
         space_.turns.try_seal();
         if (x.round != round) return;
         if (!is_answer(x, ec, answer) || !x.stored.prepare()) return discard(x);
-        // A large set, or many unsaved objects, can make a page so long that copying it would hold the node up.
+        // Large sets can make a page so long that copying it would hold the node up.
         std::size_t terms = 0;
         for (auto const& one : answer.terms) terms += one.terms.values.size();
         if (!x.stays && terms > 8 * context_.setup.thresholds.index_memory_rows) {

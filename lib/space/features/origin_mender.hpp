@@ -16,8 +16,8 @@ public:
         if (change.remote) object_loaded(o);
     }
     void object_loaded(object& o) override {
-        if (!o.undeclared || !origins(*o.made_by, o.value()).are_several()) return;
-        space_.context.post([this, name = type_and_key{o.type, o.key}] { mend(name); });
+        if (!o.undeclared() || !origins(*o.made_by(), o.value()).are_several()) return;
+        space_.context.post([this, name = type_and_key{o.type(), o.key}] { mend(name); });
     }
 
 private:
@@ -26,7 +26,7 @@ private:
     /// If the space takes no change now, the next change or load of the object tries again.
     void mend(type_and_key const& name) const {
         auto* const o = space_.objects.find(*name.type, name.key);
-        if (!o || !o->shows() || o->type->is_transactional || !space_.turns.may_housekeep()) return;
+        if (!o || !o->shows() || o->type()->is_transactional || !space_.turns.may_housekeep()) return;
         rare_path<"origins: a creation is retracted">();
         space_.objects.pin(*o);
         try {

@@ -91,7 +91,7 @@ std::string const* past_states::state_of(std::uint64_t id, std::string const& ty
 bool past_states::has_state_of(std::uint64_t id, object const& o) const {
     auto const pin = pins_.find(id);
     if (pin == pins_.end()) return false;
-    auto const of_type = pin->second.types.find(o.type->name);
+    auto const of_type = pin->second.types.find(o.type()->name);
     return of_type != pin->second.types.end() && of_type->second.contains(o.key);
 }
 
@@ -100,7 +100,8 @@ void past_states::each_old(std::uint64_t id, object_type const& type, std::int64
     if (!has_changed(id, type.name)) return;
     for (auto& [key, old] : sound(id).types.at(type.name)) {
         if (old.state.empty()) continue;
-        if (!old.decoded || old.decoded->made_by != type.ops) old.decoded = decoded(*type.ops, key, old.state, time_ms);
+        if (!old.decoded || old.decoded->made_by() != type.ops)
+            old.decoded = decoded(*type.ops, key, old.state, time_ms);
         f(*old.decoded);
     }
 }
@@ -110,7 +111,7 @@ std::string past_states::encoded(object const& o) const {
 }
 
 std::shared_ptr<object const> past_states::at_time(object const& o, std::int64_t time_ms) const {
-    return decoded(*o.made_by, o.key, encode_object(o, o.host.table(), full_names(o.host.table())), time_ms);
+    return decoded(*o.made_by(), o.key, encode_object(o, o.host().table(), full_names(o.host().table())), time_ms);
 }
 
 std::shared_ptr<object const> past_states::decoded(struct_ops const& type, std::string const& key, bytes_view state,

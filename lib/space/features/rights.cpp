@@ -24,7 +24,7 @@ boost::system::error_code rights::timed_out() {
 }
 
 std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& c) {
-    for (auto offset : o.type->rights)
+    for (auto offset : o.type()->rights)
         if (static_cast<char*>(o.value()) + offset == reinterpret_cast<char const*>(&c)) return offset;
     return std::nullopt;
 }
@@ -338,7 +338,7 @@ void rights::give_up(std::shared_ptr<spend_handler> const& who) {
 }
 
 bool rights::keeps(object& o) {
-    if (!o.type->holds_rights || !has_pocket(o)) return false;
+    if (!o.type()->holds_rights || !has_pocket(o)) return false;
     rare_path<"eviction: the object has rights">();
     if (turns_.may_housekeep()) put_back(o);
     return true;
@@ -398,10 +398,10 @@ void rights::stop() {
 
 void rights::type_moving(object_type& type) {
     for (auto& [name, amount] : holds_)
-        if (name.of && name.of->type == &type) name.of = nullptr;
+        if (name.of && name.of->type() == &type) name.of = nullptr;
     for (auto it = accounts_.begin(); it != accounts_.end();) {
         auto& a = it->second;
-        if (a.of->type != &type) {
+        if (a.of->type() != &type) {
             ++it;
             continue;
         }

@@ -115,9 +115,9 @@ public:
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
-        if (!o.type->holds_rights || !change.remote || change.cause != change_cause::entry) return;
+        if (!o.type()->holds_rights || !change.remote || change.cause != change_cause::entry) return;
         offer_to_inherit(change.at);
-        changed_by_peer(o, wishes(*o.type, change.delta));
+        changed_by_peer(o, wishes(*o.type(), change.delta));
     }
     /// Loads the object if the peer wishes for rights.
     void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override;
@@ -154,7 +154,7 @@ private:
         object* of;
         std::uint64_t place; // offset of the counter in the struct; for an undeclared field, a number that names it
         friend bool operator<(counter_name const& a, counter_name const& b) {
-            return std::tie(a.of->type->name, a.of->key, a.place) < std::tie(b.of->type->name, b.of->key, b.place);
+            return std::tie(a.of->type()->name, a.of->key, a.place) < std::tie(b.of->type()->name, b.of->key, b.place);
         }
     };
     struct refusal_in_atomic {
@@ -208,10 +208,10 @@ private:
     bool posted_ = false, stopped_ = false, stepping_ = false, has_offered_ = false;
 
     template <class F> static void each_counter(object& o, F f) { // f(counter, place)
-        for (auto offset : o.type->rights)
+        for (auto offset : o.type()->rights)
             f(*reinterpret_cast<bounded_counter*>(static_cast<char*>(o.value()) + offset), offset);
-        if (o.undeclared)
-            for (auto& x : *o.undeclared)
+        if (o.undeclared())
+            for (auto& x : *o.undeclared())
                 if (x.type == &bounded_counter::of())
                     f(*static_cast<bounded_counter*>(x.value), (std::uint64_t(1) << 32) + x.id);
     }

@@ -22,7 +22,7 @@ void row_cleaner::delta_arrived(object_type& type, std::string_view key, bytes_v
 }
 
 void row_cleaner::object_erased(object& o, std::size_t bytes) {
-    if (erased_.try_emplace({o.type, o.key}, bytes).second) erased_bytes_ += bytes;
+    if (erased_.try_emplace({o.type(), o.key}, bytes).second) erased_bytes_ += bytes;
     look();
 }
 
@@ -83,7 +83,7 @@ void row_cleaner::save_erased() {
         // The other half of the queue is for changes of users. A checkpoint then writes the object.
         if (!o || (space_.file->half_full() && !space_.file->is_short_of_room() && !searched_)) continue;
         objects.cache().measure(*o);
-        if (o->saving.is_dirty()) objects.saver().save(*o);
+        if (o->saving().is_dirty()) objects.saver().save(*o);
         if (!o->pins && o->fields().vacant(o->value())) objects.evict(*o);
     }
     space_.context.figures.changed();

@@ -11,9 +11,9 @@ public:
     explicit seed_mender(space_parts const& parts) : space_(parts) {}
 
     void object_changed(object& o, object_change const& change) override {
-        if (!o.undeclared || !o.made_by->converts_to_text() || !change.remote) return;
-        if (o.made_by->seeding_of(o.value()) != struct_ops::seeding::doubled) return;
-        space_.context.post([this, name = type_and_key{o.type, o.key}] {
+        if (!o.undeclared() || !o.made_by()->converts_to_text() || !change.remote) return;
+        if (o.made_by()->seeding_of(o.value()) != struct_ops::seeding::doubled) return;
+        space_.context.post([this, name = type_and_key{o.type(), o.key}] {
             if (auto* const found = space_.objects.find(*name.type, name.key)) space_.turns.seed_texts(*found);
         });
     }

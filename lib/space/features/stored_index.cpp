@@ -15,8 +15,8 @@ void stored_index::begin_anew() {
 bool stored_index::prepare() {
     if (!std::exchange(is_following_, true))
         for (auto const* const o : type_.by_hash->all())
-            if (!o->saving.is(save_state::stage::clean)) unsent_.insert(o);
-    return std::ranges::none_of(unsent_, &object::in_turn);
+            if (!o->saving().is(save_state::stage::clean)) unsent_.insert(o);
+    return std::ranges::none_of(unsent_, [](object const* o) { return o->in_turn; });
 }
 
 bool stored_index::send_some() {
@@ -41,7 +41,7 @@ index_read stored_index::request(question wants) {
     made.doubtful_bytes_max = context.setup.memory_bytes / 2;
     made.patches.reserve(unsent_.size());
     for (auto const* const o : std::exchange(unsent_, {})) {
-        bool const is_final = !o->saving.is_dirty() && o->saving.queued_writes() <= 1;
+        bool const is_final = !o->saving().is_dirty() && o->saving().queued_writes() <= 1;
         made.patches.push_back({o->hash, o->key, is_final ? 0 : version_, {}});
         auto& patch = made.patches.back();
         is_final ? sent_sets_.forget(o->key) : void(patch.changes = sent_sets_.follow(*o));

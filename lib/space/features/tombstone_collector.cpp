@@ -99,10 +99,10 @@ void tombstone_collector::read_page() {
 }
 
 void tombstone_collector::mark(object& listed) {
-    bool const is_copy = objects_.find(*listed.type, listed.key) != &listed;
+    bool const is_copy = objects_.find(*listed.type(), listed.key) != &listed;
     if (is_copy) cold_bytes_ += listed.bytes();
     if (!mark_garbage(listed)) return;
-    marked_.push_back({listed.type, listed.key});
+    marked_.push_back({listed.type(), listed.key});
     if (!is_copy) return;
     loaded_bytes_ += listed.bytes();
     rare_path<"collection: a cold object has tombstones">();
@@ -115,7 +115,7 @@ void tombstone_collector::mark(object& listed) {
         }
         context_.post([this] { load_has_ended(); });
     };
-    objects_.open(*listed.type, listed.key, while_alive(context_.life(), loaded));
+    objects_.open(*listed.type(), listed.key, while_alive(context_.life(), loaded));
 }
 
 void tombstone_collector::load_has_ended() {
@@ -174,7 +174,7 @@ void tombstone_collector::freed(object& o) {
     context_.figures.changed();
     objects_.cache().measure(o);
     objects_.saver().changed_without_entry(o);
-    if (o.saving.is_dirty()) objects_.saver().save(o);
+    if (o.saving().is_dirty()) objects_.saver().save(o);
     if (!o.pins && o.fields().vacant(o.value())) objects_.evict(o);
 }
 

@@ -5,7 +5,7 @@ namespace dunlin {
 boost::intrusive_ptr<watch_group> watch_notifier::add(object_watch& w, object* o, object_type* t) {
     thread_check::scope inside(context_.threads());
     if (o) objects_.pin(*o);
-    auto& group = o ? o->watches : t->watches;
+    auto& group = o ? o->extras().watches : t->watches;
     if (!group && !o) sweeper_.watch_begins(*t);
     if (!group) group = new watch_group(context_.setup.executor, context_.setup.thresholds);
     group->add(w);
@@ -15,14 +15,16 @@ boost::intrusive_ptr<watch_group> watch_notifier::add(object_watch& w, object* o
 
 void watch_notifier::remove(object_watch& w, object* o, object_type* t) {
     thread_check::scope inside(context_.threads());
-    auto& group = o ? o->watches : t->watches;
+    auto& group = o ? o->extras().watches : t->watches;
     group->remove(w);
     if (group->empty()) {
         group->with_saved.unlink(); // a posted function may free the group later, on another thread
         group.reset();
     }
     if (!group && !o) sweeper_.watch_ends(*t);
-    if (o) objects_.unpin(*o);
+    if (!o) return;
+    o->tidy();
+    objects_.unpin(*o);
 }
 
 /// A change that no entry has made counts as saved.
@@ -36,8 +38,8 @@ void watch_notifier::note(watch_group* group, change_record const& c) {
 void watch_notifier::note(object& o, object_change const& change) {
     bool const is_ephemeral = change.cause == change_cause::ephemeral;
     change_record c{o.key, change.members, !o.shows(), change.remote, change.at, is_ephemeral};
-    note(o.watches.get(), c);
-    note(o.type->watches.get(), c);
+    note(o.watches(), c);
+    note(o.type()->watches.get(), c);
 }
 
 void watch_notifier::cold_object_changed(object_type& type, std::string_view key, object_change const& change) {
@@ -95,7 +97,7 @@ void watch_notifier::entries_saved() {
 
 void watch_notifier::stopped() {
     for (auto o : objects_.cache().all())
-        if (o->watches) o->watches->stop();
+        if (o->watches()) o->watches()->stop();
     for (auto& [name, type] : types_)
         if (type->watches) type->watches->stop();
 }

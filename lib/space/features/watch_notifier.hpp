@@ -23,7 +23,7 @@ public:
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
-        if (o.watches || o.type->watches) note(o, change);
+        if (o.watches() || o.type()->watches) note(o, change);
     }
     void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override;
     void type_changed(object_type& type, bool erased) override;

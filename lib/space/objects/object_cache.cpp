@@ -8,7 +8,7 @@
 
 namespace dunlin {
 
-void object_cache::prefetch(object_type const& type, std::span<std::string const> keys) const {
+void object_cache::prefetch(object_type const& type, std::span<bytes_view const> keys) const {
     constexpr std::size_t bytes_max = 512;
     auto const bytes = std::min(sizeof(object) + sizeof(header) + type.ops->size(), bytes_max);
     boost::container::static_vector<object* const*, prefetched_max> places;
@@ -33,6 +33,7 @@ object& object_cache::make(object_type& type, std::string_view key, std::uint64_
     if (type.by_key) type.by_key->insert(o);
     table_.insert(*o);
     measure(*o);
+    o->is_measured = false; // its caller fills it
     release(*o);
     context_.observer().object_made(*o);
     return *o;
@@ -43,17 +44,18 @@ void object_cache::forget(object& o) {
     hold(o);
     bytes_ -= o.counted_bytes;
     table_.erase(o);
-    o.type->by_hash->erase(o);
-    if (o.type->by_key) o.type->by_key->erase(&o);
-    if (&o != last_released_ || !o.type->known) return object::destroy(&o);
-    o.unsaved.unlink();
+    o.type()->by_hash->erase(o);
+    if (o.type()->by_key) o.type()->by_key->erase(&o);
+    if (&o != last_released_ || !o.type()->known) return object::destroy(&o);
+    o.will_change();
+    if (o.is_among_unsaved()) o.extras().unsaved.unlink();
     lingering_.reset(&o);
 }
 
 object_cache::~object_cache() {
     for (auto o : table_.all()) {
-        o->type->by_hash->clear();
-        o->type->by_key = nullptr;
+        o->type()->by_hash->clear();
+        o->type()->by_key = nullptr;
         object::destroy(o);
     }
 }
@@ -71,7 +73,11 @@ bool object_cache::unpin(object& o) {
     bool held = --o.pins;
     last_released_ = &o;
     // Pinned objects are measured too, because a service may hold an object for as long as it runs.
-    if (is_time_to_measure(++o.unpinned) || (!held && o.counted_bytes < 4096)) measure(o);
+    // An unchanged one grows only if a read fills a cache.
+    auto const uses = o.count_use();
+    if (o.is_measured ? uses > 1 && std::has_single_bit(uses)
+                      : is_time_to_measure(uses) || (!held && o.counted_bytes < 4096))
+        measure(o);
     return !held;
 }
 
@@ -91,29 +97,32 @@ void object_cache::replace(object& o, std::uint32_t pins, bool was_leaving) {
 }
 
 void object_cache::measure(object& o) {
-    auto now = o.bytes();
+    std::size_t const now = std::min<std::size_t>(o.bytes(), UINT32_MAX);
+    o.is_measured = !o.in_turn;
     bytes_ += now - o.counted_bytes;
     if (o.leaving) leaving_bytes_ += now - o.counted_bytes;
-    o.counted_bytes = now;
+    o.counted_bytes = std::uint32_t(now);
 }
 
 void object_cache::leave(object& o) {
-    if (std::exchange(o.leaving, true)) return;
+    if (o.leaving) return;
+    o.leaving = true;
     leaving_bytes_ += o.counted_bytes;
     o.used.unlink();
     leaving_.push_back(o);
 }
 
 void object_cache::stay(object& o) {
-    if (!std::exchange(o.leaving, false)) return;
+    if (!o.leaving) return;
+    o.leaving = false;
     leaving_bytes_ -= o.counted_bytes;
     o.used.unlink();
     idle_.push_back(o);
 }
 
 void object_cache::saved(object& o, bool may_leave) {
-    if (!o.leaving || o.saving.is(save_state::stage::queued)) return;
-    o.saving.is_dirty() || !may_leave ? stay(o) : forget(o);
+    if (!o.leaving || o.saving().is(save_state::stage::queued)) return;
+    o.saving().is_dirty() || !may_leave ? stay(o) : forget(o);
 }
 
 bool object_cache::load(type_and_key const& name, open_handler handler) {
@@ -156,7 +165,7 @@ void object_cache::check_invariants() const {
 
 bool object_cache::has_refs() const {
     return std::ranges::any_of(table_.all(),
-                               [](object const* o) { return o->pins && !o->type->name.starts_with("dunlin"); });
+                               [](object const* o) { return o->pins && !o->type()->name.starts_with("dunlin"); });
 }
 
 } // namespace dunlin

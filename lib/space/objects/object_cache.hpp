@@ -23,7 +23,7 @@
 
 namespace dunlin {
 
-using used_list = boost::intrusive::list<object, boost::intrusive::member_hook<object, object::hook, &object::used>,
+using used_list = boost::intrusive::list<object, boost::intrusive::member_hook<object, object_hook, &object::used>,
                                          boost::intrusive::constant_time_size<false>>;
 
 /// Receives the object, pinned.
@@ -39,7 +39,7 @@ public:
     // ---- objects in memory
     object* find(object_type const& type, std::string_view key) const { return table_.find(type, key); }
     /// Has the processor fetch the objects of the first keys together, because waiting for memory is most of an open.
-    void prefetch(object_type const& type, std::span<std::string const> keys) const;
+    void prefetch(object_type const& type, std::span<bytes_view const> keys) const;
     static constexpr std::size_t prefetched_max = 16;
     std::vector<object*> all() const { return table_.all(); }
     std::size_t size() const { return table_.size(); }

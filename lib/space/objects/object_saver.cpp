@@ -11,29 +11,29 @@ namespace dunlin {
 // ---- changes
 
 void object_saver::changed(object& o, std::uint64_t position) {
-    bool const was_dirty = o.saving.is_dirty();
+    bool const was_dirty = o.saving().is_dirty();
     if (!was_dirty && !may_save(o)) return;
-    bool const is_first = !was_dirty || position < o.saving.since();
-    o.saving.change(position);
+    bool const is_first = !was_dirty || position < o.saving().since();
+    o.extras().saving.change(position);
     if (is_first) enlist(o);
 }
 
 void object_saver::changed(object& o, std::uint64_t position, entry const& e, entry_body const& body,
                            bytes_view delta) {
-    if (!is_large(o) || !may_save(o) || o.saving.is(save_state::stage::lacks_state) || is_marked_as_erase(delta))
+    if (!is_large(o) || !may_save(o) || o.saving().is(save_state::stage::lacks_state) || is_marked_as_erase(delta))
         return changed(o, position);
-    bool const was_dirty = o.saving.is_dirty();
-    o.saving.add_delta(position, codec_.record_of(e, body, delta, 0), o.counted_bytes / 2);
+    bool const was_dirty = o.saving().is_dirty();
+    o.extras().saving.add_delta(position, codec_.record_of(e, body, delta, 0), o.counted_bytes / 2);
     if (!was_dirty) enlist(o);
 }
 
 /// Puts the object into unsaved_, at the place of its first change.
 void object_saver::enlist(object& o) {
-    if (o.unsaved.is_linked()) o.unsaved.unlink();
+    o.extras().unsaved.unlink();
     unsaved_.add(o);
     if (!o.was_changed) new_bytes_ += o.counted_bytes;
     o.was_changed = true;
-    if (o.type->indexes) ++indexed_;
+    if (o.type()->indexes) ++indexed_;
 }
 
 bool object_saver::has_many_new() const {
@@ -43,10 +43,10 @@ bool object_saver::has_many_new() const {
 // ---- writes
 
 void object_saver::save(object& o) {
-    o.unsaved.unlink();
-    auto [write, ends_ms] = write_of(o, o.saving.queue());
+    o.extras().unsaved.unlink();
+    auto [write, ends_ms] = write_of(o, o.extras().saving.queue());
     rows_.write(std::move(write), ends_ms,
-                [this, name = type_and_key{o.type, o.key}](auto& r) { state_saved(name, r); });
+                [this, name = type_and_key{o.type(), o.key}](auto& r) { state_saved(name, r); });
 }
 
 void object_saver::save_all(std::uint64_t before) {
@@ -55,12 +55,12 @@ void object_saver::save_all(std::uint64_t before) {
 
 void object_saver::save_cold(object const& o, std::string state) {
     auto [write, ends_ms] = replacing(o, std::move(state));
-    rows_.write_cold({o.type, o.key}, std::move(write), ends_ms);
+    rows_.write_cold({o.type(), o.key}, std::move(write), ends_ms);
 }
 
 static bool is_mostly_markers(object const& o) {
     std::size_t bytes = 0;
-    for (auto const& m : o.made_by->members())
+    for (auto const& m : o.made_by()->members())
         bytes += marker_bytes(*m.type, static_cast<char const*>(o.value()) + m.offset);
     return bytes > o.counted_bytes / 2;
 }
@@ -69,7 +69,7 @@ static bool is_mostly_markers(object const& o) {
 object_saver::row_write object_saver::write_of(object& o, std::unique_ptr<std::string> deltas) {
     if (o.fields().vacant(o.value())) return replacing(o, {});
     // A watch finds a cold object by the deadline in its row, and appended deltas can only lower that deadline.
-    if (o.type->may_end && o.type->watches) deltas.reset();
+    if (o.type()->may_end && o.type()->watches) deltas.reset();
     if (deltas && !o.live()) deltas.reset();            // the row would keep the erased content
     if (deltas && is_mostly_markers(o)) deltas.reset(); // a load would have to read them, to apply the deltas
     if (rare_path<"save: deltas are appended to a large object">(bool(deltas))) {
@@ -92,14 +92,14 @@ object_saver::row_write object_saver::replacing(object const& o, std::string sta
 
 row_terms object_saver::terms_of(object const& o) const {
     row_terms terms;
-    if (o.type->indexes) context_.observer().add_terms(o, terms);
+    if (o.type()->indexes) context_.observer().add_terms(o, terms);
     return terms;
 }
 
 void object_saver::state_saved(type_and_key const& name, write_result const& r) {
     auto o = cache_.find(*name.type, name.key);
     require(o != nullptr, "an object has left memory while it was being written");
-    o->saving.answered();
+    o->extras().saving.answered();
     // After a failed write the row is still old. So mark the object as unsaved since log position 0. That keeps the
     // checkpoint row from rising until the object is written.
     if (rare_path<"save: the write of an object fails">(r.error.failed())) changed(*o, 0);
@@ -109,6 +109,7 @@ void object_saver::state_saved(type_and_key const& name, write_result const& r) 
     if (is_alone && !context_.state.is(run_stage::draining))
         context_.setup.alarm("the state of " + object_text(*name.type, name.key) +
                              " could not be saved: " + r.error.message());
+    o->tidy();
     // The object is not evicted during a join. The join skips the rows of objects in memory and joins those objects at
     // its end, so they must still be there.
     cache_.saved(*o, !context_.state.is_rebuilding());

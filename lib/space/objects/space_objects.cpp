@@ -6,6 +6,7 @@
 #include "../context/space_texts.hpp"
 #include "../context/stuck_join.hpp"
 #include "../core/object/hash_order.hpp"
+#include "../core/object/snapshots.hpp"
 #include "../core/schema/schema.hpp"
 
 namespace dunlin {
@@ -48,6 +49,15 @@ object& space_objects::create(object_type& type, std::string_view key) {
     return o;
 }
 
+object* space_objects::snapshot(object& o) {
+    auto* const shared = share_snapshot(o);
+    if (!o.was_copied && o.kept_snapshot()) {
+        o.was_copied = true;
+        cache_.measure(o);
+    }
+    return shared;
+}
+
 void space_objects::unpin(object& o) {
     context_.threads().look();
     bool is_idle = cache_.unpin(o);
@@ -55,7 +65,7 @@ void space_objects::unpin(object& o) {
     if (!is_idle) return;
     thread_check::scope inside(context_.threads());
     if (context_.is_stopped()) return cache_.release(o);
-    if (!file_.exists() && !o.watches && o.fields().vacant(o.value())) return cache_.forget(o);
+    if (!file_.exists() && !o.watches() && o.fields().vacant(o.value())) return cache_.forget(o);
     cache_.release(o);
     if (o.is_passing) return pass_on(o);
     make_room();
@@ -64,7 +74,7 @@ void space_objects::unpin(object& o) {
 /// So an iteration over all objects does not push out those that are in use.
 void space_objects::pass_on(object& o) {
     o.is_passing = false;
-    if (context_.state.allows(activity::evict) && o.saving.is(save_state::stage::clean) &&
+    if (context_.state.allows(activity::evict) && o.saving().is(save_state::stage::clean) &&
         !context_.observer().keeps(o))
         return cache_.forget(o);
     make_room();
@@ -392,9 +402,9 @@ bool space_objects::evict_some(std::size_t bytes_max) {
 /// An object stays in memory until its state is on disk. Otherwise a load would find the old state.
 void space_objects::evict(object& o) {
     require(!o.pins, "a pinned object was evicted");
-    if (o.saving.is(save_state::stage::clean)) return cache_.forget(o);
+    if (o.saving().is(save_state::stage::clean)) return cache_.forget(o);
     cache_.leave(o);
-    if (rare_path<"eviction: the object is saved first">(o.saving.is_dirty())) saver_.save(o);
+    if (rare_path<"eviction: the object is saved first">(o.saving().is_dirty())) saver_.save(o);
 }
 
 void space_objects::pull_refused() {
@@ -439,8 +449,8 @@ void space_objects::relocate(object_type& type, struct_ops const& ops) {
     std::vector<kept> all;
     for (auto o : type.by_hash->all()) {
         require(!o->in_turn, "an object was moved in the middle of a turn");
-        all.push_back(
-            {o->key, types_.codec.encode_for_peers(*o), std::move(o->saving), o->pins, o->leaving, o->watches});
+        all.push_back({o->key, types_.codec.encode_for_peers(*o), std::move(o->extras().saving), o->pins, o->leaving,
+                       o->watches()});
         cache_.forget(*o);
     }
     types_.registry.adopt(type, ops);
@@ -448,11 +458,12 @@ void space_objects::relocate(object_type& type, struct_ops const& ops) {
         auto& o = cache_.make(type, k.key);
         require(types_.codec.decode_from_peer(o, k.state), "an object could not be read with its own schema");
         rare_path<"types: an object in memory gets the struct of the program">();
-        o.saving.take_over(k.saving.queued_writes());
+        o.extras().saving.take_over(k.saving.queued_writes());
         if (k.saving.is_dirty()) saver_.changed(o, k.saving.since());
         cache_.replace(o, k.pins, k.leaving);
-        o.watches = k.watches;
-        if (o.watches) o.watches->moved(o);
+        o.extras().watches = k.watches;
+        if (o.watches()) o.watches()->moved(o);
+        o.tidy();
     }
 }
 
@@ -467,10 +478,12 @@ void space_objects::stop() {
 void space_objects::check_invariants() const {
     cache_.check_invariants();
     for (auto o : cache_.all()) {
-        require(o->saving.is_dirty() == o->unsaved.is_linked(), "the list of unsaved objects is wrong");
-        require(file_.exists() || o->saving.is(save_state::stage::clean), "an object is being saved without a file");
-        require(!o->leaving || !o->saving.is(save_state::stage::clean), "an eviction waits for no write");
-        require(!file_.exists() || !cold_.received.contains(types_.codec.number_of(*o->type), o->key),
+        require(o->saving().is_dirty() == o->is_among_unsaved(), "the list of unsaved objects is wrong");
+        require(file_.exists() || o->saving().is(save_state::stage::clean), "an object is being saved without a file");
+        require(!o->kept_snapshot() || (!o->in_turn && shows_the_same(*o, *o->kept_snapshot())),
+                "an object has changed, but keeps its snapshot");
+        require(!o->leaving || !o->saving().is(save_state::stage::clean), "an eviction waits for no write");
+        require(!file_.exists() || !cold_.received.contains(types_.codec.number_of(*o->type()), o->key),
                 "deltas wait for an object that is in memory");
     }
     for (auto o : reserved_) require(o->pins > 0, "a reserved object is not pinned");

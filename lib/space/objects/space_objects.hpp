@@ -28,7 +28,11 @@ public:
     object* find(object_type const& type, std::string_view key) const { return cache_.find(type, key); }
     /// Call it before each of several keys is opened; `at` is its position.
     void look_ahead(object_type const& type, std::span<std::string const> keys, std::size_t at) const {
-        if (at % object_cache::prefetched_max == 0) cache_.prefetch(type, keys.subspan(at));
+        if (at % object_cache::prefetched_max) return;
+        std::array<bytes_view, object_cache::prefetched_max> next;
+        auto const count = std::min(next.size(), keys.size() - at);
+        std::ranges::copy(keys.subspan(at, count), next.begin());
+        cache_.prefetch(type, std::span(next).first(count));
     }
     /// Returns the object, pinned, if it is in memory. If not, a space with a file returns null; others create it.
     object* local(object_type& type, std::string_view key);
@@ -53,6 +57,8 @@ public:
         context_.threads().look();
         cache_.pin(o);
     }
+    /// See share_snapshot(). Call make_room() or unpin() afterwards.
+    object* snapshot(object& o);
     /// The object may be evicted by this call.
     void unpin(object& o);
 

@@ -15,7 +15,8 @@
 namespace dunlin {
 
 using unsaved_list =
-    boost::intrusive::list<object, boost::intrusive::member_hook<object, object::hook, &object::unsaved>,
+    boost::intrusive::list<object_extras,
+                           boost::intrusive::member_hook<object_extras, object_hook, &object_extras::unsaved>,
                            boost::intrusive::constant_time_size<false>>;
 
 class unsaved_objects {
@@ -23,14 +24,16 @@ public:
     /// Adds the object. It stays in the list until its hook `unsaved` is unlinked.
     void add(object& o) {
         auto& list = ranges_[o.hash >> (hash_bits - range_bits)];
-        auto it = !list.empty() && o.saving.since() <= list.front().saving.since() ? list.begin() : list.end();
-        while (it != list.begin() && std::prev(it)->saving.since() > o.saving.since()) --it;
-        list.insert(it, o);
+        auto const since = o.saving().since();
+        auto it = !list.empty() && since <= list.front().saving.since() ? list.begin() : list.end();
+        while (it != list.begin() && std::prev(it)->saving.since() > since) --it;
+        list.insert(it, o.extras());
     }
     /// The next object to write, among the objects changed before this log position; null: there is none.
     object* next(std::uint64_t before) {
         for (std::size_t tried = 0; tried < ranges_.size(); ++tried) {
-            if (auto& list = ranges_[at_]; !list.empty() && list.front().saving.since() < before) return &list.front();
+            if (auto& list = ranges_[at_]; !list.empty() && list.front().saving.since() < before)
+                return &list.front().of;
             at_ = (at_ + 1) % ranges_.size();
         }
         return nullptr;
@@ -39,14 +42,15 @@ public:
     object* oldest() {
         object* found = nullptr;
         for (auto& list : ranges_)
-            if (!list.empty() && (!found || list.front().saving.since() < found->saving.since())) found = &list.front();
+            if (!list.empty() && (!found || list.front().saving.since() < found->saving().since()))
+                found = &list.front().of;
         return found;
     }
     bool are_at_most(std::size_t objects, std::size_t bytes) const {
         for (auto& list : ranges_)
-            for (auto& o : list) {
-                if (objects-- == 0 || o.counted_bytes > bytes) return false;
-                bytes -= o.counted_bytes;
+            for (auto& one : list) {
+                if (objects-- == 0 || one.of.counted_bytes > bytes) return false;
+                bytes -= one.of.counted_bytes;
             }
         return true;
     }

@@ -24,6 +24,7 @@ bool object_joiner::reaches_all_of_ours() {
 
 void object_joiner::join(object& ours, object* theirs, bool is_known) {
     look();
+    ours.will_change();
     // A counter keeps one sum for all retired runs of a node. Before a join, both sides must agree on which runs are
     // retired. So the later of their two closings is applied to both objects.
     auto& closed = ours_.closed().closing() < theirs_.closed().closing() ? theirs_.closed() : ours_.closed();

@@ -111,7 +111,7 @@ bool state_joiner::join_rest() {
 /// entries at the end of the transfer have changed.
 void state_joiner::join_in_place() {
     auto names = objects_.cold().all();
-    for (auto o : objects_.cache().all()) names.push_back({o->type, o->key});
+    for (auto o : objects_.cache().all()) names.push_back({o->type(), o->key});
     names.insert(names.end(), theirs_.late.begin(), theirs_.late.end());
     std::sort(names.begin(), names.end());
     names.erase(std::unique(names.begin(), names.end()), names.end());
@@ -200,12 +200,12 @@ std::vector<object*> state_joiner::join_residents() {
     auto& cold = objects_.cold();
     std::vector<object*> changed;
     for (auto o : cache.all()) {
-        type_and_key name{o->type, o->key};
+        type_and_key name{o->type(), o->key};
         auto it = theirs_.objects.find(name);
-        auto other = it == theirs_.objects.end() ? nullptr : codec_.read(*o->type, o->key, it->second);
+        auto other = it == theirs_.objects.end() ? nullptr : codec_.read(*o->type(), o->key, it->second);
         bool is_known = !cold.is_unknown(name);
         if (!is_known && !cold.replace(name, joiner_.reach())) continue;
-        bool watched = o->watches || o->type->watches;
+        bool watched = o->watches() || o->type()->watches;
         auto before = watched ? codec_.encode_for_peers(*o) : std::string();
         joiner_.join(*o, other.get(), is_known);
         if (!watched || codec_.encode_for_peers(*o) != before) changed.push_back(o);

@@ -58,6 +58,7 @@ void entry_applier::join(entry const& e, entry_body const& body, std::uint64_t p
         if (o) {
             // Cancel any eviction of the object, because the state that is queued for saving lacks this delta.
             cache.stay(*o);
+            o->will_change();
             decoder in(one.delta);
             delta_reader reader{in,
                                 {slots.data(), slots.size()},
@@ -81,7 +82,7 @@ void entry_applier::join(entry const& e, entry_body const& body, std::uint64_t p
         return true;
     });
     for (auto [o, delta] : joined) {
-        observer.object_changed(*o, {change_cause::entry, true, o->type->ops->touched_by(delta), at, delta});
+        observer.object_changed(*o, {change_cause::entry, true, o->type()->ops->touched_by(delta), at, delta});
         if (!codec.has_file() && !o->pins && o->fields().vacant(o->value())) cache.forget(*o);
     }
 }

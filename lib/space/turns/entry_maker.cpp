@@ -18,9 +18,10 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
     f.ephemerals = &ephemerals;
     std::vector<object*> in_entry;
     types_.clear();
+    members_.clear();
     while (from < all.size() && out.size() < bytes && named_.slots().size() < writers_wanted) {
         auto o = all[from];
-        o->past.reset();
+        if (o->past()) o->extras().past.reset();
         bool erased = o->head().dirty & header::erased;
         if (write_delta(*o, f, bytes)) in_entry.push_back(o);
         flushed(*o, erased);
@@ -40,27 +41,27 @@ std::vector<object*> entry_maker::flush(std::vector<object*> const& all, std::si
 inline bool entry_maker::write_delta(object& o, delta_writer& f, std::size_t bytes_wanted) {
     auto& out = builder_.delta();
     auto const size_before = out.size();
-    auto const type = std::size_t(std::find(types_.begin(), types_.end(), o.type) - types_.begin());
+    auto const type = std::size_t(std::find(types_.begin(), types_.end(), o.type()) - types_.begin());
     bool const is_new_type = type == types_.size();
     out.u(is_new_type ? 0 : type + 1);
-    if (is_new_type) out.bytes(o.type->name);
+    if (is_new_type) out.bytes(o.type()->name);
     out.bytes(o.key);
     out.u8(0); // the length of the delta, patched below
     auto const delta = out.size();
     auto members = struct_ops::touched_in(o.head().dirty);
     f.is_sweep = o.is_swept;
     f.full_at_bytes = std::max(bytes_wanted, delta + 4096);
-    if (whole_delta && !o.type->name.starts_with("dunlin")) {
+    if (whole_delta && !o.type()->name.starts_with("dunlin")) {
         (*whole_delta)(f);
     } else if (!o.fields().flush(o.value(), f)) {
         out.resize(size_before);
         return false;
     }
     // Ephemeral fields are never in an entry, so keep only the members that the delta contains.
-    if (o.made_by->ephemeral_members()) members &= o.made_by->touched_by(out.view().substr(delta));
+    if (o.made_by()->ephemeral_members()) members &= o.made_by()->touched_by(out.view().substr(delta));
     out.patch(delta - 1, out.size() - delta);
-    if (is_new_type) types_.push_back(o.type);
-    o.changed |= members;
+    if (is_new_type) types_.push_back(o.type());
+    members_.push_back(members);
     return true;
 }
 

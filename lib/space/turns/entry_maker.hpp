@@ -38,6 +38,8 @@ public:
     std::vector<object*> flush(std::vector<object*> const& all, std::size_t& from, std::size_t bytes,
                                std::uint64_t stamp, std::vector<ephemeral_update>& ephemerals,
                                std::function<void(object& o, bool erased)> const& flushed);
+    /// The members that have changed in the object at this position of that result, as a mask for watches.
+    std::uint64_t members_of(std::size_t position) const { return members_[position]; }
     /// The number of the entry that will contain the changes from the last flush().
     std::uint64_t number() const { return known_[self_].number + ahead_ + 1; }
     struct made {
@@ -62,6 +64,7 @@ private:
     entry_builder builder_;
     entry_writers named_;
     boost::container::small_vector<object_type*, 4> types_; // the types that the entry has named so far
+    boost::container::small_vector<std::uint64_t, 4> members_;
     entry_body body_;
     encoder bytes_;
     std::uint64_t stamp_ = 0;

@@ -15,14 +15,14 @@ namespace {
 constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one atomic; an entry has at most 4 MiB
 
 [[noreturn]] void refuse_change(boost::system::error_code why, object const& o) {
-    throw boost::system::system_error(why, object_text(*o.type, o.key));
+    throw boost::system::system_error(why, object_text(*o.type(), o.key));
 }
 
 [[noreturn]] void refuse_direct_change(object const& o) {
-    if (o.type->known && !o.type->ops->is_transactional())
-        throw_bad_call(object_text(*o.type, o.key) +
+    if (o.type()->known && !o.type()->ops->is_transactional())
+        throw_bad_call(object_text(*o.type(), o.key) +
                        ": its type has become transactional; declare it so in this program");
-    throw_bad_call(object_text(*o.type, o.key) + " is transactional, so only a transaction can change it: use " +
+    throw_bad_call(object_text(*o.type(), o.key) + " is transactional, so only a transaction can change it: use " +
                    "node.transact(function), node.update() or node.erase(), or in Python a method with @dunlin.method");
 }
 } // namespace
@@ -54,8 +54,8 @@ void space_turns::touched(object& o) {
     if (turn_.empty() && context_.setup.keep && context_.is_forked()) refuse_change(node_errc::forked, o);
     if (!context_.state.allows(activity::change))
         refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason.code(), o);
-    if (o.type->is_transactional) refuse_direct_change(o);
-    if (transaction_mark::now() && !o.type->name.starts_with("dunlin")) warn_of_write_in_transaction(o.type->name);
+    if (o.type()->is_transactional) refuse_direct_change(o);
+    if (transaction_mark::now() && !o.type()->name.starts_with("dunlin")) warn_of_write_in_transaction(o.type()->name);
     require_own_atomic();
     // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
@@ -63,7 +63,7 @@ void space_turns::touched(object& o) {
         if (promise_ == promise::none) refuse_change(node_errc::overloaded, o);
         promise_ = promise::used;
     }
-    if (o.has_lives() && &o != with_new_lives_ && !o.live()) throw_not_found(o.type->name, o.key);
+    if (o.has_lives() && &o != with_new_lives_ && !o.live()) throw_not_found(o.type()->name, o.key);
     take_in_turn(o);
 }
 
@@ -95,6 +95,7 @@ void space_turns::require_own_atomic() const {
 void space_turns::take_in_turn(object& o) {
     if (turn_.empty()) turn_.begin(log_.stamps().next());
     if (!turn_.add(o)) return;
+    o.will_change();
     objects_.pin(o);
     if (!turn_.plan_end()) return;
     context_.post([this] { end_turn(); });
@@ -104,25 +105,25 @@ void space_turns::take_in_turn(object& o) {
 /// A space that is shut out can still be read, and its expired objects must read as empty.
 bool space_turns::may_begin_anew(object& o) const {
     bool is_read = context_.state.allows(activity::change) || context_.state.is(run_stage::shut_out);
-    return is_read && !o.type->is_transactional && !turn_.is_applying() && (!atomic_now || atomic_now == &context_) &&
+    return is_read && !o.type()->is_transactional && !turn_.is_applying() && (!atomic_now || atomic_now == &context_) &&
            o.fields().may_erase(o.value()) && !has_too_many_writers(o.fields(), o.value());
 }
 
 void space_turns::erase(object& o) {
     thread_check::scope inside(context_.threads());
-    if (o.type->is_transactional) refuse_direct_change(o);
+    if (o.type()->is_transactional) refuse_direct_change(o);
     if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
-    if (o.fields().holds_sequence(o.value())) o.host.changes_sequence();
+    if (o.fields().holds_sequence(o.value())) o.host().changes_sequence();
     if (!o.has_lives()) {
-        if (has_cascade_in(types_.registry.kinds(), o.type->name) && o.live()) note_ending(o); // for newer programs
+        if (has_cascade_in(types_.registry.kinds(), o.type()->name) && o.live()) note_ending(o); // for newer programs
         return erase_fields(o);
     }
-    auto const* const life = o.made_by->life_in(o.value());
-    if (o.made_by->is_blank(o.value()) || (life && life->is_ending() && (!o.past || o.past_kept))) return;
+    auto const* const life = o.made_by()->life_in(o.value());
+    if (o.made_by()->is_blank(o.value()) || (life && life->is_ending() && (!o.past() || o.past_kept))) return;
     change_lives(o, [&] {
         note_ending(o);
         is_erase_ = true;
-        if (!life) o.made_by->bar_life(o.value(), 0); // only the schema has the member
+        if (!life) o.made_by()->bar_life(o.value(), 0); // only the schema has the member
         erase_fields(o);
     });
 }
@@ -135,9 +136,9 @@ void space_turns::note_ending(object& o) {
 }
 
 template <class F> void space_turns::change_lives(object& o, F f) {
-    if (o.type->is_transactional) refuse_direct_change(o);
+    if (o.type()->is_transactional) refuse_direct_change(o);
     require_lives_known();
-    types_.schema.add_own_field(*o.type, erase_wins::name(), "I");
+    types_.schema.add_own_field(*o.type(), erase_wins::name(), "I");
     with_new_lives_ = &o;
     try {
         f();
@@ -160,24 +161,25 @@ void space_turns::require_lives_known() const {
 
 void space_turns::begin_life(object& o, std::uint64_t id) {
     auto& kinds = types_.registry.kinds();
-    change_lives(
-        o, [&] { id ? o.made_by->begin_life(o.value(), id) : origins(*o.made_by, o.value()).record(kinds, false); });
+    change_lives(o, [&] {
+        id ? o.made_by()->begin_life(o.value(), id) : origins(*o.made_by(), o.value()).record(kinds, false);
+    });
 }
 
 void space_turns::bar_life(object& o, std::uint64_t id) {
-    change_lives(o, [&] { o.made_by->bar_life(o.value(), id); });
+    change_lives(o, [&] { o.made_by()->bar_life(o.value(), id); });
 }
 
 /// A read must not fail, so it leaves the texts as they are if the space takes no change.
 void space_turns::seed_texts(object& o) {
-    if (o.made_by->seeding_of(o.value()) == struct_ops::seeding::done || overloaded() || turn_.is_applying()) return;
+    if (o.made_by()->seeding_of(o.value()) == struct_ops::seeding::done || overloaded() || turn_.is_applying()) return;
     if ((atomic_now && atomic_now != &context_) || !context_.cluster.older.empty() || context_.is_forked()) return;
-    if (o.shows() && !o.type->is_transactional)
-        o.made_by->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
+    if (o.shows() && !o.type()->is_transactional)
+        o.made_by()->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
 }
 
 void space_turns::retract_origins(object& o) {
-    origins const all(*o.made_by, o.value());
+    origins const all(*o.made_by(), o.value());
     for (seal(); auto const late = all.late(context_.table);) {
         all.erase_units(*late);
         seal();
@@ -197,7 +199,7 @@ void space_turns::retract_origins(object& o) {
 void space_turns::erase_fields(object& o) {
     auto const bytes = types_.codec.has_file() && o.live() ? o.bytes() : 0;
     is_erase_ = !o.head().dirty;
-    o.made_by->erase(o.value());
+    o.made_by()->erase(o.value());
     is_erase_ = false;
     o.past_kept = true;
     if (bytes) context_.observer().object_erased(o, bytes);
@@ -259,8 +261,8 @@ void space_turns::hurry_copies(dot change) {
 /// objects are in the entry. Ephemeral values need no schema, and neither do expired objects that were only read.
 void space_turns::describe_types() {
     for (std::size_t k = 0; k < turn_.size(); ++k)
-        if (auto& o = turn_[k]; !o.type->described && o.makes_entry() && !o.was_only_looked_at())
-            types_.schema.describe(*o.type, context_.writer().node);
+        if (auto& o = turn_[k]; !o.type()->described && o.makes_entry() && !o.was_only_looked_at())
+            types_.schema.describe(*o.type(), context_.writer().node);
     if (types_.schema.has_unmarked_secrets() && !turn_.empty() && turn_[0].makes_entry())
         types_.schema.publish_secrets();
 }
@@ -304,10 +306,10 @@ std::uint64_t space_turns::make_entry(std::vector<object*> const& changed, std::
         if (rare_path<"turn: an entry has only dependencies">(!made.is_last)) continue;
         mark_unsaved(written, made.of, position);
         dot const at(context_.self, made.of.number);
-        if (std::ranges::any_of(written, [](object* o) { return !o->type->name.starts_with("dunlin"); }))
+        if (std::ranges::any_of(written, [](object* o) { return !o->type()->name.starts_with("dunlin"); }))
             last_of_program_ = at;
-        for (auto o : written)
-            context_.observer().object_changed(*o, {change_cause::entry, false, std::exchange(o->changed, 0), at});
+        for (std::size_t k = 0; k < written.size(); ++k)
+            context_.observer().object_changed(*written[k], {change_cause::entry, false, maker_.members_of(k), at});
         return made.of.number;
     }
 }
@@ -341,7 +343,7 @@ void space_turns::mark_unsaved(std::vector<object*> const& written, entry const&
     if (!types_.codec.has_file()) return;
     auto& saver = objects_.saver();
     if (objects_.cold().has_unknown())
-        for (auto o : written) objects_.cold().needs(*o->type, o->key, dot(context_.self, e.number));
+        for (auto o : written) objects_.cold().needs(*o->type(), o->key, dot(context_.self, e.number));
     // Only large objects keep their deltas, so the entry is taken apart only for them.
     if (std::none_of(written.begin(), written.end(), [&](object* o) { return saver.is_large(*o); })) {
         for (auto o : written) saver.changed(*o, position);
@@ -389,7 +391,7 @@ void space_turns::roll_back() {
     auto changed = turn_.roll_back();
     auto schema = types_.schema.get();
     if (std::find(changed.begin(), changed.end(), schema) != changed.end())
-        for (auto& [name, t] : types_.registry) t->described = t.get() == schema->type;
+        for (auto& [name, t] : types_.registry) t->described = t.get() == schema->type();
     context_.observer().turn_ended();
     for (auto o : changed) objects_.unpin(*o);
 }

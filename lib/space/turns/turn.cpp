@@ -4,7 +4,8 @@
 namespace dunlin {
 
 bool turn::add(object& o) {
-    if (std::exchange(o.in_turn, true)) return false;
+    if (o.in_turn) return false;
+    o.in_turn = true;
     objects_.push_back(&o);
     return true;
 }
@@ -50,7 +51,7 @@ std::vector<object*> turn::roll_back() {
     for (; !undo_.empty(); undo_.pop_back()) undo_.back()->undo();
     auto all = take();
     for (auto o : all) {
-        if (o->past) o->take_past_back();
+        if (o->past()) o->take_past_back();
         o->fields().rollback(o->value());
         o->in_turn = false;
     }
@@ -61,7 +62,7 @@ std::size_t turn::bytes() const {
     std::size_t n = 0;
     for (auto o : objects_)
         if (!o->was_only_looked_at()) // an object that was only read is not in the entry
-            n += o->type->name.size() + o->key.size() + 32 + o->fields().weigh(o->value());
+            n += o->type()->name.size() + o->key.size() + 32 + o->fields().weigh(o->value());
     return n;
 }
 

@@ -1,69 +1,87 @@
 #include "examiner.hpp"
 #include "../../../../crdt/type/index_values.hpp"
+#include "../../../../crdt/type/register_ops.hpp"
 #include <algorithm>
 #include <cstring>
 
 namespace dunlin {
 
 namespace {
-bool term_passes(query_expression const& test, std::string const& term) {
+bool term_passes(query_expression const& test, bytes_view term) {
     using form = query_expression::form;
-    if (test.is == form::one_of) return std::ranges::binary_search(test.values, term);
-    auto const& value = test.values.front();
+    if (test.is == form::one_of) return std::binary_search(test.values.begin(), test.values.end(), term);
+    bytes_view const value = test.values.front();
     if (test.is == form::equal) return term == value;
     if (test.is == form::prefix) return term.starts_with(value);
-    auto const kind = kind_of_terms(test.field);
     if (test.is_bound()) {
-        if (kind == 'a' && term.size() < 2) return false;
-        if (term == value) return test.is == form::at_least || test.is == form::at_most;
-        return (term > value) == (test.is <= form::above);
+        auto const order = term.compare(value);
+        if (order ? (order > 0) != (test.is <= form::above) : test.is == form::above || test.is == form::below)
+            return false;
+        return term != bytes_view("", 1) || kind_of_terms(test.field) != 'a';
     }
-    auto const text = text_in_term(kind, term);
+    auto const text = text_in_term(kind_of_terms(test.field), term);
     if (!text || test.is == form::suffix) return text && text->ends_with(value);
     return value.empty() || memmem(text->data(), text->size(), value.data(), value.size()); // find() can be quadratic
 }
 } // namespace
 
-std::vector<std::string> const& examiner::terms(indexed_field const& field) {
-    if (!field_ || !field_->is_same_as(field)) {
+/// False if the field may have several terms, or they must be computed.
+bool term_reader::read_only_term(indexed_field const& field, object const& o, bytes_view& to) {
+    if (field.term != term_kind::value) return false;
+    void const* const at = static_cast<char const*>(o.value()) + field.offset;
+    room_.clear();
+    if (field.put) {
+        field.put(at, room_);
+        to = room_.view();
+        return true;
+    }
+    auto const* const kind = field.type->kind().c_str();
+    bool const is_sortable = kind[1] == 'i' || kind[1] == 's' || kind[1] == 'b' || kind[1] == 'u' || kind[1] == 'n';
+    if (kind[0] != 'R' || !is_sortable) return false;
+    to = static_cast<register_ops const*>(field.type)->shown(at, room_);
+    return true;
+}
+
+std::vector<std::string> const& term_reader::list(indexed_field const& field, object const& o) {
+    if (!listed_ || !listed_->is_same_as(field)) {
         terms_.clear();
-        add_terms_of(field, *object_->made_by, object_->key, object_->value(), terms_);
-        field_ = &field;
+        add_terms_of(field, *o.made_by(), o.key, o.value(), terms_);
+        listed_ = &field;
     }
     for (auto const& term : terms_) work += sizeof(std::string) + term.size();
     return terms_;
 }
 
-bool examiner::passes(query_expression const& test) {
+bool examiner::passes(query_expression const& test, object const& o) {
     auto const& field = test.field;
     bool const names_elements = test.is == query_expression::form::equal || test.is == query_expression::form::one_of;
-    if (names_elements && field.term == term_kind::value && !field.put && has_elements(*field.type))
-        if (auto const large =
-                shared_elements(*field.type, static_cast<char const*>(object_->value()) + field.offset, 64)) {
-            work += test.values.size() * sizeof(std::string);
+    if (names_elements && field.term == term_kind::value && !field.put && field.type->kind()[0] != 'R' &&
+        has_elements(*field.type))
+        if (auto const large = shared_elements(*field.type, static_cast<char const*>(o.value()) + field.offset, 64)) {
+            terms.work += test.values.size() * sizeof(std::string);
             return std::ranges::any_of(test.values, [&](auto const& value) { return bool(large->find(value)); });
         }
-    return std::ranges::any_of(terms(field), [&](auto const& term) { return term_passes(test, term); });
+    return terms.any_term(field, o, [&](bytes_view term) { return term_passes(test, term); });
 }
 
-bool examiner::holds(query_expression const& e, bool if_unknown) {
-    if (e.is_test()) return passes(e);
+bool examiner::holds(query_expression const& e, object const& o, bool if_unknown) {
+    if (e.is_test()) return passes(e, o);
     if (e.is_join()) return if_unknown;
-    bool const negates = e.is == query_expression::form::none;
-    auto const part_holds = [&](query_expression const& part) { return holds(part, if_unknown != negates); };
-    if (e.is == query_expression::form::all) return std::ranges::all_of(e.parts, part_holds);
-    return std::ranges::any_of(e.parts, part_holds) != negates;
+    bool const negates = e.is == query_expression::form::none, needs_all = e.is == query_expression::form::all;
+    for (auto const& part : e.parts)
+        if (holds(part, o, if_unknown != negates) != needs_all) return e.is == query_expression::form::any;
+    return needs_all || negates;
 }
 
-void examiner::add_rows(examination const& of, object const& o, std::vector<std::string>& to) {
-    object_ = &o;
-    field_ = nullptr;
-    if (!holds(of.where, true)) return;
-    if (of.orders.size() == 1) return void(std::ranges::copy(terms(of.orders[0].field), std::back_inserter(to)));
-    to.push_back(of.constant);
+bytes_view examiner::tuple_of(examination const& of, object const& o) {
+    if (of.orders.empty()) return of.constant;
+    tuple_ = of.constant;
     for (auto const& by : of.orders)
-        for (auto const& term : terms(by.field))
-            append_to_tuple(term, by.descending != of.orders[0].descending, to.back());
+        terms.any_term(by.field, o, [&](bytes_view term) {
+            append_to_tuple(term, by.descending != of.orders[0].descending, tuple_);
+            return false;
+        });
+    return tuple_;
 }
 
 } // namespace dunlin

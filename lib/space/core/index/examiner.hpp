@@ -1,28 +1,58 @@
 // Examiner: tests objects against an expression. A join that was not resolved (lib/service/calls/joins.hpp) excludes no
 // object.
+//
+// An expression has the offsets of its fields, and its values as terms. So a test compares bytes where they lie.
 #pragma once
 #include "../object/object.hpp"
 #include "expression.hpp"
 
 namespace dunlin {
 
-class examiner {
+/// Reads terms, and copies none that a field has in memory.
+class term_reader {
 public:
     /// Roughly the bytes that it has read.
     std::size_t work = 0;
 
-    /// Appends the values of the rows of this object. There are none if it fails the condition.
-    void add_rows(examination const& of, object const& o, std::vector<std::string>& to);
-    /// For the object of the last add_rows(). They are valid until the next call.
-    std::vector<std::string> const& terms(indexed_field const& field);
+    /// True if f(term) is true for a term of the field. A term is valid during that call.
+    template <class F> bool any_term(indexed_field const& field, object const& o, F f) {
+        if (bytes_view only; read_only_term(field, o, only)) {
+            work += only.size();
+            return f(only);
+        }
+        return std::ranges::any_of(list(field, o), [&](std::string const& term) { return f(bytes_view(term)); });
+    }
+    /// Call it before the next object.
+    void forget() { listed_ = nullptr; }
 
 private:
-    object const* object_ = nullptr;
-    indexed_field const* field_ = nullptr; // of terms_
+    encoder room_;
+    indexed_field const* listed_ = nullptr; // the field of terms_
     std::vector<std::string> terms_;
 
-    bool holds(query_expression const& e, bool if_unknown);
-    bool passes(query_expression const& test);
+    bool read_only_term(indexed_field const& field, object const& o, bytes_view& to);
+    std::vector<std::string> const& list(indexed_field const& field, object const& o);
+};
+
+class examiner {
+public:
+    term_reader terms;
+
+    /// Calls f(value) for each row of this object. It has none if it fails the condition. `is_selected`: the caller
+    /// knows that it does not.
+    template <class F> void each_row(examination const& of, object const& o, bool is_selected, F f) {
+        terms.forget();
+        if (!is_selected && !holds(of.where, o, true)) return;
+        if (of.orders.size() != 1) return f(tuple_of(of, o));
+        terms.any_term(of.orders[0].field, o, [&](bytes_view term) { return f(term), false; });
+    }
+
+private:
+    std::string tuple_;
+
+    bool holds(query_expression const& e, object const& o, bool if_unknown);
+    bool passes(query_expression const& test, object const& o);
+    bytes_view tuple_of(examination const& of, object const& o);
 };
 
 } // namespace dunlin

@@ -17,6 +17,7 @@ struct object_index::rows {
         std::int64_t ends_ms;
         bool surely;
         mutable bool held;
+        mutable object* target = nullptr;
     };
     struct by_value {
         using is_transparent = void;
@@ -201,6 +202,7 @@ index_page object_index::page(index_range const& range) {
     if (range.result == index_result::rank) return rows_->place_in(range, low, high);
     index_page p;
     p.total = high - low;
+    p.is_counted = true;
     p.first = rows_->before_page(range, low, high);
     auto n = std::min(range.limit, p.total - p.first);
     p.rows.reserve(n);
@@ -214,6 +216,26 @@ index_page object_index::page(index_range const& range) {
     else if (n)
         for (auto it = order.nth(low + p.first); p.rows.size() < n; ++it) take(*it);
     return p;
+}
+
+void object_index::walk(index_range const& range, walk_step f) const {
+    auto const [low, high] = rows_->between(range);
+    auto const passed = rows_->before_page(range, low, high);
+    auto at = rows_->ranked().nth(range.descending ? high - passed : low + passed);
+    std::array<walked_row, 16> some;
+    for (auto left = high - low - passed; left;) {
+        auto const step = std::span(some).first(std::min(left, some.size()));
+        for (auto& one : step) {
+            auto const& row = range.descending ? *--at : *at++;
+            one = {row.key, bytes_view(row.value).substr(range.group.size()), &row.target};
+        }
+        left -= step.size();
+        if (!f(step)) return;
+    }
+}
+
+void object_index::forget_target(bytes_view key) {
+    for (auto [it, end] = rows_->of(key); it != end; ++it) it->target = nullptr;
 }
 
 void object_index::each(term_span const& span, bool descending, term_visitor const& f) {

@@ -1,6 +1,7 @@
 // Index: keeps the terms of the objects of a type in memory, sorted by value and key. This class does no I/O.
 //
-// A hash table finds the rows of a key, and a sorted tree finds a row by its position. Rows do not expire by
+// A hash table finds the rows of a key, and a sorted tree finds a row by its position. A row has room for the address
+// of its object, which the caller sets when it first needs it, and clears at the eviction. Rows do not expire by
 // themselves: before a query, the caller erases or updates the objects that expired() returns.
 // Size   A row takes 160 bytes, and 90 more if it has a deadline. Keys and values over 15 bytes add their length.
 // Cost   put() and erase() take O(log n) for each row of the object. So do a rank and a total of one group without
@@ -9,11 +10,22 @@
 // Folder lib/space/core/index/: objects in the order of a field. Read next: query_plan.hpp (which index a query needs)
 // and lib/space/features/indexes.hpp (who fills an index).
 #pragma once
+#include "../../../call/function_view.hpp"
 #include "../../../index/term_source.hpp"
 #include "index_page.hpp"
 #include <memory>
+#include <span>
 
 namespace dunlin {
+
+class object;
+
+/// A row of an index in memory, until the next change. Its value lacks the group.
+struct walked_row {
+    bytes_view key, value;
+    object** target;
+};
+using walk_step = function_view<bool(std::span<walked_row const>)>;
 
 class object_index final : public term_source {
 public:
@@ -43,6 +55,9 @@ public:
     void forget_end(bytes_view key);
     /// Like select(), but it skips rows without passing them.
     index_page page(index_range const& range);
+    /// Calls f for the rows of a contiguous range, a few at a time, until it returns false. It ignores the limit.
+    void walk(index_range const& range, walk_step f) const;
+    void forget_target(bytes_view key);
     std::size_t size() const;
     std::size_t bytes() const { return bytes_; }
 

@@ -32,12 +32,15 @@ struct indexed_field {
     term_kind term = term_kind::value;
     bool is_indexed = true, is_searchable = false; // a query may make an index of it; or of its words
     char own_kind = 0;                             // of what `put` writes
+    /// In an index: the field sorts the rows that are equal in the field before it, in the same direction or not.
+    enum class follows : std::uint8_t { no, alike, reversed } further_order = follows::no;
 
     bool is_key() const { return term >= term_kind::key; }
     bool is_same_as(indexed_field const& other) const { return offset == other.offset && term == other.term; }
 };
 
 /// The fields of an index. The rows are sorted by the last one, within each group that has equal values in the others.
+/// With a `further_order`, the last few form a tuple, which takes that place.
 /// An index without fields only counts the objects.
 using indexed_fields = std::vector<indexed_field>;
 

@@ -22,10 +22,35 @@ template <class F> bool each_defined_field(bytes_view definition, F f) {
     return is_counted;
 }
 
+/// How a definition marks each kind of further_order.
+constexpr std::array<std::string_view, 3> order_marks{"", "/", "/-"};
+
+std::optional<indexed_field> find_marked_field(struct_ops const& type, bytes_view name) {
+    for (std::size_t k = 0; k < order_marks.size(); ++k) {
+        auto const mark = order_marks.at(k);
+        if (auto field = name.starts_with(mark) ? find_field(type, name.substr(mark.size())) : std::nullopt) {
+            field->further_order = indexed_field::follows(k);
+            return field;
+        }
+    }
+    return std::nullopt;
+}
+
 void add_values_of(indexed_field const& field, object const& o, std::vector<std::string>& to,
                    std::vector<std::string> const* elements = nullptr) {
     if (elements && has_elements(*field.type)) return void(to = *elements);
-    add_terms_of(field, *o.made_by, o.key, o.value(), to);
+    add_terms_of(field, *o.made_by(), o.key, o.value(), to);
+}
+
+std::string tuple_of(std::span<indexed_field const> orders, object const& o) {
+    std::string tuple;
+    term_reader reader;
+    for (auto const& by : orders)
+        reader.any_term(by, o, [&](bytes_view term) {
+            append_to_tuple(term, by.further_order == indexed_field::follows::reversed, tuple);
+            return true;
+        });
+    return tuple;
 }
 
 /// All that decides its terms, besides its name and its kind.
@@ -72,17 +97,19 @@ std::optional<std::vector<std::string>> named_elements(object const& o, index_sh
 
 /// Sets the end of the object. Returns false if it has no terms.
 bool read_life(object const& o, object_terms& into) {
-    if (!o.made_by->may_end() && !o.undeclared) return o.live();
-    auto const support = o.made_by->support_of(o.value(), o.type->may_end);
+    if (!o.made_by()->may_end() && !o.undeclared()) return o.live();
+    auto const support = o.made_by()->support_of(o.value(), o.type()->may_end);
     into.is_certain = support != struct_ops::support::timed;
     if (support == struct_ops::support::none || (!into.is_certain && !o.shows())) return false;
-    into.ends_ms = into.is_certain ? o.made_by->deadline_ms(o.value()) : std::max(next_end_ms(o), o.now_ms() + 1);
+    into.ends_ms = into.is_certain ? o.made_by()->deadline_ms(o.value()) : std::max(next_end_ms(o), o.now_ms() + 1);
     return true;
 }
 } // namespace
 
 bool is_same_index(index_shape const& a, index_shape const& b) {
-    auto const is_same = &indexed_field::is_same_as;
+    auto const is_same = [](indexed_field const& one, indexed_field const& other) {
+        return one.is_same_as(other) && one.further_order == other.further_order;
+    };
     return std::ranges::equal(a.fields, b.fields, is_same) && std::ranges::equal(a.filters, b.filters, is_same) &&
            a.is_counted == b.is_counted;
 }
@@ -94,7 +121,7 @@ static std::string definition_with(index_shape const& shape, struct_ops const& t
         out.u(fields->size());
         for (auto const& one : *fields) {
             if (!one.is_storable) return {};
-            out.bytes(name_of_field(type, one));
+            out.bytes(std::string(order_marks.at(std::size_t(one.further_order))) + name_of_field(type, one));
             out.bytes(one.type->kind());
             out.bytes(reading_in(type, one, has_older_words));
         }
@@ -105,7 +132,8 @@ static std::string definition_with(index_shape const& shape, struct_ops const& t
 static std::optional<index_shape> shape_with(bytes_view definition, struct_ops const& type, bool has_older_words) {
     index_shape found;
     found.is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view) {
-        if (auto const field = find_field(type, name)) (is_filter ? found.filters : found.fields).push_back(*field);
+        if (auto const field = find_marked_field(type, name))
+            (is_filter ? found.filters : found.fields).push_back(*field);
     });
     return definition_with(found, type, has_older_words) == definition ? std::optional(std::move(found)) : std::nullopt;
 }
@@ -125,7 +153,7 @@ std::optional<index_shape> shape_with_older_words(bytes_view definition, struct_
 std::string index_title(bytes_view definition) {
     std::string names;
     bool const is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view) {
-        names.append(is_filter ? "+" : names.empty() ? "" : ",").append(name);
+        names.append(is_filter ? "+" : names.empty() || name.starts_with(order_marks[1]) ? "" : ",").append(name);
     });
     return names.empty() ? "count" : is_counted ? "count:" + names : names;
 }
@@ -133,9 +161,17 @@ std::string index_title(bytes_view definition) {
 static void read_values(index_shape const& shape, object const& o, object_terms& into,
                         std::vector<std::string> const* elements) {
     auto& values = into.values;
-    if (shape.examined) return examiner().add_rows(*shape.examined, o, values);
-    shape.fields.empty() ? void(values.emplace_back()) : add_values_of(shape.fields.back(), o, values, elements);
-    for (auto k = shape.fields.size(); k > 1; --k) {
+    if (shape.examined)
+        return examiner().each_row(*shape.examined, o, false, [&](bytes_view one) { values.emplace_back(one); });
+    std::size_t orders = 1;
+    while (orders < shape.fields.size() &&
+           shape.fields.end()[-std::ptrdiff_t(orders)].further_order != indexed_field::follows::no)
+        ++orders;
+    if (orders > 1)
+        values.push_back(tuple_of(std::span(shape.fields).last(orders), o));
+    else
+        shape.fields.empty() ? void(values.emplace_back()) : add_values_of(shape.fields.back(), o, values, elements);
+    for (auto k = shape.fields.size() + 1 - orders; k > 1; --k) {
         std::vector<std::string> groups, longer;
         add_values_of(shape.fields[k - 2], o, groups, elements);
         for (auto const& group : groups)

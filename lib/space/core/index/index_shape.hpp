@@ -18,7 +18,7 @@ std::string definition_of(index_shape const& shape, struct_ops const& type);
 std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type);
 /// The same for an index of release 0.5, whose words could begin with a mark.
 std::optional<index_shape> shape_with_older_words(bytes_view definition, struct_ops const& type);
-/// The name for operators, such as "city,score", "author,created+price", "count:tags" or "count".
+/// The name for operators, such as "city,score", "author,created+price", "priority/-created" or "count:tags".
 std::string index_title(bytes_view definition);
 
 /// The terms of a certain object do not depend on the time, also if it has expired. Call it between turns.

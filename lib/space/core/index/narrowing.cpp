@@ -6,10 +6,22 @@
 namespace dunlin {
 
 namespace {
+/// The first order must be indexed. The others are part of the index if they all are.
+row_supply in_order(conditions const& selected, std::span<field_order const> orders) {
+    if (!std::ranges::all_of(orders, [](auto const& by) { return by.field.is_indexed; })) orders = orders.first(1);
+    return {.plan = selected.plan_orders(orders), .is_ordered = true, .has_tuples = orders.size() > 1};
+}
+
+query_expression const& without_brackets(query_expression const& e) {
+    bool const is_list = e.is == query_expression::form::all || e.is == query_expression::form::any;
+    return is_list && e.parts.size() == 1 ? without_brackets(e.parts[0]) : e;
+}
+
 struct way_finder {
     using form = query_expression::form;
-    indexed_field const* order; // the first
-    bool stops_early;           // no row behind the page matters
+    std::span<field_order const> orders;
+    bool stops_early; // no row behind the page matters
+    indexed_field const* order = orders.empty() ? nullptr : &orders[0].field;
 
     narrowing by_values(query_expression const& e) const {
         if (e.field.is_key()) {
@@ -25,7 +37,7 @@ struct way_finder {
             auto const first = std::exchange(it, it + std::min(values_at_once, e.values.end() - it));
             conditions some;
             some.add_one_of(e.field, {first, it});
-            all.push_back({has_order ? some.plan_order(*order, false) : some.plan(), {}, has_order || !order});
+            all.push_back(has_order ? in_order(some, orders) : row_supply{some.plan(), {}, !order});
         }
         return all;
     }
@@ -92,14 +104,46 @@ bool can_narrow(query_expression const& e, bool counts_joins) {
 }
 
 std::vector<narrowing> narrowings_of(examination const& query, index_range const& page) {
-    bool const has_rows = page.result == index_result::rows;
-    auto const* const order = has_rows && !query.orders.empty() ? &query.orders[0].field : nullptr;
-    if (order && order->is_indexed)
-        if (auto const all = conditions::of({&query.where, 1}, row_origin::index))
-            return {{{all->plan_order(*order, false), {}, true, true}}};
+    auto const orders = page.result == index_result::rows ? std::span(query.orders) : std::span<field_order const>();
+    if (!orders.empty() && orders[0].field.is_indexed)
+        if (auto const all = conditions::of({&query.where, 1}, row_origin::index)) {
+            auto only = in_order(*all, orders);
+            only.is_exact = true;
+            return {{std::move(only)}};
+        }
     std::vector<narrowing> ways;
-    way_finder{order, !page.wants_total}.add({&query.where, 1}, ways);
+    way_finder{orders, !page.wants_total}.add({&query.where, 1}, ways);
+    if (auto const& test = without_brackets(query.where);
+        test.is == query_expression::form::equal && !ways.empty() && !ways[0][0].keys)
+        ways[0][0].is_exact = true;
     return ways;
+}
+
+std::optional<row_supply> all_in_order(examination const& query, index_range const& page) {
+    if (page.result != index_result::rows) return std::nullopt;
+    if (query.orders.empty()) return row_supply{conditions().plan(), {}, true};
+    return query.orders[0].field.is_indexed ? std::optional(in_order({}, query.orders)) : std::nullopt;
+}
+
+static bool joins_have_indexes(query_expression const& e) {
+    return e.is_join() ? can_narrow(e, true) : std::ranges::all_of(e.parts, joins_have_indexes);
+}
+
+bool only_excludes(query_expression const& where) {
+    return std::ranges::all_of(where.parts, [](auto const& e) {
+        return without_brackets(e).is == query_expression::form::none && joins_have_indexes(e);
+    });
+}
+
+std::optional<counting_index> index_to_count(query_expression const& where) {
+    using form = query_expression::form;
+    auto const& whole = without_brackets(where);
+    bool const is_negated = whole.is == form::none && whole.parts.size() == 1;
+    auto const& test = is_negated ? without_brackets(whole.parts[0]) : whole;
+    if ((test.is != form::equal && test.is != form::one_of) || !can_narrow(test, false) || test.field.is_key())
+        return std::nullopt;
+    auto way = way_finder{{}, false}.by_values(test);
+    return way.size() == 1 ? std::optional(counting_index{std::move(way[0]), is_negated}) : std::nullopt;
 }
 
 } // namespace dunlin

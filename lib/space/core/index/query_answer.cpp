@@ -5,47 +5,53 @@
 
 namespace dunlin {
 
-std::vector<std::string>& query_answer::values_of(object const& o) {
-    terms_.values.clear();
-    if (!o.shows()) return terms_.values;
+template <class F> void query_answer::each_value(object const& o, known is, F f) {
+    if (is == known::nothing && !o.shows()) return;
     ++page.examined;
-    if (shape_.examined) {
-        examiner_.add_rows(*shape_.examined, o, terms_.values);
-    } else {
-        read_terms(shape_, o, terms_);
-        keep_selected(range_, o.key, terms_);
-    }
-    return terms_.values;
+    if (shape_.examined) return examiner_.each_row(*shape_.examined, o, is == known::to_be_selected, f);
+    read_terms(shape_, o, terms_);
+    keep_selected(range_, o.key, terms_);
+    for (auto const& value : terms_.values) f(value);
 }
 
-void query_answer::add_row(index_row row) {
-    index_order const is_before{range_.descending};
+void query_answer::add_row(bytes_view key, bytes_view value) {
+    index_order const order{range_.descending};
+    std::pair const own(value, key);
+    auto const compare = [&](index_row const& other) {
+        std::pair<bytes_view, bytes_view> const theirs(other.value, other.key);
+        return order.descending ? theirs <=> own : own <=> theirs;
+    };
     ++page.total;
-    if (range_.after && !is_before(*range_.after, row)) return void(++page.first);
-    if (auto const* const last = last_row()) {
-        if (!is_before(row, *last)) return;
-        std::ranges::pop_heap(rows_, is_before);
-        rows_.pop_back();
+    if (range_.after && std::is_lteq(compare(*range_.after))) return void(++page.first);
+    if (!last_row()) {
+        rows_.push_back({std::string(key), std::string(value)});
+        if (last_row()) std::ranges::make_heap(rows_, order);
+    } else if (std::is_lt(compare(*last_row()))) {
+        std::ranges::pop_heap(rows_, order);
+        rows_.back().key = key;
+        rows_.back().value = value;
+        std::ranges::push_heap(rows_, order);
     }
-    rows_.push_back(std::move(row));
-    std::ranges::push_heap(rows_, is_before);
 }
 
-void query_answer::add(object const& o) {
-    auto& values = values_of(o);
-    if (!values.empty() && o.made_by->may_end())
-        page.until_ms = std::min(page.until_ms, o.made_by->deadline_ms(o.value()));
-    for (auto& value : values) {
-        if (range_.result == index_result::rows) {
-            add_row({o.key, std::move(value)});
-            continue;
-        }
-        auto& sums = groups_[value];
+value_sums& query_answer::group_of(bytes_view value) {
+    auto const it = groups_.find(value);
+    return it == groups_.end() ? groups_[std::string(value)] : it->second;
+}
+
+void query_answer::add(object const& o, known is) {
+    each_value(o, is, [&](bytes_view value) {
+        if (o.made_by()->may_end()) page.until_ms = std::min(page.until_ms, o.made_by()->deadline_ms(o.value()));
+        if (range_.result == index_result::rows) return add_row(o.key, value);
+        auto& sums = group_of(value);
         ++sums.objects;
-        if (!shape_.examined) continue;
-        if (auto const& field = shape_.examined->measured)
-            for (auto const& term : examiner_.terms(*field)) sums.add(kind_of_terms(*field), term);
-    }
+        if (measured_kind_)
+            measured_.any_term(*shape_.examined->measured, o, [&](bytes_view term) {
+                sums.add(measured_kind_, term);
+                return false;
+            });
+    });
+    measured_.forget();
 }
 
 void query_answer::add(index_page const& groups) {
@@ -59,8 +65,9 @@ void query_answer::add(index_page const& groups) {
 }
 
 void query_answer::remove(object const& o) {
-    for (auto const& value : values_of(o))
-        if (groups_[value].objects-- <= 1) groups_.erase(value);
+    each_value(o, known::nothing, [&](bytes_view value) {
+        if (group_of(value).objects-- <= 1) groups_.erase(groups_.find(value));
+    });
 }
 
 index_page query_answer::finish() {
@@ -68,11 +75,12 @@ index_page query_answer::finish() {
         throw boost::system::system_error(
             reworded(node_errc::memory_full,
                      "this query has more than 100,000 different values to count or group by; add a condition"));
-    std::ranges::sort_heap(rows_, index_order{range_.descending});
     for (auto const& [value, sums] : groups_)
         if (!range_.after || value > range_.after->value)
             rows_.push_back(range_.result == index_result::sums ? index_row{sums.bytes(), value}
                                                                 : counted_row(value, sums.objects));
+    index_order const order{range_.result == index_result::rows && range_.descending};
+    if (!std::ranges::is_sorted(rows_, order)) std::ranges::sort(rows_, order);
     if (range_.result == index_result::most_frequent) {
         frequent_values best(range_);
         best.add(std::move(rows_));

@@ -158,6 +158,22 @@ query_plan conditions::plan_order(indexed_field const& by, bool descending) cons
     return made;
 }
 
+/// A tuple without the end of its first part comes before all tuples with that part, and after all with a lesser one.
+query_plan conditions::plan_orders(std::span<field_order const> orders) const {
+    auto made = plan_order(orders[0].field, false);
+    if (orders.size() == 1) return made;
+    made.kind = 't';
+    for (auto const& by : orders.subspan(1))
+        made.shape.fields.emplace_back(by.field).further_order =
+            by.descending == orders[0].descending ? indexed_field::follows::alike : indexed_field::follows::reversed;
+    for (auto* const bound : {&made.range.bounds.least, &made.range.bounds.below})
+        if (auto const value = std::exchange(*bound, std::nullopt)) {
+            append_to_tuple(*value, false, bound->emplace());
+            (*bound)->resize((*bound)->size() - 2);
+        }
+    return made;
+}
+
 query_plan conditions::plan_counts(indexed_field const& by) const {
     auto made = plan_first(all_.size(), by, true);
     made.shape.is_counted = made.shape.filters.empty() && !made.range.groups_overlap;
@@ -216,7 +232,7 @@ query_plan plan_examination(struct_ops const& type, query_wish wish) {
     }
     made->where = query_expression::combined(query_expression::form::all, std::move(wish.where));
     if (wish.origin == row_origin::scan || can_narrow(made->where, true)) return plan;
-    if (!made->where.parts.empty()) throw_not_narrowed(type, made->where);
+    if (!only_excludes(made->where)) throw_not_narrowed(type, made->where);
     // A sum without a condition says that it reads all objects.
     if (wish.page.result != index_result::sums && !wish.orders.empty() && !wish.orders[0].field.is_indexed)
         throw_not_narrowed(type, {query_expression::form::equal, wish.orders[0].field});

@@ -75,6 +75,8 @@ public:
     /// Nothing if the last condition is a bound.
     std::optional<query_plan> plan_by_keys() const;
     query_plan plan_order(indexed_field const& by, bool descending) const;
+    /// The values of its rows are tuples if there are several orders. It ignores the direction of the first.
+    query_plan plan_orders(std::span<field_order const> orders) const;
     query_plan plan_counts(indexed_field const& by) const;
 
 private:

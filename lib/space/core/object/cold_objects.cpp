@@ -30,7 +30,7 @@ std::shared_ptr<object> cold_objects::copy(object_type& type, std::string_view k
 
 bool cold_objects::complete(object& o, object_state const& row, std::optional<std::uint64_t>& since) {
     if (is_unknown(o)) return false; // its deltas were dropped, so its row is old even if it can be read by now
-    auto number = codec_.number_of(*o.type);
+    auto number = codec_.number_of(*o.type());
     bool whole = (row.state.empty() || codec_.decode(o, row.state)) && codec_.apply(o, row.deltas);
     auto old = replayed.take(number, o.key);
     if (!whole || !codec_.apply(o, old.records, row.upto)) return false;

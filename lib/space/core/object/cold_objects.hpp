@@ -40,7 +40,7 @@ public:
         return first != unknown_.end() && first->first.type == &type;
     }
     bool is_unknown(type_and_key const& name) const { return has_unknown() && unknown_.contains(name); }
-    bool is_unknown(object const& o) const { return has_unknown() && unknown_.contains({o.type, o.key}); }
+    bool is_unknown(object const& o) const { return has_unknown() && unknown_.contains({o.type(), o.key}); }
     /// Marks the object as unknown, because its row cannot be read. `needs` has all entries that may have changed the
     /// object: a peer's state must include them to replace it. Returns false if the object was already unknown.
     bool set_unknown(type_and_key const& name, version_vector const& needs);

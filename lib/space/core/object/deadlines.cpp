@@ -4,7 +4,7 @@
 namespace dunlin {
 
 std::int64_t first_deadline_ms(object const& o) {
-    if (!o.type->may_end) return 0;
+    if (!o.type()->may_end) return 0;
     expiry_walk e{0, std::numeric_limits<std::int64_t>::min(), {}, 0};
     // A presence expires with its lease, but leases are normally renewed. So treat each lease as lasting for
     // blind_ms from now. Otherwise the object would be loaded needlessly whenever a lease seems to end. That includes

@@ -50,7 +50,7 @@ public:
     /// The slot of the writer with this number in the file, or writers::none if there is no such writer.
     std::uint32_t slot_of(std::uint64_t number) const;
     object_name name_of(object_type& type, std::string_view key) const;
-    object_name name_of(object const& o) const { return {space_, number_of(*o.type), o.hash, o.key}; }
+    object_name name_of(object const& o) const { return {space_, number_of(*o.type()), o.hash, o.key}; }
 
     // ---- objects and rows
     /// A new object, which belongs to the caller: it is not in the space.

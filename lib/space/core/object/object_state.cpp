@@ -68,7 +68,7 @@ octets<32> digest_object(object const& o, writers const& table) {
     if (!o.live()) return {};
     used_writers used(o, table);
     encoder out;
-    out.bytes(o.type->name);
+    out.bytes(o.type()->name);
     out.bytes(o.key);
     state_writer s{out, used.indices, &table};
     o.fields().encode(o.value(), s);

@@ -22,12 +22,12 @@ class object_table {
         std::size_t operator()(name const& n) const {
             return hash_bytes(n.key) ^ (n.type->name_hash * 0x9E3779B97F4A7C15u);
         }
-        std::size_t operator()(object const* o) const { return (*this)(name{o->type, o->key}); }
+        std::size_t operator()(object const* o) const { return (*this)(name{o->type(), o->key}); }
     };
     struct same {
         using is_transparent = void;
         bool operator()(object const* a, object const* b) const { return a == b; }
-        bool operator()(name const& n, object const* o) const { return o->type == n.type && o->key == n.key; }
+        bool operator()(name const& n, object const* o) const { return o->type() == n.type && o->key == n.key; }
         bool operator()(object const* o, name const& n) const { return (*this)(n, o); }
         bool operator()(likely const&, object* const&) const { return true; }
         bool operator()(object* const&, likely const&) const { return true; }
@@ -52,8 +52,8 @@ public:
         auto const it = in.find(n);
         return it == in.end() ? nullptr : &*it;
     }
-    void insert(object& o) { size_ += parts_[part_of({o.type, o.key})].insert(&o).second; }
-    void erase(object& o) { size_ -= parts_[part_of({o.type, o.key})].erase(&o); }
+    void insert(object& o) { size_ += parts_[part_of({o.type(), o.key})].insert(&o).second; }
+    void erase(object& o) { size_ -= parts_[part_of({o.type(), o.key})].erase(&o); }
     std::size_t size() const { return size_; }
     std::vector<object*> all() const {
         std::vector<object*> list;

@@ -11,9 +11,17 @@
 
 namespace dunlin {
 
-/// The result has one pin. It shares all unchanged collections with earlier snapshots. The running turn must not have
-/// changed the object.
+/// Pins a snapshot of a live object, which the running turn must not have changed. The object keeps it until it
+/// changes. A new one shares all unchanged collections with earlier ones, and also the strings of a dynamic type.
+///
+/// If elements of the object may expire, it keeps nothing. Its collections share them until their next deadline.
+object* share_snapshot(object& of);
+/// A new one, which has one pin.
 object* take_snapshot(object const& of);
+/// For checks. It is slow.
+bool shows_the_same(object const& live, object const& snapshot);
+/// What the snapshot of this object needs besides its block, also for its attachment.
+std::size_t unshared_bytes(object const& of);
 /// The same as bytes. They also have the undeclared fields, which the program of its reader may have.
 std::string snapshot_bytes(object const& o);
 /// The result has one pin. Null if the bytes are malformed.
@@ -28,12 +36,31 @@ void pin_snapshot(object& o);
 void unpin_snapshot(object& o);
 [[noreturn]] void refuse_change_of_snapshot();
 
-/// The last unpin of its object deletes it.
+/// Values that a binding has converted from the fields of a snapshot. The thread that destroys that calls release().
+class snapshot_attachment {
+public:
+    /// The memory of the space has room for one value of each field, if its bytes are no longer than this.
+    static constexpr std::size_t value_bytes_max = 256;
+
+    virtual void release() noexcept = 0;
+
+protected:
+    ~snapshot_attachment() = default;
+};
+/// True if nobody can change it, so that any thread may read it. That is false for the copies of transactions.
+inline bool is_constant(object const& o) { return const_cast<object&>(o).head().place == header::frozen; }
+/// For a constant snapshot. It lies behind the struct.
+inline std::atomic<snapshot_attachment*>& attachment_of(object const& snapshot) {
+    auto* const behind = static_cast<char*>(const_cast<void*>(snapshot.value())) + snapshot.fields().size();
+    return *reinterpret_cast<std::atomic<snapshot_attachment*>*>(behind);
+}
+
+/// The last unpin of its object deletes it, unless it is shared.
 class snapshot_host : public object_host {
 public:
     object_type type;
-    std::atomic<std::uint32_t> pins = 1;
     bool allows_changes = false;
+    bool is_shared = false; // by all snapshots of a struct that need no time
 
     snapshot_host(struct_ops const& ops, std::int64_t now_ms) : now_ms_(now_ms) {
         type.name = ops.name();
@@ -42,7 +69,10 @@ public:
     snapshot_host(snapshot_host const&) = delete;
     snapshot_host& operator=(snapshot_host const&) = delete;
     virtual ~snapshot_host() = default;
-    static snapshot_host& of(object const& snapshot) { return static_cast<snapshot_host&>(snapshot.host); }
+    static snapshot_host& of(object const& snapshot) { return static_cast<snapshot_host&>(snapshot.host()); }
+
+    /// Nobody else may be reading the snapshot.
+    void set_time(std::int64_t now_ms) { now_ms_ = now_ms; }
 
     // The private copies of transactions override these three.
     virtual bool is_open() const { return false; }

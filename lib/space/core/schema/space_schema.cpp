@@ -77,7 +77,7 @@ bool space_schema::learn(bytes_view delta, node_id const& by) {
 
 void space_schema::describe(object_type& type, node_id const& self) {
     type.described = true;
-    if (&type == object_->type) return;
+    if (&type == object_->type()) return;
     auto& lines = static_cast<schema_object*>(object_->value())->lines;
     auto all = schema_lines(*type.ops);
     // Also add the fields that the program's struct lacks, because the program can change them by their names.

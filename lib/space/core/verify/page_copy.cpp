@@ -17,7 +17,7 @@ page_copy::page_copy(source const& space, std::uint64_t from, std::uint64_t unti
     std::size_t bytes = 0;
     for (auto& o : objects) {
         if (o->hash > last) break;
-        auto& c = copies_[{o->hash, {o->type, o->key}}];
+        auto& c = copies_[{o->hash, {o->type(), o->key}}];
         c.state = space.codec.encode_for_peers(*o);
         bytes += c.state.size();
         if (bytes > states_max) last = o->hash;

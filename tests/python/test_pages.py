@@ -1,0 +1,145 @@
+"""A page costs what it shows, and its snapshots are kept until their objects change (docs/guides/queries.md)."""
+
+import asyncio
+import copy
+import dataclasses
+import pickle
+
+import dunlin
+import pytest
+from conftest import run_script
+from dunlin import Indexed, Ref, _native
+
+
+class Writer(dunlin.Object):
+    country: Indexed[str]
+
+
+class Post(dunlin.Object):
+    writer: Ref[Writer]
+    title: dunlin.Searchable[str]
+    priority: Indexed[int]
+    created: Indexed[int]
+    draft: bool
+
+
+@dataclasses.dataclass(frozen=True)
+class Spot:
+    x: int
+
+
+class Pin(dunlin.Object):
+    label: str
+    spot: Spot
+    expires: dunlin.Expiry
+
+
+def add_posts(node, count):
+    node.create_many(Writer, ({"key": str(k), "country": "nz" if k % 10 else "is"} for k in range(count // 2)))
+    rows = (
+        {"key": f"{k:05}", "writer": str(k // 2), "title": f"the w{k}", "priority": k % 3, "created": k, "draft": k % 10 == 0}
+        for k in range(count)
+    )
+    node.create_many(Post, rows)
+    return node.all(Post)
+
+
+def published(posts):
+    return posts.where(priority=1, draft=False).order_by("-created").limit(5)
+
+
+@pytest.mark.parametrize("data", [None, "state"])
+def test_a_page_examines_about_as_many_objects_as_it_shows(data):
+    with dunlin.Node(data=data) as node:
+        posts = add_posts(node, 3000)
+        newest = posts.order_by("-created")
+        for query, first in [
+            (posts.order_by("priority", "-created"), 2997),
+            (newest.exclude(priority=2), 2998),
+            (newest.where(writer__country="nz"), 2999),
+            (newest.where(title__words="the"), 2999),
+        ]:
+            page = query.limit(20).page()
+            assert (len(page), page[0].created) == (20, first)
+            assert query.without_total().limit(20).explain().examined < 100
+        assert (posts.min("created"), posts.where(priority=1).max("created"), posts.where(priority=7).max("created")) == (0, 2998, None)
+
+
+def test_an_object_with_several_matching_words_has_one_row(node):
+    node.create(Post, "p", title="red ripe raspberries")
+    assert [node.all(Post).where(title__search="r").rows().total for _ in range(3)] == [1, 1, 1]
+
+
+def test_a_total_is_counted_at_its_first_read_and_never_contradicts_the_rows(node):
+    posts = add_posts(node, 300)
+    late, emptied, at_once = published(posts).page(), published(posts).skip(3).page(), asyncio.run(published(posts).apage())
+    second = published(posts).after(late.rows[-1]).page()
+    posts.where(created=1).erase()
+    assert (late.total, at_once.total, second.rows.first) == (89, 90, 5)
+    posts.erase()
+    assert (late.total, emptied.has_more, emptied.total) == (89, True, 9)
+
+
+def test_a_total_stays_readable_wherever_it_was():
+    with dunlin.Node(data="state") as node:
+        query = published(add_posts(node, 300))
+
+        page = query.page()
+        with node.atomic():
+            assert page.total == 90
+
+        page = query.page()
+        assert node.transact(lambda: page.total) == 90
+
+        async def on_loop(page):
+            return page.total
+
+        assert asyncio.run(on_loop(query.page())) == 90
+        assert pickle.loads(pickle.dumps(query.page().rows)).total == copy.deepcopy(query.page().rows).total == 90
+
+        other = node.space("other")
+        page = published(add_posts(other, 300)).page()
+        other.drop(copies_left=0)
+        assert page.total == 90
+
+        page = query.page()
+    assert page.total == 90
+
+
+def test_a_forked_child_reads_the_total_of_its_parents_page():
+    assert run_script("""
+        import os
+        class Post(dunlin.Object):
+            created: dunlin.Indexed[int]
+            draft: bool
+        node = dunlin.Node()
+        node.create_many(Post, ({"created": k} for k in range(50)))
+        page = node.all(Post).where(created__gte=0, draft=False).limit(2).page()
+        if os.fork() == 0:
+            print(page.total, flush=True)
+            os._exit(0)
+        os.wait()
+    """) == "50"
+
+
+def test_pages_share_values_until_the_object_changes_but_none_that_can_be_changed(node):
+    pin = node.create(Pin, "p", label="a label of some length", spot=Spot(1))
+    posts = add_posts(node, 2)
+    assert posts.page()[0].writer is posts.page()[0].writer
+
+    [old] = node.all(Pin).page()
+    assert old.spot == Spot(1)
+    assert old.spot is not old.spot
+    pin.label = "new"
+    assert (node.all(Pin).page()[0].label, old.label) == ("new", "a label of some length")
+    pin.expires.after(0)
+    assert (node.all(Pin).page(), old.label) == ([], "a label of some length")
+
+
+def test_snapshots_are_read_and_freed_without_the_lock_of_the_node(node):
+    page = add_posts(node, 100).order_by("created").limit(50).page()
+    assert page[0].title  # the first read of a field looks for its place
+    before = _native.lock_acquisitions()
+    assert len({(one.title, one.created, one.writer, dunlin.key(one)) for one in page}) == 50
+    page.clear()
+    assert _native.lock_acquisitions() - before < 10
