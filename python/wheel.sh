@@ -29,7 +29,7 @@ gather_licenses() { # TOOLS FOLDER
 
 build_wheel() { # PYTHON
     local tag tools plain=$top/build/wheel/plain
-    tag=$("$1" -c 'import sys; assert sys.version_info >= (3, 11); print("cp%d%d" % sys.version_info[:2])' 2>/dev/null) ||
+    tag=$("$1" -c 'import sys; assert sys.version_info >= (3, 11); print("cp%d%d" % sys.version_info[:2] + sys.abiflags)' 2>/dev/null) ||
         die "'$1' is no Python 3.11 or newer. Name one: ./run wheel /usr/bin/python3"
     tools=$top/build/wheel/$tag
     ensure_packages

@@ -47,7 +47,7 @@ count() {
 
 run_pytest() { # LOG ARGUMENTS...
     local log=$logs/$1.log status=0 good bad left_out
-    DUNLIN_PROGRAMS=$top/build/quick build/python/bin/python -B -m pytest -q -rfEs -p no:cacheprovider "${@:2}" | tee "$log" || status=$?
+    DUNLIN_PROGRAMS=$top/build/quick "$environment/bin/python" -B -m pytest -q -rfEs -p no:cacheprovider "${@:2}" | tee "$log" || status=$?
     good=$(tail -n 1 "$log" | grep -oE '[0-9]+ passed' | cut -d ' ' -f 1) || good=0
     left_out=$(tail -n 1 "$log" | grep -oE '[0-9]+ skipped' | cut -d ' ' -f 1) || left_out=0
     bad=$(grep -cE '^(FAILED|ERROR) [^ ]' "$log" || true)

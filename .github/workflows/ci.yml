@@ -31,6 +31,10 @@ jobs:
         with:
           go-version: stable
           cache: false
+      - uses: mamba-org/setup-micromamba@v2 # for a Python without the GIL
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - uses: actions/cache@v4
         with:
           path: ${{ env.DUNLIN_CACHE }}
@@ -61,15 +65,24 @@ jobs:
       fail-fast: false
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
-        python: ["3.11", "3.12", "3.13", "3.14"]
+        python: ["3.11", "3.12", "3.13", "3.14", "3.14t"]
     runs-on: ${{ matrix.runner }}
-    container: python:${{ matrix.python }}-bookworm
+    container: python:${{ matrix.python == '3.14t' && '3.14' || matrix.python }}-bookworm
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: bash tests/consumers/packages.sh wheel python3 # builds the wheel, installs it and tries it
+      - if: matrix.python == '3.14t' # the official images have no such Python
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - if: matrix.python == '3.14t'
+        run: |
+          micromamba create -y -q -p /opt/free --override-channels -c conda-forge python-freethreading=3.14
+          ln -s /opt/free/bin/python3.14t /usr/local/bin/
+      - run: bash tests/consumers/packages.sh wheel python${{ matrix.python }} # builds the wheel, installs it and tries it
       - uses: actions/upload-artifact@v4
         with:
           name: wheel-${{ matrix.python }}-${{ matrix.runner }}

@@ -46,6 +46,12 @@ class Note(dunlin.Object):
     name: str
 
 
+class Task(dunlin.Object):
+    owner: Indexed[int]
+    state: int
+    hours: int
+
+
 def tool(command: str, *arguments: str) -> None:
     program = Path(_dunlin_command.__file__).with_name("dunlin")
     subprocess.run([program, command, FOLDER, *arguments], check=True, stdout=subprocess.DEVNULL)
@@ -129,6 +135,15 @@ class OnDunlin(Calls):
     def publish(self, k: int) -> None:
         author = node.create(User, f"u{k}", email=f"{k}@example.org", name="Ada")
         node.create(Article, f"a{k}", slug=f"slug-{k}", author=author, title="Title", body="x" * 2000, created=k)
+
+    def add_tasks(self, owner: int, count: int) -> None:
+        node.create_many(Task, ({"owner": owner, "state": k % 5, "hours": k % 100} for k in range(count)))
+
+    def filter(self, owner: int) -> None:
+        assert node.all(Task).where(owner=owner, state=3).limit(100).rows()
+
+    def sum(self, owner: int) -> None:
+        assert node.all(Task).where(owner=owner).sum("hours", by="state")
 
     def add_followers(self, count: int) -> None:
         for first in range(0, count, 500):

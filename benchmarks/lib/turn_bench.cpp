@@ -145,18 +145,31 @@ void bytes_of_a_delta(benchmark::State& state) {
 }
 BENCHMARK(bytes_of_a_delta)->Iterations(1);
 
+struct three {
+    dunlin::latest<std::string> name;
+    dunlin::latest<std::int64_t> link;
+    dunlin::counter count;
+};
+DUNLIN_OBJECT(three, name, link, count)
+
+void fill(three& t) {
+    t.name = "the item";
+    t.link = 7;
+    t.count += 1;
+}
+
 /// Measures bytes, not time: the memory per object for 10,000 objects, as counted by the space and by malloc.
-void bytes_of_an_object(benchmark::State& state) {
+template <class T> void bytes_of_objects(benchmark::State& state) {
     constexpr int count = 10'000;
     auto in_use = [] { return double(::mallinfo2().uordblks); };
     asio::io_context io;
     for (auto _ : state) {
         dunlin::node node{io.get_executor(), dunlin::options().log_budget(1)};
         run(io, [&]() -> asio::awaitable<void> {
-            dunlin::ref<ten> first = co_await node.open<ten>("first");
+            dunlin::ref<T> first = co_await node.open<T>("first");
             double before = in_use();
             for (int k = 0; k < count; ++k) {
-                dunlin::ref<ten> t = node.local<ten>("object" + std::to_string(k));
+                dunlin::ref<T> t = node.local<T>("object" + std::to_string(k));
                 fill(*t);
                 node.seal();
             }
@@ -165,5 +178,6 @@ void bytes_of_an_object(benchmark::State& state) {
         });
     }
 }
-BENCHMARK(bytes_of_an_object)->Iterations(1);
+BENCHMARK(bytes_of_objects<ten>)->Name("bytes_of_an_object")->Iterations(1);
+BENCHMARK(bytes_of_objects<three>)->Name("bytes_of_a_small_object")->Iterations(1);
 } // namespace

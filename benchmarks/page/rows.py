@@ -78,6 +78,7 @@ TABLES = {
         Row("an `ephemeral` of two doubles on the wire", LIB, "ephemeral_bytes/1", "bytes_each", BYTES),
     ],
     "Memory and disk": [
+        Row("an object with three small fields", LIB, "bytes_of_a_small_object", "malloc", BYTES),
         Row("an object with ten small fields", LIB, "bytes_of_an_object", "malloc", BYTES),
         Row("a number in a `set`", CRDT, "set_insert_100k_numbers", "memory", BYTES),
         Row("a key in a `map` of counters", CRDT, "map_add_random_of_100k/100", "memory", BYTES),

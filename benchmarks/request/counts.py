@@ -1,7 +1,8 @@
 """Counts the instructions and allocations of the hottest paths, with callgrind, and compares them with counts.json.
 
 These depend much less on the machine and its load than times do. They depend on the compiler and the libraries, and
-leave out the kernel. Ends with status 1 if a count has grown by more than a tenth.
+leave out the kernel. It also counts how often a request of the blog takes the lock of its node.
+Ends with status 1 if a count has grown by more than a tenth.
 """
 
 import argparse
@@ -42,7 +43,7 @@ class CountedSide(servers.Side):
         for server in self.servers:
             subprocess.run(["vgdb", f"--pid={server.process.pid}", *command], check=True, capture_output=True)
 
-    def count(self, work: Callable[[], object]) -> Iterator[Count]:
+    def count(self, work: Callable[[], object], requests: int = REQUESTS) -> Iterator[Count]:
         """For each process, and each of the requests that `work` makes."""
         self.tell("instrumentation", "on")
         work()  # fills the caches and buffers
@@ -55,8 +56,8 @@ class CountedSide(servers.Side):
             dump.unlink()
             instructions = re.findall(r"^totals: (\d+)", text, re.MULTILINE)
             allocations = re.findall(r"^cfn=(?:malloc|calloc|realloc|aligned_alloc)\ncalls=(\d+)", text, re.MULTILINE)
-            yield {"instructions": round(int(instructions[0]) / REQUESTS, -2),
-                   "allocations": round(sum(map(int, allocations)) / REQUESTS, 1)}
+            yield {"instructions": round(int(instructions[0]) / requests, -2),
+                   "allocations": round(sum(map(int, allocations)) / requests, 1)}
 
 
 def counted_side(stack: ExitStack, name: str, folder: str) -> CountedSide:
@@ -84,6 +85,16 @@ def count_application(folder: str) -> Iterator[tuple[str, Count]]:
         for call, path in ("page", "a warm page with its authors"), ("create", "`create`, saved"):
             [count] = side.count(functools.partial(worker, "each", call, [0] * REQUESTS))
             yield f"{path}, in Python", count
+        for call, path, size, requests in ("filter", "a filter", 100, REQUESTS), ("sum", "a sum", 10_000, 10):
+            worker("add_tasks", size, size)
+            worker("each", call, [size] * 5)
+            [count] = side.count(functools.partial(worker, "each", call, [size] * requests), requests)
+            yield f"{path} of {size:,} warm objects, in Python", count
+
+
+def count_locks(folder: str) -> Iterator[tuple[str, Count]]:
+    command = [str(TOP / "build/wheel/pip/bin/python"), "-B", str(HERE.parent / "application/blog_locks.py"), f"{folder}/blog"]
+    yield "a request of the blog", {"acquisitions of the lock": round(float(subprocess.check_output(command)), 1)}
 
 
 def count_writes(service: Path, folder: str) -> Iterator[tuple[str, Count]]:
@@ -110,6 +121,7 @@ def main() -> int:
         for language in languages_of(programs).values():
             counts.update(count_requests(language.name, language.commands["dunlin"], folder))
         counts.update(count_application(folder))
+        counts.update(count_locks(folder))
         counts.update(count_writes(programs / "stack_service", folder))
 
     if servers.run_in_folder("counts-", os.path.join(TOP, "build"), measure):
@@ -117,9 +129,10 @@ def main() -> int:
     if keeps:
         KEPT.write_text(json.dumps(counts, indent=1) + "\n")
     kept, grown = json.loads(KEPT.read_text()), []
-    print("| Path | Instructions | Kept | Allocations | Kept |\n|---|---|---|---|---|")
+    print("| Path | Count | Now | Kept |\n|---|---|---|---|")
     for path, count in counts.items():
-        print(f"| {path} | {' | '.join(f'{count[what]:,g} | {kept[path][what]:,g}' for what in count)} |")
+        for what, now in count.items():
+            print(f"| {path} | {what} | {now:,.10g} | {kept[path][what]:,.10g} |")
         grown += [f"{what} of {path}" for what in count if count[what] > kept[path][what] * ALLOWED_GROWTH]
     for what in grown:
         print(f"The {what} have grown. Find the cause, or accept it with --keep.", file=sys.stderr)

@@ -2,16 +2,29 @@
 environment=$top/build/python
 wanted=tests/python/requirements.txt
 
-install_test_packages() {
+install_test_packages() { # [PYTHON]
     if cmp -s $wanted "$environment/installed"; then return 0; fi
     if [ -n "${DUNLIN_NO_INSTALL:-}" ]; then die "Please install $wanted in a virtual environment build/python"; fi
     ensure_python python3
     if ! python3 -c 'import test.list_tests' 2>/dev/null && command -v apt-get >/dev/null; then # some tests are skipped without it
         (install_missing absent "$(python3 -c 'import sys; print("libpython%d.%d-testsuite" % sys.version_info[:2])')") || true
     fi
-    python3 -m venv --clear "$environment"
+    "${1:-python3}" -m venv --clear "$environment"
     "$environment/bin/pip" install -q --disable-pip-version-check -r $wanted
     cp $wanted "$environment/installed"
+}
+
+lacks_free_python='Install python3.14t, or micromamba, which fetches it from conda-forge.'
+
+# Prints the path of a Python without the GIL.
+free_python() {
+    local folder=$top/build/free_threads/python
+    if command -v python3.14t; then return 0; fi
+    if [ ! -x "$folder/bin/python" ]; then
+        [ -z "${DUNLIN_NO_INSTALL:-}" ] && command -v micromamba >/dev/null &&
+            micromamba create -y -q -p "$folder" --override-channels -c conda-forge python-freethreading=3.14 >&2 || return 1
+    fi
+    echo "$folder/bin/python"
 }
 
 install_hosts() {

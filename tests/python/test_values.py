@@ -1,8 +1,10 @@
 """Copies are copies, values read back equal, declarations count, and serialisers take fields."""
 
+import contextlib
 import copy
 import dataclasses
 import enum
+import importlib
 import json
 import math
 import pickle
@@ -14,7 +16,6 @@ from fractions import Fraction
 from typing import Annotated, Any
 
 import dunlin
-import orjson
 import pandas as pd
 import pydantic
 import pytest
@@ -489,10 +490,13 @@ def test_a_field_may_be_named_keys(node):
 # ---- serialisers
 
 ANY = pydantic.TypeAdapter(Any)
+STRICT_DUMPS = [json.dumps]
+with contextlib.suppress(ImportError):  # it does not exist for a Python without the GIL
+    STRICT_DUMPS.append(importlib.import_module("orjson").dumps)
 
 
 @pytest.mark.parametrize(
-    "dump", [jsonable_encoder, ANY.dump_json, ANY.dump_python, yaml.safe_dump, yaml.dump, json.dumps, orjson.dumps]
+    "dump", [jsonable_encoder, ANY.dump_json, ANY.dump_python, yaml.safe_dump, yaml.dump, *STRICT_DUMPS]
 )
 def test_a_serialiser_treats_a_field_like_its_plain_copy(shop, dump):
     fill(shop.cart["a"])
@@ -503,7 +507,7 @@ def test_a_serialiser_treats_a_field_like_its_plain_copy(shop, dump):
     shop.likes["a"] += 1
     shop.price, shop.size, shop.body = 1.5, 2, "a"
     for name, value in shop:
-        if dump in (json.dumps, orjson.dumps) and isinstance(value, list | set | dict):
+        if dump in STRICT_DUMPS and isinstance(value, list | set | dict):
             with pytest.raises(TypeError):
                 dump([getattr(shop, name)])
         else:
