@@ -148,9 +148,9 @@ private:
 
 /// It keeps each page while it reads the next, so that it often is the last to have a snapshot.
 template <class Chore> void read_until(std::stop_token const& stop, threaded_node const& db) {
-    std::vector<dunlin::ref<Chore>> before;
+    dunlin::snapshot_page<Chore, int> before;
     for (int day = 0; !stop.stop_requested(); day = (day + 1) % 40) {
-        std::vector<dunlin::ref<Chore>> now = db.all<Chore>().where(&Chore::day, day).limit(20).page();
+        auto now = db.all<Chore>().where(&Chore::day, day).limit(20).page();
         for (auto const& one : before) EXPECT_EQ(one->notes.value().size(), 100 * std::size_t(one->hours.value()));
         before = std::move(now);
     }

@@ -17,7 +17,7 @@ bool term_passes(query_expression const& test, bytes_view term) {
         auto const order = term.compare(value);
         if (order ? (order > 0) != (test.is <= form::above) : test.is == form::above || test.is == form::below)
             return false;
-        return term != bytes_view("", 1) || kind_of_terms(test.field) != 'a';
+        return term != bytes_view("\0", 1) || kind_of_terms(test.field) != 'a';
     }
     auto const text = text_in_term(kind_of_terms(test.field), term);
     if (!text || test.is == form::suffix) return text && text->ends_with(value);
