@@ -194,8 +194,16 @@ awaitable<std::vector<group_sums>> read_sums(query_builder of) {
     co_return sums_in(of, page);
 }
 
+/// False also if the index would have to skip the rows that a range on another field rejects, which may be nearly all.
+static bool has_extremes_at_ends(query_wish wish, indexed_field const& field) {
+    if (!field.is_indexed || has_elements(*field.type) || wish.origin != row_origin::index) return false;
+    wish.settle_bounds();
+    auto const simple = conditions::of(wish.where, wish.origin);
+    return !simple || simple->plan_order(field, false).shape.filters.empty();
+}
+
 awaitable<value_sums> read_extreme(query_builder of, indexed_field field, bool is_greatest) {
-    if (!field.is_indexed || has_elements(*field.type) || of.wish.origin != row_origin::index) {
+    if (!has_extremes_at_ends(of.wish, field)) {
         of.aggregate(field, {});
         auto all = co_await read_sums(std::move(of));
         co_return std::move(all.front().sums);

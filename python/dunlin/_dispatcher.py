@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import BadCall
+from ._lifespans import in_place_of, note_task
 from ._waiting import Steps, await_, steady_time, take_letters, wait
 from ._wording import in_python
 
@@ -148,6 +149,8 @@ def _call_after(running: _Call, first: Callable[[], Steps[None]], call: Callable
 async def _run_coroutine(running: _Call, call: Callable[[], Any]) -> None:
     future = running.outcome
     running.task_on_loop = asyncio.current_task()
+    assert running.task_on_loop
+    note_task(running.task_on_loop)
     if future.set_running_or_notify_cancel():
         try:
             if running.handler.first:
@@ -321,6 +324,7 @@ class Dispatcher:
         awaits_end.answer(bool(failure), failure)
 
     def _loop(self) -> asyncio.AbstractEventLoop:
+        self._program_loop = self._program_loop and in_place_of(self._program_loop)
         if self._program_loop and self._program_loop.is_running():
             return self._program_loop
         self._own_loop = self._own_loop or _start_loop()

@@ -20,6 +20,7 @@ from ._errors import Error, Stopped, error
 from ._gathering import gather
 from ._hosts import Hosts
 from ._servers import is_worker
+from ._lifespans import Lifespans
 from ._shard_changes import ShardChanges
 from ._shutdown import Shutdown
 from ._slots import Slot
@@ -32,7 +33,7 @@ from ._workers import Folder
 N = TypeVar("N")
 Setup = Callable[[_native.Node, Dispatcher], object]
 _CONFIRM_WITHIN = 5
-_COUNT_WITHIN = 2
+_COUNT_WITHIN = 2  # after SIGTERM
 _OWN_STOP_WITHIN = 8  # the handover of the node may take 20 s, and most platforms kill a process after 30
 _OTHERS_STOP_WITHIN = 3  # unless they wait for a successor, as the last worker then does too
 _WAIT_FOR_SERVER = 30
@@ -137,7 +138,7 @@ class Life:
         self._boards: dict[str, Board] = {}
         self._was_stopped = False
         self._is_busy = False  # the node is starting or stopping
-        self._lifespans: dict[int, int] = {}  # how many are open, by process
+        self.lifespans = Lifespans()
         _described.add(self)
 
     @property
@@ -198,12 +199,6 @@ class Life:
     def allow_start(self) -> None:
         self._was_stopped = False
 
-    def count_lifespan(self, change: int) -> int:
-        """Returns how many are open now. Each event loop of a server has its own."""
-        with self._lock:
-            count = self._lifespans[os.getpid()] = self._lifespans.get(os.getpid(), 0) + change
-        return count
-
     def started(self) -> Steps[_native.Node]:
         since = steady_time()
         while not (node := self.node or self.try_start(steady_time() - since)):
@@ -231,7 +226,7 @@ class Life:
         if not self.node and self._folder and not _is_testing:
             self._folder.require_idle_member()
         node = yield from self.started()
-        yield from count_all(_COUNT_WITHIN)
+        yield from count_all(timeout / 2)
         if self._stand_ins:
             yield from self._stand_ins.leave(until)
         try:
@@ -257,7 +252,7 @@ class Life:
                 if folder:
                     folder.warn_of_visit()
                 if not undoes_atomic:  # at the end of the program, nobody reads a total any more
-                    yield from count_all(_COUNT_WITHIN)
+                    yield from count_all(_COUNT_WITHIN) if _native.had_sigterm() else count_all()
                 has_left = node.has_left()
                 unsaved = None if has_left else (yield from self._confirm(node))
                 if shutdown and not has_left:

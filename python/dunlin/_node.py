@@ -174,16 +174,16 @@ class Node(Space, Decisions):
 
         If several event loops of a process share the node, it stops when the last of their lifespans ends.
         """
-        self._life.allow_start()
-        later = None if self._life.try_start() else asyncio.create_task(self._start_later())
-        self._life.count_lifespan(1)
+        await self._life.lifespans.begin()
+        later = None
         try:
+            self._life.allow_start()
+            later = None if self._life.try_start() else asyncio.create_task(self._start_later())
             yield
         finally:
             if later:
                 later.cancel()
-            if not self._life.count_lifespan(-1):
-                await self.astop()
+            await self._life.lifespans.end(self.astop)
 
     async def _start_later(self) -> None:
         try:

@@ -33,7 +33,7 @@ from ._loops import Loop, Pages, Seen
 from ._object import Object, declare_followers, type_of
 from ._origins import name_of_space
 from ._references import AnyKey, key_text, typed_key
-from ._totals import LaterTotal
+from ._totals import LaterTotal, count_all
 from ._values import Codec, as_number, stored_native
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Watch
@@ -317,10 +317,11 @@ class _Selection(Generic[T]):
         source = self._source
         scope = yield from source.scope()
         query = self._made_in(scope)
-        counts_later = blocks and source.has_total and isinstance(scope, _native.Space) and not running() and bool(name_of_space(scope))
+        counts_later = blocks and source.has_total and LaterTotal.is_allowed and not running()
+        counts_later = counts_later and isinstance(scope, _native.Space) and bool(name_of_space(scope))
         found, fields, is_counted = yield query.page(not counts_later)
         page = Page(_rules.objects_of(source.cls, scope, fields))
-        total = None if is_counted else LaterTotal(query)
+        total = None if is_counted else LaterTotal(source.cls, query)
         if source.limit is None:  # it may have to warn
             page.rows = self._converted(found(), total)
         else:
@@ -427,6 +428,8 @@ class _Selection(Generic[T]):
     def _write_each(self, how: str, states: dict[str, Any]) -> Steps[int]:
         query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
         selection = query.selection(f"{how}()")
+        if not _native.is_in_atomic():  # a view may show a page, and then change all objects that it selects
+            yield from count_all(of=self._source.cls)
         if self._source.may_join and not (running() or _native.is_in_atomic()):
             if how == "erase" and (space := origin_in(scope)):
                 declare_followers(self._source.cls, space)

@@ -9,6 +9,8 @@ import dunlin
 import pytest
 from conftest import run_script
 from dunlin import Indexed, Ref, _native
+from dunlin._totals import LaterTotal, uncounted
+from test_transactions import tool
 
 
 class Writer(dunlin.Object):
@@ -32,6 +34,11 @@ class Pin(dunlin.Object):
     label: str
     spot: Spot
     expires: dunlin.Expiry
+
+
+@pytest.fixture(autouse=True)
+def _like_a_new_process(monkeypatch):
+    monkeypatch.setattr(LaterTotal, "is_allowed", True)
 
 
 def add_posts(node, count):
@@ -65,6 +72,12 @@ def test_a_page_examines_about_as_many_objects_as_it_shows(data):
         assert (posts.min("created"), posts.where(priority=1).max("created"), posts.where(priority=7).max("created")) == (0, 2998, None)
 
 
+def test_an_extreme_within_a_narrow_range_uses_the_index_of_that_range():
+    with dunlin.Node(data="state", listen="127.0.0.1:0") as node:
+        assert add_posts(node, 300).where(created__gte=298).min("priority") == 1
+        assert "+created" not in tool(node, "indexes")
+
+
 def test_an_object_with_several_matching_words_has_one_row(node):
     node.create(Post, "p", title="red ripe raspberries")
     assert [node.all(Post).where(title__search="r").rows().total for _ in range(3)] == [1, 1, 1]
@@ -74,10 +87,29 @@ def test_a_total_is_counted_at_its_first_read_and_never_contradicts_the_rows(nod
     posts = add_posts(node, 300)
     late, emptied, at_once = published(posts).page(), published(posts).skip(3).page(), asyncio.run(published(posts).apage())
     second = published(posts).after(late.rows[-1]).page()
-    posts.where(created=1).erase()
+    node.erase(node.get(Post, "00001"))
     assert (late.total, at_once.total, second.rows.first) == (89, 90, 5)
-    posts.erase()
+    node.erase_many(list(posts.objects()))
     assert (late.total, emptied.has_more, emptied.total) == (89, True, 9)
+
+
+def test_a_total_is_from_before_the_update_of_its_query(node):
+    posts = add_posts(node, 300)
+    page = published(posts).page()
+    assert posts.where(priority=1).update(draft=True) == 100
+    assert page.total == 90
+
+
+def test_an_event_loop_waits_only_once_for_the_totals_of_other_threads(node):
+    query = published(add_posts(node, 300))
+
+    async def view():
+        page = await asyncio.to_thread(query.page)
+        is_left = bool(uncounted)
+        with node.atomic():
+            return is_left, page.total
+
+    assert [asyncio.run(view()) for _ in range(2)] == [(True, 90), (False, 90)]
 
 
 def test_a_total_stays_readable_wherever_it_was():

@@ -106,6 +106,18 @@ def test_threads_share_a_query_and_its_snapshots_while_objects_change_and_are_ev
         in_threads(work)
 
 
+def test_each_thread_reads_the_total_of_its_page_in_an_atomic(node):
+    node.create_many(Board, ({"left": k, "right": k % 2} for k in range(6000)))
+
+    def work(_):
+        for _ in range(ROUNDS // 20):
+            page = node.all(Board).where(left__gte=0, right=1).limit(2).page()
+            with node.atomic():
+                assert page.total == 3000
+
+    in_threads(work)
+
+
 def test_one_thread_wins_each_unique_value(node):
     def work(_):
         won = 0
@@ -177,6 +189,52 @@ def test_event_loops_share_a_node_until_the_last_lifespan_ends():
         node.open(Board, "b")
     with dunlin.Node(data="state") as again:
         assert again.open(Board, "b").left == THREADS * 3 * (ROUNDS // 30)
+
+
+def test_another_loop_takes_over_the_jobs_of_one_whose_lifespan_ends():
+    node, runs, has_second = dunlin.Node(data="state"), [], threading.Event()
+
+    @node.queue("mails").work()
+    async def send(_):
+        runs.append(asyncio.get_running_loop())
+        if len(runs) == 1:
+            await asyncio.Event().wait()
+
+    async def first():
+        async with node.lifespan():
+            node.queue("mails").push("")
+            await asyncio.to_thread(has_second.wait)
+
+    async def second():
+        async with node.lifespan():
+            has_second.set()
+            await asyncio.to_thread(eventually, lambda: len(runs) == 2)
+            assert runs[1] is asyncio.get_running_loop()
+
+    old = asyncio.new_event_loop()  # as a server's, it closes without cancelling its tasks
+    with ThreadPoolExecutor(1) as pool, contextlib.closing(old):
+        ended = pool.submit(old.run_until_complete, first())
+        eventually(lambda: runs)
+        asyncio.run(second())
+        ended.result()
+
+
+def test_a_lifespan_that_begins_during_a_stop_starts_the_node_again():
+    node = dunlin.Node(data="state")
+
+    async def visit():
+        async with node.lifespan():
+            for _ in range(20):
+                (await node.aopen(Board, "b")).hits += 1
+                await node.receipt().asaved()
+            return int((await node.aopen(Board, "b")).hits)
+
+    async def main():
+        async with node.lifespan():
+            later = asyncio.create_task(visit())
+        return await later
+
+    assert asyncio.run(main()) == 20
 
 
 @pytest.mark.skipif(not IS_FREE, reason="Granian's workers are threads only on a Python without the GIL")
