@@ -226,6 +226,8 @@ memory    hash_order_splits_at_the_wrong_hash    lib_tests   objects_by_hash.sta
 memory    hash_order_keeps_empty_blocks          lib_tests   objects_by_hash.take_blocks*
 eviction  eviction_forgets_before_the_commit     sim_tests   recovery.shows_what_leaves*
 eviction  eviction_drops_what_is_dirty           sim_tests   *crash_points.*lose_nothing*
+eviction  index_points_at_an_evicted_object      lib_tests   warm_queries.*
+eviction  snapshot_survives_the_change_of_a_peer sim_tests   index_histories.*
 recovery  recovery_trusts_the_cache_after_a_failed_sync  sim_tests  reopen.loses_no_dropped*
 recovery  recovery_keeps_the_wal_of_a_failed_file  sim_tests  holes.in_a_wal*
 recovery  recovery_goes_on_in_a_new_file         sim_tests   procedures.of_a_damaged_page_move*
