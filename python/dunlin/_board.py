@@ -102,7 +102,10 @@ def level_with_peers(space: _native.Space, timeout: float) -> Steps[None]:
 
 def missing_after_wait(space: _native.Space, board: Board | None, tokens: set[str], timeout: float) -> Steps[set[str]]:
     """Waits for these changes, and for those on the board. Returns the tokens of those that have not arrived."""
-    news, missing = board.news(timeout) if board else [], set()
+    news = board.news(timeout) if board else []
+    missing: set[str] = set()
+    if not (tokens or news):
+        return missing
     waits = {token: space.reach(token, timeout) for token in tokens | {token for _, _, token in news}}
     for token, reaching in waits.items():
         yield Lasting(reaching, None)

@@ -14,6 +14,7 @@ from typing import Any
 from . import _native
 from ._caller import warn
 from ._errors import BadValue
+from ._references import key_of
 from ._snapshot import Snapshot
 from ._values import SURELY_FITS, Codec, Reference
 
@@ -37,10 +38,13 @@ class Keys:
     def __init__(self, codec: Codec) -> None:
         self.codec = codec
         self._is_plain = type(codec) is Codec
+        self._refs = codec.refs if type(codec) is Reference else None
 
     def has(self, field: _native.Field, value: object) -> bool:
         if self._is_plain and self.codec.is_usual(value):
             return field.contains(value)
+        if self._refs and type(value) is self._refs.target():
+            return field.contains(key_of(value))
         return any(field.holds(self.sought(field, value)))
 
     def size(self, field: _native.Field) -> int:
@@ -48,6 +52,8 @@ class Keys:
 
     def listed(self, field: _native.Field, natives: Iterable[object]) -> dict[object, Any]:
         """The value for each of all the natives of a field, and each value only once."""
+        if self._is_plain:
+            return {native: native for native in natives}
         return {native: self.codec.from_native(native) for native in natives}
 
     def forms(self, field: _native.Field, usual: object) -> list[object]:

@@ -116,8 +116,8 @@ class _Middleware:
     def _begin(self, header: str, cookies: str) -> Steps[_Begun]:
         """Without a token, it does not start the node: a probe must get its answer, and a start catches up anyway."""
         begin_request()
-        header, cookie = header.partition(".")[0], self._cookie.search(cookies)
-        tokens = {token for token in (header, cookie and cookie[1]) if token and re.fullmatch(_TOKEN, token)}
+        header, cookie = header.partition(".")[0], self._cookie.search(cookies) if cookies else None
+        tokens = {token for token in (header, cookie and cookie[1]) if token and re.fullmatch(_TOKEN, token)} if header or cookie else set()
         if not (tokens or self._life.node):
             return _Begun("", drops_cookie=False)
         space = yield from self._space._get()
@@ -192,16 +192,19 @@ class AsgiMiddleware(_Middleware):
             await self._app(scope, receive, send)
             return
 
-        def header(name: str) -> str:
-            return b"; ".join(value for key, value in scope["headers"] if key == name.encode()).decode("latin-1")
-
-        begun = await await_(self._begin(header(self._header), header("cookie")))
+        tokens, cookies, name = [], [], self._header.encode()
+        for key, value in scope["headers"]:
+            if key == b"cookie":
+                cookies.append(value)
+            elif key == name:
+                tokens.append(value)
+        begun = await await_(self._begin(b"; ".join(tokens).decode("latin-1"), b"; ".join(cookies).decode("latin-1")))
 
         async def send_with_token(message: _Message) -> None:
             if message["type"] == "http.response.start":
                 headers = list(message.get("headers", ()))
                 more = await await_(self._end(begun, request, lambda: _cache_control_in(headers)))
-                message = {**message, "headers": headers + [(name.encode(), value.encode()) for name, value in more]}
+                message = {**message, "headers": headers + [(key.encode(), value.encode()) for key, value in more] if more else headers}
             await send(message)
 
         with contextlib.closing(_Request(scope.get("method", ""), self._is_replicated)) as request:

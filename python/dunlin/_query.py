@@ -516,8 +516,12 @@ class _Selection(Generic[T]):
         if isinstance(field, str):
             return field
         cls = self._source.cls
+        known = cls._dunlin_names.get(id(field))
+        if known and known[0] is field:
+            return str(known[1])
         for name in (*cls._forms, cls._dunlin_key):
             if any(vars(base).get(name, cls) is field for base in cls.__mro__):
+                cls._dunlin_names[id(field)] = field, name
                 return name
         example = f"{cls.__name__}.{next(iter(cls._forms))}"
         raise error(

@@ -81,6 +81,11 @@ void toggle_values(dynamic_field const& set, value_span all) {
     for (auto const& v : all) set.contains(v) ? set.remove(v) : set.insert(v);
 }
 
+bool holds(any_field const& f, nb::handle value) {
+    auto const v = value_for(f, value);
+    return f.read([&](dynamic_field const& d) { return d.contains(v); });
+}
+
 std::vector<bool> holds_each(any_field const& f, nb::list const& values) {
     auto const all = values_for(f, values);
     std::vector<bool> found;
@@ -146,7 +151,7 @@ nb::object put_missing_element(any_field const& map, nb::handle key, nb::handle 
 
 void bind_collections(nb::class_<any_field>& c) {
     c.def("size", reading(&dynamic_field::size))
-        .def("contains", with_value(&dynamic_field::contains), nb::arg().none())
+        .def("contains", holds, nb::arg().none())
         .def("insert", with_value(&dynamic_field::insert), nb::arg().none())
         .def("values", [](any_field const& f) { return from_values(f.read(std::mem_fn(&dynamic_field::values))); })
         .def("holds", holds_each)

@@ -168,6 +168,18 @@ def test_pages_share_values_until_the_object_changes_but_none_that_can_be_change
     assert (node.all(Pin).page(), old.label) == ([], "a label of some length")
 
 
+def test_a_set_of_a_snapshot_is_searched_without_the_lock_of_the_node(node):
+    class Club(dunlin.Object):
+        members: dunlin.Set[Ref[Writer]]
+        years: dunlin.Set[int]
+
+    member, guest = (dunlin.snapshot(node.create(Writer, key, country="nz")) for key in "ab")
+    club = dunlin.snapshot(node.create(Club, members={member}, years={1}))
+    before = _native.lock_acquisitions()
+    assert {(member in club.members, guest in club.members, 1 in club.years) for _ in range(20)} == {(True, False, True)}
+    assert _native.lock_acquisitions() - before < 10
+
+
 def test_snapshots_are_read_and_freed_without_the_lock_of_the_node(node):
     page = add_posts(node, 100).order_by("created").limit(50).page()
     assert page[0].title  # the first read of a field looks for its place
