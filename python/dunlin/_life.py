@@ -19,8 +19,8 @@ from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
 from ._gathering import gather
 from ._hosts import Hosts
-from ._servers import is_worker
 from ._lifespans import Lifespans
+from ._servers import is_worker
 from ._shard_changes import ShardChanges
 from ._shutdown import Shutdown
 from ._slots import Slot

@@ -81,7 +81,19 @@ void engine::require_own_process() const {
 void engine::dispose(void* object, void (*destroy)(void*)) {
     if (is_forked_ || has_ended_) return;
     if (std::unique_lock const locked(loop_, std::try_to_lock); locked && !atomic_) return destroy(object);
-    boost::asio::post(executor(), [object, destroy] { destroy(object); });
+    std::unique_lock listed(dropped_mutex_);
+    dropped_.emplace_back(object, destroy);
+    if (std::exchange(is_freeing_posted_, true)) return;
+    listed.unlock();
+    boost::asio::post(executor(), [this] { free_dropped(true); });
+}
+
+void engine::free_dropped(bool was_posted) {
+    std::unique_lock listed(dropped_mutex_);
+    is_freeing_posted_ = is_freeing_posted_ && !was_posted;
+    auto const all = std::exchange(dropped_, {});
+    listed.unlock();
+    for (auto const& [object, destroy] : all) destroy(object);
 }
 
 void engine::call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk) {
@@ -220,6 +232,7 @@ void engine::end_atomic() {
     if (atomic_->thread != std::this_thread::get_id()) has_undone_elsewhere_ = true;
     atomic_.reset();
     has_atomic_ = false;
+    free_dropped(false); // in a loop of atomics, they could fill the memory before the engine's thread gets to them
     loop_.pause(false);
 }
 

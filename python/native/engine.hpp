@@ -141,6 +141,9 @@ private:
     std::atomic<bool> is_forked_ = false, has_ended_ = false, has_atomic_ = false;
     // These need the lock.
     std::optional<open_atomic> atomic_;
+    std::mutex dropped_mutex_; // for the next two: what dispose() could not destroy at once
+    std::vector<std::pair<void*, void (*)(void*)>> dropped_;
+    bool is_freeing_posted_ = false;
     std::uint64_t last_atomic_ = 0, changes_ = 0, accesses_ = 0;
     bool has_undone_elsewhere_ = false; // an atomic was undone by another thread than its own
     std::set<std::uint64_t> interrupted_;
@@ -154,6 +157,7 @@ private:
     // These two need the lock.
     bool is_open(std::uint64_t id) const;
     void end_atomic();
+    void free_dropped(bool was_posted);
 };
 
 /// A C++ object that Python holds. Copies share it. It keeps its node from being destroyed, unless it is a constant
