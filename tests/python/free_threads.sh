@@ -1,5 +1,5 @@
 # What `./run tests free_threads` does; sourced by ./run. It installs the package for a Python without the GIL, in build/free_threads,
-# and runs the tests that concern threads. With the argument `whole`, it runs all tests of the package.
+# and runs the tests that concern threads. With the argument `whole`, it runs all that can run there.
 . tests/python/environment.sh
 environment=$top/build/free_threads/environment
 wanted=build/free_threads/requirements.txt
