@@ -161,6 +161,9 @@ index     index_trusts_a_program_without_it      sim_tests   heavy_index_histori
 index     index_build_undoes_a_later_write       sim_tests   heavy_index_histories.*
 index     index_audit_misses_a_write             sim_tests   heavy_index_histories.*
 index     index_patch_outlives_a_wrong_clock     sim_tests   stored_index.shows_again*
+index     sorted_table_keeps_what_was_rolled_back  lib_tests  sorted_table.is_a_map
+index     sorted_table_reads_half_a_journal      lib_tests   sorted_table.is_a_map
+index     sorted_table_keeps_erased_keys         lib_tests   appended_rows.leave_no_byte*
 ephemeral ephemeral_is_logged                    sim_tests   ephemeral.makes_no_entry*
 ephemeral ephemeral_oldest_wins                  net_tests   ephemeral_table.*
 ephemeral ephemeral_oldest_wins                  sim_tests   ephemeral.*
@@ -229,6 +232,8 @@ eviction  eviction_drops_what_is_dirty           sim_tests   *crash_points.*lose
 eviction  index_points_at_an_evicted_object      lib_tests   warm_queries.*
 eviction  snapshot_survives_the_change_of_a_peer sim_tests   index_histories.*
 recovery  recovery_trusts_the_cache_after_a_failed_sync  sim_tests  reopen.loses_no_dropped*
+recovery  recovery_takes_a_lost_row_for_absent   lib_tests   appended_rows.that_are_damaged*
+recovery  recovery_believes_the_census           lib_tests   store_wrong_ids.make_nobody*
 recovery  recovery_keeps_the_wal_of_a_failed_file  sim_tests  holes.in_a_wal*
 recovery  recovery_goes_on_in_a_new_file         sim_tests   procedures.of_a_damaged_page_move*
 checkpoint  checkpoint_leaves_the_old_wal        lib_tests   heavy_store_rot.*rests*

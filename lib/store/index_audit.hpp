@@ -16,7 +16,7 @@ public:
     index_row next_term;          // the terms before this one were read
 
     void read_object(bytes_view key, object_terms const& terms);
-    /// `number` is the column of index_term.
+    /// `number` is that of its key in index_term.
     void read_term(bytes_view value, bytes_view key, std::int64_t number);
     void written(std::uint64_t hash, bytes_view key, object_terms const& old, object_terms const& now);
     /// Call it when both tables were read. `terms` is the count in index_def.

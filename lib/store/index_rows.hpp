@@ -2,25 +2,9 @@
 #pragma once
 #include "../index/index_range.hpp"
 #include "../index/object_terms.hpp"
+#include "lasting_hash.hpp"
 
 namespace dunlin {
-
-/// FNV-1a. Files keep its results, so it must never change.
-class lasting_hash {
-    std::uint64_t hash_ = 0xCBF29CE484222325;
-
-public:
-    lasting_hash& number(std::int64_t n) {
-        hash_ = (hash_ ^ std::uint64_t(n)) * 0x100000001B3;
-        hash_ ^= hash_ >> 32;
-        return *this;
-    }
-    lasting_hash& bytes(bytes_view b) {
-        for (char const c : b) hash_ = (hash_ ^ std::uint8_t(c)) * 0x100000001B3;
-        return number(std::ssize(b));
-    }
-    std::uint64_t value() const { return hash_; }
-};
 
 struct index_id {
     std::uint32_t space = 0, type = 0;
@@ -44,9 +28,14 @@ struct index_info {
 };
 
 /// The terms that go with the write of a row. The row becomes stale in each index of its type that is missing here.
+/// They are encoded, because freeing many small allocations on another thread is slow.
 struct row_terms {
     std::uint64_t version = 0; // the write replaces the patches of lower versions
-    std::vector<std::pair<std::uint64_t, object_terms>> by_definition{};
+    std::size_t indexes = 0;
+    encoder bytes{};
+
+    void add(std::uint64_t definition, object_terms const& terms);
+    std::optional<object_terms> of(std::uint64_t definition) const;
 };
 
 /// Makes an empty index unless there is one, or drops one. Its rows are deleted by later commits.
@@ -63,11 +52,13 @@ struct terms_write {
         std::string key;
         std::uint64_t sum; // object_state::sum; 0 for an object without a row
         object_terms terms;
+        std::int64_t id = 0; // object_state::id
     };
     index_id index;
     std::vector<row> rows{};
     std::int64_t built_from = -1, built_to = -1; // these are all objects with hashes above the first, up to the second
-    bool checks = false; // if the index has other terms, it is dropped, and the result is object_damaged
+    bool checks = false;       // if the index has other terms, it is dropped, and the result is object_damaged
+    std::uint64_t version = 0; // the list_page::version of the first rows
 };
 
 /// The terms of an object that is newer than its row. Queries use them in place of the stored ones.

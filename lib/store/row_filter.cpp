@@ -26,12 +26,12 @@ template <class Levels> bool is_in(Levels const& levels, std::uint64_t hash) {
 
 bool row_filter::may_have(std::uint64_t object) const { return state_ != state::whole || is_in(levels_, object); }
 
-void row_filter::add(std::uint64_t object) {
+bool row_filter::add(std::uint64_t object) {
     // Every save of an object calls add(), so the object is often in the filter already.
-    if (state_ == state::given_up || is_in(levels_, object)) return;
+    if (state_ == state::given_up || is_in(levels_, object)) return false;
     if (levels_.empty() || levels_.back().objects >= levels_.back().blocks.size() * objects_a_block) {
-        auto blocks = levels_.empty() ? 32 : levels_.back().blocks.size() * 2;
-        if (bytes() + blocks * sizeof(block) > bytes_max) return give_up();
+        auto blocks = levels_.empty() ? 32 : levels_.back().blocks.size() * 4;
+        if (bytes() + blocks * sizeof(block) > bytes_max) return give_up(), false;
         levels_.push_back({std::vector<block>(blocks), 0});
     }
     auto& l = levels_.back();
@@ -41,6 +41,7 @@ void row_filter::add(std::uint64_t object) {
         b[word] |= bit;
         return true;
     });
+    return state_ == state::whole;
 }
 
 std::size_t row_filter::bytes() const {

@@ -4,7 +4,7 @@
 // It is a Bloom filter of all objects that have a row, or may soon have one. If may_have() returns false, the object
 // has no row. It wrongly returns true for one in a hundred objects without a row. Erased rows stay in the filter until
 // the file is opened again.
-// Size  The filter needs 2 to 4 bytes for each object, and at most bytes_max. If there are too many objects for this
+// Size  The filter needs 2 to 8 bytes for each object, and at most bytes_max. If there are too many objects for this
 //       limit, the store reads the file for every object that is opened.
 #pragma once
 #include <array>
@@ -20,14 +20,14 @@ class row_filter {
         std::vector<block> blocks; // the size is a power of two
         std::size_t objects = 0;
     };
-    std::vector<level> levels_; // each level has twice as many blocks as the previous level
+    std::vector<level> levels_; // each level has four times as many blocks as the previous level
     enum class state : std::uint8_t { learning, whole, given_up } state_ = state::learning;
 
 public:
-    static constexpr std::size_t bytes_max = 16 << 20;
+    static constexpr std::size_t bytes_max = 48 << 20; // 22 million objects
 
-    /// `object` identifies the object, and has to be as random as a hash.
-    void add(std::uint64_t object);
+    /// `object` identifies the object, and has to be as random as a hash. Returns true if may_have() was false.
+    bool add(std::uint64_t object);
     bool may_have(std::uint64_t object) const;
     /// Called when all rows of the file were added. Until then may_have() is always true.
     void now_whole() {

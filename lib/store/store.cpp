@@ -41,6 +41,8 @@ void store::write(store_write write, write_callback done) { core_->submit(std::m
 
 void store::hurry() { core_->hurry(); }
 
+void store::append_from(std::int64_t wall_ms) { core_->append_from(wall_ms); }
+
 void store::load(object_name object, std::function<void(error_code, object_state)> done, bool look) {
     if (!look && core_->is_absent(object)) return core_->answer([done = std::move(done)] { done({}, object_state()); });
     core_->submit([object = std::move(object), done = std::move(done)](store_file* file,
@@ -183,8 +185,8 @@ void store::note_erased(std::size_t objects, std::size_t bytes) {
 bool store::is_short_of_room() const { return core_->is_near_reserve || wants_checkpoint(); }
 bool store::wants_checkpoint() const { return core_->wants_checkpoint; }
 bool store::full() const { return queued_bytes() >= std::min<std::uint64_t>(queue_bytes_max_, core_->queue_room); }
-bool store::half_full() const {
-    return queued_bytes() >= std::min<std::uint64_t>(queue_bytes_max_, core_->queue_room) / 2;
+bool store::half_full(std::size_t with_more) const {
+    return queued_bytes() + with_more >= std::min<std::uint64_t>(queue_bytes_max_, core_->queue_room) / 2;
 }
 bool store::full_for_peers() const {
     return queued_bytes() >= std::min<std::uint64_t>(queue_bytes_max_, 2 * core_->queue_room);

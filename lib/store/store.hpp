@@ -86,6 +86,8 @@ public:
     void write(store_write write, write_callback done = {});
     /// Commits what is queued without delay, because somebody waits for it.
     void hurry();
+    /// See store_file::appends_from_ms.
+    void append_from(std::int64_t wall_ms);
     /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.
     void load(object_name object, std::function<void(error_code, object_state)> done, bool look = false);
     /// True if the store knows that the object has no row.
@@ -145,7 +147,7 @@ public:
     /// during work that takes long on a sound disk too, such as open() and scrub(). Call it on the executor.
     std::chrono::nanoseconds stalled_for() const;
     bool full() const;
-    bool half_full() const;
+    bool half_full(std::size_t with_more = 0) const;
     /// With little room, entries of peers are taken for longer than own changes, because they may be erases.
     bool full_for_peers() const;
     std::size_t queued_bytes() const;

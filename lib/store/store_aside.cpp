@@ -1,6 +1,7 @@
 // Store aside: confirms that a file is damaged, and moves it aside to another name. The file is never deleted.
 #include "store_aside.hpp"
 #include "../../net/system/platform.hpp"
+#include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_indexes.hpp"
@@ -188,16 +189,30 @@ boost::system::error_code store_file::put_back(store_options const& options) {
     return {};
 }
 
-/// Indexes can be built again, so their damage is no reason to give up the objects.
+/// Indexes and places can be built again, so their damage is no reason to give up the objects.
 bool store_file::lose_damaged_indexes() {
     auto& c = *connection_;
-    if (!store_indexes::has_tables(c)) return false;
+    if (!store_indexes::has_tables(c) && now_.format < format_5) return false;
     for (auto const* table : {"log", "object", "part", "space", "name", "meta", "quarantine"})
         if (check_integrity(c, table)) return false;
     c.log_frames = 0;
-    int const rc = store_indexes::abandon_tables(c);
+    // This takes the tables out of the file without reading their pages.
+    int const rc =
+        c.run("PRAGMA writable_schema = ON; DELETE FROM sqlite_master WHERE name GLOB 'index_*' OR name = 'place';"
+              "PRAGMA writable_schema = RESET; PRAGMA temp_store = FILE; VACUUM");
     if (c.log_frames) sure_frames_ = c.log_frames;
     return !rc && !check_integrity(c, "1");
+}
+
+/// Returns false if the places are still damaged.
+bool store_file::mend_places() {
+    if (open_places() == SQLITE_OK && (!places_ || places_->is_sound())) return !broken_;
+    if (broken_) return false;
+    places_ = std::make_unique<row_places>(*this);
+    begin(now_ms_);
+    places_->rebuild();
+    has_lost_indexes_ = true;
+    return commit().outcome == commit_outcome::ok;
 }
 
 boost::system::error_code store_file::look_again(store_options const& options) {
@@ -205,9 +220,9 @@ boost::system::error_code store_file::look_again(store_options const& options) {
     int const rc = check_integrity(*connection_, "1");
     bool const damaged = (rc & 0xFF) == SQLITE_CORRUPT || (rc & 0xFF) == SQLITE_NOTADB;
     has_lost_indexes_ = damaged && lose_damaged_indexes();
-    bool const whole = rc == SQLITE_OK || has_lost_indexes_;
+    bool const is_sound = rc == SQLITE_OK || has_lost_indexes_, whole = is_sound && mend_places();
     // Mark the file as broken even if it is intact, so that closing it writes nothing.
-    broken_ = damaged ? store_errc::damaged_file : store_errc::reopen_needed;
+    broken_ = damaged && !is_sound ? store_errc::damaged_file : store_errc::reopen_needed;
     auto error = whole ? boost::system::error_code() : broken_;
     return error;
 }

@@ -99,7 +99,7 @@ struct store_connection : store_handle {
 
     store_statement begin, commit, rollback;
     store_statement log_insert, log_read, log_range, log_oldest, log_delete, log_cut;
-    store_statement object_names, object_read, object_insert, object_update, object_erase;
+    store_statement object_names, object_name_at, object_read, object_insert, object_update, object_erase;
     store_statement part_insert, part_read, part_erase, part_erase_all;
     store_statement list_all, list_type, next_type, count_type, list_due, object_at, object_ids;
     store_statement index_after, index_before, index_before_type;

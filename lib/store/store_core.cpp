@@ -12,7 +12,7 @@ std::size_t entries_of(store_write const& write) {
 }
 
 std::size_t rows_of(store_write const& write) {
-    if (auto const* const w = std::get_if<state_write>(&write)) return 1 + w->terms.by_definition.size();
+    if (auto const* const w = std::get_if<state_write>(&write)) return 1 + w->terms.indexes;
     return std::holds_alternative<log_write>(write) ? 0 : 1;
 }
 
@@ -422,6 +422,7 @@ void store::core::finish_stop() {
     bool wrote_anew = false;
     // If keep_place() fails, it is not tried again, because stop() does not wait for free disk space.
     if (file_.is_open()) file_.keep_place(wrote_anew);
+    if (file_.is_open() && !file_.broken() && !gives_up_ && !is_stuck_) file_.prepare_stop();
     if (file_.is_open() && !file_.broken()) file_.checkpoint();
     file_.close();
     set_state(store_state::stopped, store_errc::stopped);

@@ -10,7 +10,6 @@
 #include <atomic>
 #include <boost/container/deque.hpp>
 #include <deque>
-#include <limits>
 #include <mutex>
 #include <optional>
 
@@ -60,6 +59,7 @@ public:
     }
     store_state state() const { return state_; }
     bool takes_long() const { return file_.takes_long; }
+    void append_from(std::int64_t wall_ms) { file_.appends_from_ms = wall_ms; }
     std::size_t queued_bytes() const { return queued_bytes_; }
     std::uint64_t first_row() const { return first_row_; }
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }
@@ -145,11 +145,10 @@ private:
     store_names names_;                      // under mutex_
     bool named_ = false;                     // under mutex_: the file was opened once, so its names are known
     bool scanning_ = false;                  // under mutex_: open() is running, and has read all names of the file
-    static constexpr auto all_learnt = std::numeric_limits<std::int64_t>::max();
-    row_filter rows_;                     // under mutex_
-    std::int64_t learnt_ = -1;            // used by steps: the last object row that was added to rows_
-    std::size_t answers_due_ = 0;         // under mutex_: how many callbacks have not been called yet
-    std::optional<any_io_executor> work_; // under mutex_: keeps the executor running while answers_due_ > 0
+    row_filter rows_;                        // under mutex_
+    bool has_learnt_ = false;                // used by steps: nothing more is to be added to rows_
+    std::size_t answers_due_ = 0;            // under mutex_: how many callbacks have not been called yet
+    std::optional<any_io_executor> work_;    // under mutex_: keeps the executor running while answers_due_ > 0
     std::atomic<store_state> state_ = store_state::closed; // written by steps
     std::atomic<std::size_t> queued_bytes_ = 0;
     std::atomic<std::uint64_t> first_row_ = 0, checkpoint_row_ = 0;

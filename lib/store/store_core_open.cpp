@@ -90,7 +90,7 @@ bool store::core::run_control() {
     file_.reserve().recorded(sink.reserve);
     measure_at_ = {};
     note_sizes();
-    learnt_ = -1;
+    has_learnt_ = false;
     if (!error) set_state(store_state::open, {});
     deliver([done = std::move(now->done), error, summary] { done(error, summary); }, 1);
     last_commit_ = clock_.steady_now();
@@ -100,7 +100,7 @@ bool store::core::run_control() {
 /// Does a small piece of the work that reads the whole file: filling the row filter, then collecting names. Returns
 /// false if no such work is left.
 bool store::core::read_in_background() {
-    if (learnt_ != all_learnt)
+    if (!has_learnt_)
         learn_rows();
     else if (collector_.is_reading())
         collect_names();
@@ -113,18 +113,13 @@ bool store::core::read_in_background() {
 /// without reading the file.
 void store::core::learn_rows() {
     std::vector<std::int64_t> windows;
-    std::uint32_t types;
-    {
-        std::lock_guard lock(mutex_);
-        types = names_.last(name_kind::type) + 1;
-    }
-    bool sure = file_.next_windows(learnt_, types, windows);
+    auto const found = file_.next_windows(windows);
     {
         std::lock_guard lock(mutex_);
         for (auto w : windows) rows_.add(std::uint64_t(w));
-        if (!sure) rows_.give_up();
-        if (!rows_.is_learning()) learnt_ = all_learnt;
-        if (learnt_ == all_learnt) rows_.now_whole();
+        if (found == store_file::learning::unsure) rows_.give_up();
+        if (found == store_file::learning::whole) rows_.now_whole();
+        has_learnt_ = !rows_.is_learning();
     }
     if (file_.broken()) give_up(file_.broken_reason());
 }

@@ -12,10 +12,12 @@
 //   meta         k, sum, v                                            one value; key 1 holds the checkpoint row
 //   quarantine   id, h, at, type, key, bytes                          a row that failed its checksum
 //
-// The indexes of queries have further tables (store_indexes.hpp).
+// The indexes of queries have further tables (store_indexes.hpp), and so have the places of rows (row_places.hpp).
 //
-// The key `k` of a name is kind << 32 | number. The id `h` of an object consists of the number of its space, its hash,
-// and two more bits, called the slot. So four ids have the same space and hash. These four ids are called a window.
+// The key `k` of a name is kind << 32 | number. The id `h` of a hashed row consists of the number of its space, its
+// hash, and two more bits, called the slot. So four ids have the same space and hash. These four ids are called a
+// window. A new row among many hashed ones would cost a page of its own. So from a few thousand rows on, new rows are
+// appended (store_format.hpp). A row never moves.
 //
 // Rules, each with its reason:
 //   - `upto` of a state is the last log row that was queued before the state. A log row never mixes entries that were
@@ -29,9 +31,9 @@
 //     are dropped, and log rows above it are reported.
 //   - There is one connection, with locking_mode=EXCLUSIVE. SQLite 3.40.1 has a WAL-reset bug that occurs only with two
 //     connections. Also, no second process may open the file.
-//   - Listings by type use an index on `type` alone, and are in the order of the hashes. SQLite appends the rowid h to
-//     the index, so finding (type, h > x) takes one B-tree search. The index costs about 12 bytes and one more leaf for
-//     each *created* object, and nothing for later writes.
+//   - Listings of hashed rows by type use an index on `type` alone, and are in the order of the hashes. SQLite appends
+//     the rowid h to the index, so finding (type, h > x) takes one B-tree search. The index costs about 12 bytes and
+//     one more leaf for each *created* object, and nothing for later writes.
 //   - An index on the keys costs more. So a type gets one only when it is first listed in the order of its keys.
 //
 // Use      Call begin(), then add() for each write, then commit(). Do not read between begin() and commit(). If
@@ -42,9 +44,11 @@
 // Source   The design uses group commit (DeWitt et al. 1984), and fuzzy checkpoints with log sequence numbers (ARIES).
 #pragma once
 #include "disk_reserve.hpp"
+#include "row_census.hpp"
 #include "store_error.hpp"
 #include "store_rows.hpp"
 #include <atomic>
+#include <boost/container/small_vector.hpp>
 #include <map>
 #include <memory>
 #include <span>
@@ -55,6 +59,7 @@ struct store_connection;
 struct object_row;
 struct object_copy;
 struct part_directory;
+class row_places;
 class store_indexes;
 
 class store_file {
@@ -68,6 +73,8 @@ public:
 
     /// Set before work whose time grows with the size of the file. The owner resets it. Any thread may read it.
     std::atomic<bool> takes_long = false;
+    /// The time from which a file may get its first appended row, which release 0.5 cannot read. Any thread may set it.
+    std::atomic<std::int64_t> appends_from_ms = never_ms;
 
     store_file();
     ~store_file();
@@ -100,6 +107,8 @@ public:
     commit_result cut_to_checkpoint(std::size_t rows_max);
     /// True if the last commit would have deleted more rows, of the log or of dropped indexes, than one commit may.
     bool has_more_to_cut() const;
+    /// Makes a commit that lets the next start read less, if there is a need for that.
+    void prepare_stop();
     /// Writes all of `writes` in one transaction: calls begin(), add() for each write, and commit().
     commit_result write_batch(std::int64_t now_ms, std::span<store_write const> writes,
                               std::vector<write_result>* results = nullptr);
@@ -128,11 +137,10 @@ public:
     /// Returns the log rows from `row` on: at least one, if there is one. Together they have at most bytes_max, unless
     /// the first row alone is larger.
     std::vector<log_row> read_rows(std::uint64_t row, std::size_t bytes_max);
-    /// Reads the next ids of object rows after `after`, and adds their windows (the ids without the slot) to `windows`.
-    /// Sets `after` to the last id that was read, or to the greatest int64 at the end of the table. `types` is the
-    /// greatest number of a type. Returns false if the ids cannot be trusted; then it is unknown which objects are
-    /// absent.
-    bool next_windows(std::int64_t& after, std::uint32_t types, std::vector<std::int64_t>& windows);
+    /// `unsure`: the ids cannot be trusted, so it is unknown which objects are absent.
+    enum class learning : std::uint8_t { more, whole, unsure };
+    /// Adds the windows of the next objects that have a row. It begins anew when the file is opened.
+    learning next_windows(std::vector<std::int64_t>& windows);
 
     std::uint64_t checkpoint_row() const { return now_.checkpoint_row; }
     std::uint64_t last_row() const { return now_.next_row - 1; }
@@ -171,9 +179,10 @@ public:
 
     // ---- damaged pages; call these while the file is closed (store_aside.cpp)
     /// Opens the file and checks all of it, because a damaged page may only have been read wrongly. Returns no error if
-    /// the file is sound, or only its indexes were damaged: these are removed. Close the file afterwards.
+    /// the file is sound, or only its indexes or places were damaged: these are removed or made anew. Close the file
+    /// afterwards.
     boost::system::error_code look_again(store_options const& options);
-    /// True if the last look_again() has removed them.
+    /// True if the last look_again() has done that.
     bool has_lost_indexes() const { return has_lost_indexes_; }
     /// Renames the file and its WAL to PATH.WHY-N, for example game.db.damaged-1. The next opening creates a new file.
     static boost::system::error_code move_aside(store_options const& options, std::string& moved_to,
@@ -182,6 +191,9 @@ public:
     static boost::system::error_code put_back(store_options const& options);
 
 private:
+    friend class index_objects;
+    friend class row_places;
+    friend class sorted_table;
     friend class store_indexes;
     struct space_checkpoint {
         std::uint32_t space;
@@ -198,6 +210,8 @@ private:
         std::int64_t first_at_ms = 0;
         std::uint64_t log_bytes = 0;
         std::int64_t format = 1;
+        row_census census;
+        std::string next_place; // of next_windows()
     };
 
     struct file_status {                     // what the last stat() has said about one of our files
@@ -242,15 +256,29 @@ private:
     write_result apply(terms_write const& w);
     space_checkpoint& checkpoint_of(std::uint32_t space);
     void put_checkpoint_row();
+    void put_meta(std::uint64_t key, bytes_view value);
+    void put_census();
+    bool count_in_index(std::vector<std::int64_t>& windows);
+    bool count_in_table();
     void end_row();
     void raise_format(std::int64_t to);
     bool find_slot(object_name const& object, std::int64_t& h, bool& exists);
+    bool find_appended(object_name const& object, std::int64_t& h);
+    std::int64_t new_row(object_name const& object, std::int64_t slot);
+    void erase_row(std::int64_t h, std::uint32_t type, std::uint64_t hash);
+    bool clear_appended(std::uint32_t space, std::size_t rows_max);
+    /// The ids of the appended rows with this hash.
+    boost::container::small_vector<std::int64_t, 2> appended_with(std::uint32_t space, std::uint32_t type,
+                                                                  std::uint64_t hash);
+    bool has_row(object_name const& object);
+    /// See object_state::sum; 0 if there is no such row.
+    std::uint64_t sum_of_row(std::int64_t h);
     void erase_parts(std::int64_t h, bytes_view directory);
     std::uint64_t insert_part(std::int64_t h, bytes_view bytes);
     void put_object(object_row const& row, bool exists, std::int64_t ends_ms);
     void must_have_changed();
     void make_sure_of_none(object_name const& object);
-    void find_unsound(std::int64_t window, std::vector<object_copy>& damaged);
+    void find_unsound(std::int64_t window, std::uint32_t type, std::vector<object_copy>& damaged);
     bool append_deltas(object_row& row, part_directory& directory, bytes_view deltas, std::string& tail);
     std::uint64_t free_bytes() const;
     std::optional<disk_usage> usage_with(std::uint64_t free);
@@ -265,8 +293,12 @@ private:
                              std::vector<object_copy>& damaged);
     list_page list_keys(list_query const& query);
     bool has_key_index(list_query const& query);
+    bool is_placed(std::uint32_t type, object_row& row, bool is_sound);
     list_page read_keys(list_query const& query, bool is_indexed, std::vector<object_copy>& damaged);
     void mark_or_quarantine(std::vector<object_copy> const& damaged);
+    list_page list_hashes(list_query query, std::vector<object_copy>& damaged);
+    bool list_appended(list_query const& query, std::int64_t h, std::uint32_t type, std::uint64_t hash, list_page& page,
+                       std::vector<object_copy>& damaged);
     list_page list_type(list_query const& query, std::vector<object_copy>& damaged);
     list_page list_index(list_query const& query, std::vector<object_copy>& damaged, bool& is_sure);
     list_page list_all(list_query const& query, std::vector<object_copy>& damaged);
@@ -287,13 +319,24 @@ private:
     int read_quarantine();
     bool has_quarantined(std::uint32_t space, std::uint32_t type) const;
     bool lose_damaged_indexes();
+    int open_places();
+    bool mend_places();
     void drop_log_rows(std::vector<std::uint64_t> const& rows);
     void add_marks(list_query const& query, std::uint64_t last_hash, list_page& page) const;
 
     int checked(int rc);
     /// Executes a statement. In a batch, it does nothing after another statement has failed.
     template <class Use> int step(Use&& use) { return in_batch_ && failed_ ? failed_ : checked(use.step()); }
-    /// The same for statements as text.
+    /// Like step(). Outside of a batch, an error breaks the file.
+    template <class Use> int step_or_break(Use&& use) {
+        int const rc = step(use);
+        return in_batch_ ? rc : break_unless_done(rc);
+    }
+    int break_unless_done(int rc);
+    /// Fails the batch, or breaks the file. The whole file is then checked before it is used again.
+    void found_damage();
+    bool has_failed() const { return broken_ || (in_batch_ && failed_); }
+    /// Like step(), for statements as text.
     void run(char const* sql);
     boost::system::error_code break_with(int rc);
 
@@ -305,6 +348,7 @@ private:
 
     std::unique_ptr<store_connection> connection_;
     std::unique_ptr<store_indexes> indexes_; // its statements must go before the connection
+    std::unique_ptr<row_places> places_;     // so must these; null before format 5
     store_options options_;
     position now_, before_;
     disk_reserve reserve_;
@@ -314,6 +358,7 @@ private:
     bool quarantine_changed_ = false;
     bool index_is_wrong_ = false;        // the SQLite index object_type has rows that the table lacks
     std::uint64_t first_row_wanted_ = 0; // log rows before this one are cut, to stay within log_writers_max
+    std::uint64_t rows_version_ = 1;     // see list_page::version
     std::int64_t next_mark_ = 1;
     std::int64_t now_ms_ = 0;
     bool in_batch_ = false, is_frugal_ = false, scanned_ = false, fresh_ = false;
@@ -325,7 +370,7 @@ private:
     boost::system::error_code broken_;
     std::string message_;
     std::string row_bytes_;        // the log row being filled
-    unsigned taken_ = 0;           // bit mask: the slots in which find_slot found a row
+    unsigned taken_ = 0;           // bit mask: the slots in which find_slot found a row; 16: an appended one
     std::string row_parts_;        // the encoded list of parts of the object that find_slot() found
     std::int64_t row_ends_ms_ = 0; // the earliest deadline of the object that find_slot() found; 0: none
     std::vector<entry_span> row_spans_;

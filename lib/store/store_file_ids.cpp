@@ -1,45 +1,71 @@
-// Store file ids: finds out which objects have a row. A flipped bit in a B-tree of the file can hide a row. So this
-// code reads two B-trees: the table of objects, and its index on `type`. It uses the result only if both agree.
-#include "store_connection.hpp"
+// Store file ids: finds out which objects have a row, without reading the rows (row_census.hpp, row_places.hpp).
+//
+// A read error here does not mark the file as broken(), because the bad page may never be needed.
+#include "../../net/system/rare_path.hpp"
+#include "row_places.hpp"
 #include "store_file.hpp"
-#include "store_format.hpp"
-#include <algorithm>
 #include <boost/assert.hpp>
-#include <limits>
 
 namespace dunlin {
 
-bool store_file::next_windows(std::int64_t& after, std::uint32_t types, std::vector<std::int64_t>& windows) {
+namespace {
+constexpr std::size_t ids_at_once = 512;
+}
+
+store_file::learning store_file::next_windows(std::vector<std::int64_t>& windows) {
     BOOST_ASSERT(connection_ && !in_batch_);
-    using use = store_statement::use;
-    constexpr std::size_t rows_max = 512;
-    // Each type costs one search in the index. So this function gives up if there are too many types.
-    constexpr std::uint32_t types_max = 4096;
-    if (types > types_max) return false;
-    constexpr auto last = std::numeric_limits<std::int64_t>::max();
-    std::vector<std::int64_t> of_table, of_index;
-    auto collect = [&](use& q, std::vector<std::int64_t>& ids) {
-        int rc;
-        while ((rc = q.step()) == SQLITE_ROW) ids.push_back(q.integer(0));
-        // A read error here does not mark the file as broken(), because the bad page may never be needed.
-        return rc == SQLITE_DONE;
-    };
-    {
-        use q(connection_->object_ids);
-        if (!collect(q.bind(1, after).bind(2, std::int64_t(rows_max)), of_table)) return false;
+    auto& census = now_.census;
+    if (census.index_to.first != row_census::end) return count_in_index(windows) ? learning::more : learning::unsure;
+    if (rare_path<"file: the ids are read from the table">(census.of_index != census.kept)) {
+        if (census.table_to != row_census::end) return count_in_table() ? learning::more : learning::unsure;
+        if (census.of_table != census.of_index) return learning::unsure;
+        census.kept = census.of_table;
+        census.is_changed = true;
     }
-    auto until = of_table.size() < rows_max ? last : of_table.back();
-    for (std::uint32_t type = 1; type <= types; ++type) {
-        use q(connection_->list_type);
-        if (!collect(q.bind(1, after).bind(2, until).bind(3, type), of_index)) return false;
+    if (places_ && places_->next_windows(now_.next_place, windows)) return learning::more;
+    for (auto const& [window, marks] : quarantined_) windows.push_back(window);
+    return broken_ ? learning::unsure : learning::whole;
+}
+
+bool store_file::count_in_index(std::vector<std::int64_t>& windows) {
+    auto& census = now_.census;
+    auto& [type, after] = census.index_to;
+    for (std::size_t read = 0; read < ids_at_once; ++read) {
+        int rc = SQLITE_ROW;
+        store_statement::use ids(connection_->list_type), next(connection_->next_type);
+        for (ids.bind(1, after).bind(2, row_census::end).bind(3, type); (rc = ids.step()) == SQLITE_ROW;) {
+            if (ids.integer(0) <= after) return false;
+            census.of_index.add(after = ids.integer(0));
+            windows.push_back(after & ~std::int64_t(3));
+            if (++read >= ids_at_once) return true;
+        }
+        if (rc == SQLITE_DONE) rc = next.bind(1, type).step();
+        if (rc == SQLITE_DONE) type = row_census::end;
+        if (rc != SQLITE_ROW || next.integer(0) <= type) return rc == SQLITE_DONE;
+        census.index_to = {next.integer(0), -1};
     }
-    std::sort(of_index.begin(), of_index.end());
-    if (of_table != of_index) return false;
-    for (auto id : of_table) windows.push_back(id & ~std::int64_t(3));
-    if (until == last)
-        for (auto& [window, marks] : quarantined_) windows.push_back(window);
-    after = until;
     return true;
+}
+
+bool store_file::count_in_table() {
+    auto& census = now_.census;
+    store_statement::use ids(connection_->object_ids);
+    ids.bind(1, census.table_to);
+    for (std::size_t read = 0; read < ids_at_once; ++read) {
+        int const rc = ids.step();
+        if (rc == SQLITE_DONE) census.table_to = row_census::end;
+        if (rc != SQLITE_ROW || ids.integer(0) <= census.table_to) return rc == SQLITE_DONE;
+        census.of_table.add(census.table_to = ids.integer(0));
+    }
+    return true;
+}
+
+void store_file::put_census() {
+    if (!std::exchange(now_.census.is_changed, false)) return;
+    encoder value;
+    value.i(now_.census.kept.rows);
+    value.u64(now_.census.kept.sum);
+    put_meta(meta_census, value.view());
 }
 
 } // namespace dunlin

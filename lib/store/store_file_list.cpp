@@ -1,6 +1,7 @@
 // Store file list: lists objects page by page, in the order of their hashes. Also lists the objects that have a
 // deadline.
 #include "index_check.hpp"
+#include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -19,8 +20,7 @@ std::vector<due_item> store_file::due(due_query const& query) {
     std::vector<due_item> all;
     use q(connection_->list_due);
     q.bind(1, query.after.ends_ms).bind(2, query.after.h).bind(3, query.before_ms);
-    q.bind(4, window_of(query.space, 0)).bind(5, window_of(query.space, hash_max) | 3);
-    q.bind(6, std::uint64_t(query.count_max));
+    q.bind(4, query.space).bind(5, std::uint64_t(query.count_max));
     int rc;
     while ((rc = q.step()) == SQLITE_ROW) all.push_back({{q.integer(0), q.integer(1)}, 0, {}});
     if (rc != SQLITE_DONE) return break_with(rc), all;
@@ -32,6 +32,7 @@ std::vector<due_item> store_file::due(due_query const& query) {
         if (rc == SQLITE_ROW) {
             item.type = std::uint32_t(at.integer(1));
             item.key = at.blob(2);
+            item.hash = hash_of(item.at.h, at.blob(4));
         }
         if (rc != SQLITE_ROW && rc != SQLITE_DONE) return break_with(rc), all;
     }
@@ -42,21 +43,30 @@ static std::int64_t before_first(list_query const& query) {
     return query.after < 0 ? window_of(query.space, 0) - 1 : window_of(query.space, std::uint64_t(query.after)) | 3;
 }
 
+static std::size_t bytes_of(list_item const& item) {
+    return item.key.size() + item.object.state.size() + item.object.deltas.size();
+}
+
 static std::size_t bytes_of(std::vector<list_item> const& items) {
     std::size_t bytes = 0;
-    for (auto& item : items) bytes += item.key.size() + item.object.state.size() + item.object.deltas.size();
+    for (auto& item : items) bytes += bytes_of(item);
     return bytes;
+}
+
+/// True if the page takes no item with this hash.
+static bool is_full(list_query const& query, list_page const& page, std::uint64_t hash) {
+    return (page.items.size() >= query.count_max || page.bytes >= query.bytes_max) && !page.items.empty() &&
+           page.items.back().hash != hash;
 }
 
 /// Adds the row to the page, or to `damaged`. False: the page is full.
 bool store_file::list_row(list_query const& query, object_row const& row, bool sound, list_page& page,
                           std::vector<object_copy>& damaged) {
     // A search that met a damaged id can start too early. The listing would then never end.
-    if (sound && row.h <= before_first(query)) return true;
-    auto hash = hash_of(row.h);
-    bool full = page.items.size() >= query.count_max || page.bytes >= query.bytes_max;
-    if (full && !page.items.empty() && page.items.back().hash != hash) return false;
-    object_state object{row_presence::present, row.upto, {}, {}, short_sum(row.stored_sum)};
+    if (sound && !is_appended(row.h) && row.h <= before_first(query)) return true;
+    auto const hash = row.hash;
+    if (is_full(query, page, hash)) return false;
+    object_state object{row_presence::present, row.upto, {}, {}, short_sum(row.stored_sum), row.h};
     if (sound && query.states) {
         object.state = row.state;
         sound = read_parts(row, object);
@@ -75,16 +85,60 @@ list_page store_file::list(list_query const& query) {
     BOOST_ASSERT(connection_ && !in_batch_);
     if (query.by_key) return list_keys(query);
     std::vector<object_copy> damaged;
-    auto read = [&] {
-        damaged.clear();
-        return query.type ? list_type(query, damaged) : list_all(query, damaged);
-    };
-    auto page = read();
-    if (!damaged.empty() && forget_pages()) page = read();
+    auto page = list_hashes(query, damaged);
+    if (!damaged.empty() && forget_pages()) page = list_hashes(query, damaged);
     if (broken_) return {};
+    page.version = rows_version_;
     mark_or_quarantine(damaged);
     if (!quarantined_.empty())
         add_marks(query, page.end ? hash_max : page.items.empty() ? 0 : page.items.back().hash, page);
+    return page;
+}
+
+/// Like list_row(), for the row at a place.
+bool store_file::list_appended(list_query const& query, std::int64_t h, std::uint32_t type, std::uint64_t hash,
+                               list_page& page, std::vector<object_copy>& damaged) {
+    use at(connection_->object_at);
+    int const rc = break_unless_done(at.bind(1, h).step());
+    if (rc == SQLITE_DONE) damaged.push_back({h, type, {}, {}, {}, hash});
+    if (rc != SQLITE_ROW) return !broken_;
+    auto row = object_of(at);
+    bool const is_sound = is_whole(row, at);
+    std::tie(row.type, row.hash) = std::pair(type, hash);
+    return list_row(query, row, is_sound, page, damaged);
+}
+
+/// Merges the hashed rows and the appended ones. Each kind is read only as far as the other may let the page go.
+list_page store_file::list_hashes(list_query query, std::vector<object_copy>& damaged) {
+    damaged.clear();
+    auto const list_hashed = [&] {
+        std::vector<object_copy> more;
+        auto page = query.type ? list_type(query, more) : list_all(query, more);
+        std::ranges::move(more, std::back_inserter(damaged));
+        return page;
+    };
+    if (!places_) return list_hashed();
+    list_page page;
+    for (; page.items.empty() && !page.end && !broken_; query.after = std::int64_t(query.until)) {
+        auto const appended = places_->list(query.space, query.type, query.after, query.count_max);
+        query.until = appended.last;
+        auto hashed = broken_ ? list_page() : list_hashed();
+        if (!hashed.end && !hashed.items.empty()) query.until = hashed.items.back().hash;
+        auto next = hashed.items.begin();
+        auto const take_hashed = [&](std::uint64_t up_to) {
+            for (; next != hashed.items.end() && next->hash <= up_to; ++next) {
+                if (is_full(query, page, next->hash)) return false;
+                page.bytes += bytes_of(*next);
+                page.items.push_back(std::move(*next));
+            }
+            return true;
+        };
+        for (auto const& one : appended.places) {
+            if (one.hash > query.until) break;
+            if (!take_hashed(one.hash) || !list_appended(query, one.id, one.type, one.hash, page, damaged)) return page;
+        }
+        page.end = take_hashed(hash_max) && query.until == hash_max;
+    }
     return page;
 }
 
@@ -92,7 +146,7 @@ list_page store_file::list(list_query const& query) {
 /// seem absent.
 void store_file::mark_or_quarantine(std::vector<object_copy> const& damaged) {
     if (damaged.empty() || quarantine(damaged)) return;
-    for (auto& row : damaged) quarantined_[row.h & ~std::int64_t(3)].push_back({0, row.type, row.key});
+    for (auto& row : damaged) quarantined_[row.window()].push_back({0, row.type, row.key});
 }
 
 /// Lists one page of objects of one type. If the index may have hidden some, the page is taken from the table.
@@ -118,7 +172,7 @@ list_page store_file::list_type(list_query const& query, std::vector<object_copy
 /// Reads one page of the listing through the index. Sets `is_sure` to false if the index is damaged there.
 list_page store_file::list_index(list_query const& query, std::vector<object_copy>& damaged, bool& is_sure) {
     list_page page;
-    auto const first = before_first(query), last = window_of(query.space, hash_max) | 3;
+    auto const first = before_first(query), last = window_of(query.space, query.until) | 3;
     auto reached = first;
     is_sure = is_sound_before(*connection_, query.type, first);
     use q(connection_->list_type);
@@ -172,7 +226,7 @@ list_page store_file::list_all(list_query const& query, std::vector<object_copy>
 list_page store_file::list_table(list_query const& query, std::vector<object_copy>& damaged,
                                  std::vector<std::uint32_t>& types, bool& alike) {
     list_page page;
-    auto first = before_first(query), last = window_of(query.space, hash_max) | 3;
+    auto first = before_first(query), last = window_of(query.space, query.until) | 3;
     {
         use q(connection_->list_all);
         q.bind(1, first).bind(2, last);

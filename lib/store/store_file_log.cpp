@@ -24,9 +24,9 @@ void store_file::end_row() {
     if (row_spans_.empty()) return;
     auto id = now_.next_row++;
     auto heads = encode_heads(id, row_spans_);
-    auto sum = sum_of_log(id, now_ms_, heads, row_bytes_);
+    auto sum = sum_of_log(id, now_ms_, heads, row_bytes_, now_.format >= format_5);
     use q(connection_->log_insert);
-    q.bind(1, id).bind(2, now_ms_).bind(3, heads).bind(4, view_of(sum)).bind(5, row_bytes_);
+    q.bind(1, id).bind(2, now_ms_).bind(3, heads).bind(4, bytes_view(sum)).bind(5, row_bytes_);
     step(q);
     if (now_.first_row == id) now_.first_at_ms = now_ms_;
     now_.log_bytes += heads.size() + row_bytes_.size();
@@ -160,8 +160,7 @@ write_result store_file::apply(checkpoint_write const& w) {
 void store_file::put_checkpoint_row() {
     encoder value;
     value.u64(now_.checkpoint_row);
-    auto sum = sum_of_meta(1, value.view());
-    step(use(connection_->meta_put).bind(1, std::uint64_t(1)).bind(2, view_of(sum)).bind(3, value.view()));
+    put_meta(meta_checkpoint, value.view());
 }
 
 } // namespace dunlin

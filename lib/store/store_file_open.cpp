@@ -1,4 +1,5 @@
 // Store file open: opens the file of a node, and checks it.
+#include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_fork.hpp"
@@ -105,6 +106,7 @@ void store_file::close() {
     // WAL must stay as it is.
     if (broken_ || !checks_in_whole()) sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     indexes_.reset();
+    places_.reset();
     connection_.reset();
 }
 
@@ -127,9 +129,24 @@ boost::system::error_code store_file::break_with(int rc) {
     return broken_;
 }
 
+int store_file::break_unless_done(int rc) {
+    if (rc != SQLITE_ROW && rc != SQLITE_DONE) break_with(rc);
+    return rc;
+}
+
+void store_file::found_damage() {
+    if (!has_failed()) in_batch_ ? void(checked(SQLITE_CORRUPT)) : void(break_with(SQLITE_CORRUPT));
+}
+
+int store_file::open_places() {
+    places_ = now_.format >= format_5 ? std::make_unique<row_places>(*this) : nullptr;
+    return places_ ? checked(places_->table().open()) : SQLITE_OK;
+}
+
 boost::system::error_code store_file::open(store_options const& options, bool reads_indexes) {
     close();
     options_ = options;
+    ++rows_version_;
     broken_ = {};
     message_.clear();
     in_batch_ = scanned_ = fresh_ = index_is_wrong_ = false;
@@ -155,6 +172,8 @@ boost::system::error_code store_file::open(store_options const& options, bool re
         error = store_errc::locked;
     indexes_ = std::make_unique<store_indexes>(*this);
     if (int const rc = error || !reads_indexes ? SQLITE_OK : checked(indexes_->open())) error = meaning(rc);
+    if (int const rc = error || !reads_indexes ? SQLITE_OK : open_places())
+        error = rc == SQLITE_ERROR ? store_errc::damaged_file : meaning(rc);
     if (!error) {
         note_place();
         if (options.vfs.empty()) connection_->files.emplace(closer_of_files(*connection_));
@@ -166,6 +185,7 @@ boost::system::error_code store_file::open(store_options const& options, bool re
     // A file that belongs to another program, or is damaged, must stay exactly as it was.
     if (connection_->db) sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     indexes_.reset();
+    places_.reset();
     connection_.reset();
     return error;
 }
@@ -185,7 +205,7 @@ boost::system::error_code store_file::check_file() {
     if (fresh_ && options_.only_existing) return store_errc::not_a_database;
     if (fresh_) return sqlite3_db_readonly(c.db, "main") ? store_errc::unwritable : boost::system::error_code();
     if (id != our_application_id) return store_errc::foreign_file;
-    if (version > format_4) return store_errc::newer_file;
+    if (version > format_5) return store_errc::newer_file;
     if (version < 1) return store_errc::foreign_file;
     if (sqlite3_db_readonly(c.db, "main")) return store_errc::unwritable;
     return {};

@@ -1,5 +1,6 @@
 // Store file read: reads objects and log rows, moves damaged rows to quarantine, and checkpoints the WAL.
 #include "packed.hpp"
+#include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -31,50 +32,52 @@ bool store_file::forget_pages() {
     return true;
 }
 
-object_state store_file::read_object(std::int64_t window, std::uint32_t type, bytes_view key,
-                                     std::vector<object_copy>& damaged) {
-    object_state found;
-    damaged.clear();
-    unsigned seen = 0;
-    {
-        use q(connection_->object_read);
-        q.bind(1, window);
-        int rc;
-        while ((rc = q.step()) == SQLITE_ROW) {
-            auto row = object_of(q);
-            seen |= 1u << (row.h & 3);
-            bool ours = row.type == type && row.key == key;
-            // A damaged row may be the wanted one even if its key differs, because the damage may be in the key.
-            if (!is_whole(row, q)) {
-                damaged.push_back(row.copy());
-                continue;
-            }
-            if (!ours) continue;
-            found.is = row_presence::present;
-            found.upto = row.upto;
-            found.sum = short_sum(q.blob(4));
-            found.state = row.state;
-            if (!read_parts(row, found)) {
-                damaged.push_back(row.copy());
-                found = {};
-            } else
-                found.deltas += row.tail;
-            if (broken_) return {};
-            if (found.is == row_presence::present) break;
-        }
-        if (rc != SQLITE_ROW && rc != SQLITE_DONE) {
-            break_with(rc);
-            return object_state();
-        }
-    }
-    if (found.is == row_presence::absent && damaged.empty()) find_lost(window, type, seen, damaged, key);
-    return found;
+row_places::ids store_file::appended_with(std::uint32_t space, std::uint32_t type, std::uint64_t hash) {
+    return places_ ? places_->with_hash(space, type, hash) : row_places::ids();
 }
 
-/// Finds rows that are in the index on type, but were not found in the table. A flipped bit in a rowid, or in an inner
-/// page of the B-tree, can hide a row of the table. The index is a second B-tree with the same ids.
+std::uint64_t store_file::sum_of_row(std::int64_t h) {
+    use q(connection_->object_name_at);
+    return step_or_break(q.bind(1, h)) == SQLITE_ROW ? short_sum(q.blob(5)) : 0;
+}
+
+object_state store_file::read_object(std::int64_t window, std::uint32_t type, bytes_view key,
+                                     std::vector<object_copy>& damaged) {
+    damaged.clear();
+    unsigned seen = 0;
+    auto const search = [&](store_statement& rows, std::int64_t first) -> std::optional<object_state> {
+        use q(rows);
+        for (q.bind(1, first); !broken_ && break_unless_done(q.step()) == SQLITE_ROW;) {
+            auto const row = object_of(q);
+            if (!is_appended(row.h)) seen |= 1U << (row.h & 3);
+            // A damaged row may be the wanted one even if its key differs, because the damage may be in the key.
+            if (is_whole(row, q)) {
+                if (row.type != type || row.key != key) continue;
+                object_state found{row_presence::present,     row.upto, std::string(row.state), {},
+                                   short_sum(row.stored_sum), row.h};
+                if (read_parts(row, found)) {
+                    found.deltas += row.tail;
+                    return found;
+                }
+            }
+            damaged.push_back(row.copy_at(type, hash_of(window)));
+        }
+        return std::nullopt;
+    };
+    for (auto const h : appended_with(space_of_row(window), type, hash_of(window)))
+        if (auto found = search(connection_->object_at, h)) return std::move(*found);
+    if (auto found = search(connection_->object_read, window)) return std::move(*found);
+    if (damaged.empty() && !broken_) find_lost(window, type, seen, damaged, key);
+    return {};
+}
+
+/// Finds rows that have a place, or are in the index on type, but were not found in the table. A flipped bit in a
+/// rowid, or in an inner page of the B-tree, can hide a row of the table. The index is a second B-tree with the same
+/// ids.
 void store_file::find_lost(std::int64_t window, std::uint32_t type, unsigned seen, std::vector<object_copy>& damaged,
                            bytes_view key) {
+    for (auto const h : appended_with(space_of_row(window), type, hash_of(window)))
+        if (!sum_of_row(h)) damaged.push_back({h, type, std::string(key), {}, {}, hash_of(window)});
     use q(connection_->list_type);
     q.bind(1, window - 1).bind(2, window | 3).bind(3, type);
     int rc;
@@ -86,7 +89,10 @@ void store_file::find_lost(std::int64_t window, std::uint32_t type, unsigned see
 /// Called if a window (the four ids for one hash) has rows, but none with the type and key of the object. A damaged row
 /// there may be the object's row, with a flipped bit in its type or key. The caller moves such rows to quarantine.
 /// Otherwise the object would get a second row, and a load could find the older one.
-void store_file::find_unsound(std::int64_t window, std::vector<object_copy>& damaged) {
+void store_file::find_unsound(std::int64_t window, std::uint32_t type, std::vector<object_copy>& damaged) {
+    for (auto const h : appended_with(space_of_row(window), type, hash_of(window)))
+        if (use at(connection_->object_at); step(at.bind(1, h)) == SQLITE_ROW && !is_whole(object_of(at), at))
+            damaged.push_back(object_of(at).copy_at(type, hash_of(window)));
     use q(connection_->object_read);
     q.bind(1, window);
     while (step(q) == SQLITE_ROW)
@@ -133,7 +139,7 @@ static log_row log_row_of(use& q) {
     row.row = std::uint64_t(q.integer(0));
     row.at_ms = q.integer(1);
     row.damaged = !decode_heads(row.row, q.blob(2), row.spans) ||
-                  !same_sum(sum_of_log(row.row, row.at_ms, q.blob(2), q.blob(4)), q.blob(3));
+                  !is_sum_of_log(q.blob(3), row.row, row.at_ms, q.blob(2), q.blob(4));
     if (!row.damaged) row.bytes = q.blob(4);
     return row;
 }
@@ -193,7 +199,7 @@ bool store_file::is_astray(object_copy const& row) {
         auto is_same = [&](mark const& m) { return m.type == row.type && m.key == row.key; };
         return window.first != (row.h & ~std::int64_t(3)) && std::ranges::any_of(window.second, is_same);
     };
-    if (row.key.empty() || std::ranges::none_of(quarantined_, has_its_object)) return false;
+    if (is_appended(row.h) || row.key.empty() || std::ranges::none_of(quarantined_, has_its_object)) return false;
     return step(use(connection_->list_type).bind(1, row.h - 1).bind(2, row.h).bind(3, row.type)) == SQLITE_DONE;
 }
 
@@ -206,25 +212,30 @@ bool store_file::quarantine(std::vector<object_copy> const& rows) {
     for (auto& row : rows) {
         bytes_view bytes = row.bytes;
         if (is_astray(row)) {
-            step(use(connection_->object_erase).bind(1, row.h));
+            erase_row(row.h, row.type, row.hash);
             continue;
         }
         if (bytes.size() > quarantine_bytes_max || quarantined_.size() >= quarantine_rows_max) bytes = {};
-        auto& marks = quarantined_[row.h & ~std::int64_t(3)];
+        auto& marks = quarantined_[row.window()];
         // A ghost is a row that is in the SQLite index, but not in the table.
         bool is_ghost = row.bytes.empty();
         index_is_wrong_ = index_is_wrong_ || is_ghost;
         auto is_known = [&](mark const& m) { return m.type == row.type && m.key == row.key; };
-        if (is_ghost && std::any_of(marks.begin(), marks.end(), is_known)) continue;
+        if (is_ghost && !is_appended(row.h) && std::any_of(marks.begin(), marks.end(), is_known)) continue;
         use q(connection_->quarantine_put);
-        q.bind(1, next_mark_).bind(2, row.h).bind(3, now_ms_).bind(4, row.type).bind(5, row.key).bind(6, bytes);
+        q.bind(1, next_mark_)
+            .bind(2, is_appended(row.h) ? row.window() : row.h)
+            .bind(3, now_ms_)
+            .bind(4, row.type)
+            .bind(5, row.key)
+            .bind(6, bytes);
         step(q);
         marks.push_back({next_mark_++, row.type, row.key});
         erase_parts(row.h, row.parts);
         // For a ghost, insert a temporary row, so that the erase below removes the entry in the index too.
         if (is_ghost && !row.key.empty()) put_object({row.h, row.type, row.key, 0, {}, {}, {}}, false, 0);
-        step(use(connection_->object_erase).bind(1, row.h));
-        indexes_->rows_lost(row.h);
+        indexes_->rows_lost(space_of_row(row.h), row.hash);
+        erase_row(row.h, row.type, row.hash);
         quarantine_changed_ = true;
     }
     return !own || commit().outcome == commit_outcome::ok;

@@ -46,6 +46,8 @@ bool store_file::scan_small_tables(store_sink& sink, store_summary& summary) {
            rows("SELECT k, sum, v FROM meta",
                 [&](store_statement::use& q) {
                     auto k = std::uint64_t(q.integer(0));
+                    // A damaged census only differs from the rows, which are then counted again.
+                    if (decoder in(q.blob(2)); k == meta_census) return void(now_.census.kept = {in.i(), in.u64()});
                     if (!same_sum(sum_of_meta(k, q.blob(2)), q.blob(1)))
                         return damaged(store_damage::place::meta, q.integer(0));
                     if (k != meta_checkpoint) sink.on_meta(std::uint32_t(k), q.blob(2));
@@ -131,7 +133,7 @@ bool store_file::scan_new_log(store_sink& sink, store_summary& summary) {
         if (expected < id) damaged(store_damage::place::log_heads, id - 1);
         expected = id + 1;
         unreadable = false;
-        if (!same_sum(sum_of_log(id, q.integer(1), q.blob(2), q.blob(3)), q.blob(4)))
+        if (!is_sum_of_log(q.blob(4), id, q.integer(1), q.blob(2), q.blob(3)))
             return damaged(store_damage::place::log_bytes, id, spans);
         for (auto& r : spans) checkpoint_of(r.space).last = id;
         sink.on_log_heads(id, spans, q.blob(3).size());

@@ -1,5 +1,6 @@
 // Store file whole: reads the database file as bytes for a backup, and writes it anew for a purge.
 #include "../../crdt/type/table.hpp"
+#include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_indexes.hpp"
@@ -56,7 +57,8 @@ boost::system::error_code store_file::scrub(std::uint64_t row) {
     begin(now_ms_);
     cut(options_.log_budget_bytes, INT64_MIN, std::size_t(row + 1));
     run("UPDATE quarantine SET bytes = x''");
-    indexes_->sweep_all();
+    indexes_->scrub();
+    if (places_) places_->table().scrub();
     if (auto const done = commit(); done.error) return done.error;
     if (reserve_.applies() && !empty_wal()) return broken_ ? broken_ : make_error_code(store_errc::disk_full);
 

@@ -2,6 +2,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../../net/wire/entry.hpp"
 #include "packed.hpp"
+#include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_format.hpp"
@@ -34,6 +35,7 @@ void store_file::begin(std::int64_t now_ms, bool frugal) {
     row_spans_.clear();
     in_batch_ = true;
     step(use(connection_->begin));
+    indexes_->begin();
 }
 
 write_result store_file::add(store_write const& write) {
@@ -68,6 +70,8 @@ commit_result store_file::commit() {
     constexpr std::size_t swept_rows_max = 1000;
     if (!is_frugal_) indexes_->sweep(swept_rows_max);
     indexes_->before_commit();
+    if (places_) places_->before_commit();
+    put_census();
     spare_reserve();
     // If the commit writes something, the WAL hook sets log_frames again. Otherwise it stays 0.
     connection_->log_frames = 0;
@@ -75,6 +79,7 @@ commit_result store_file::commit() {
     in_batch_ = false;
     if (!failed_) {
         indexes_->committed();
+        if (places_) places_->table().committed();
         if (!reserve_.applies()) extend_wal(connection_->db, sure_frames_, connection_->log_frames);
         if (connection_->log_frames) sure_frames_ = connection_->log_frames;
         return {commit_outcome::ok, {}, last_row(), now_.first_row};
@@ -84,6 +89,8 @@ commit_result store_file::commit() {
     // would have been committed separately. The outcome is disk_full only if the disk was full and the rollback has
     // worked. Otherwise it is unknown.
     now_ = before_;
+    if (now_.format < format_5) places_.reset();
+    if (places_) places_->rolled_back();
     has_more_to_cut_ = false;
     rare_path<"file: a commit fails">();
     if (!sqlite3_get_autocommit(connection_->db)) use(connection_->rollback).step();
@@ -95,6 +102,13 @@ commit_result store_file::commit() {
 }
 
 bool store_file::has_more_to_cut() const { return has_more_to_cut_ || (indexes_ && indexes_->has_more_to_sweep()); }
+
+void store_file::prepare_stop() {
+    bool const shortens_terms = indexes_->prepare_stop(), shortens_places = places_ && places_->table().prepare_stop();
+    if (!shortens_terms && !shortens_places && !now_.census.is_changed) return;
+    begin(now_ms_, true);
+    commit();
+}
 
 void store_file::run(char const* sql) {
     if (!failed_) checked(connection_->run(sql));
@@ -112,7 +126,21 @@ commit_result store_file::write_batch(std::int64_t now_ms, std::span<store_write
 
 // ---- objects
 
-/// Finds the slot of the object, or else the first free one of the four slots for its hash. Returns false if other
+bool store_file::find_appended(object_name const& object, std::int64_t& h) {
+    for (auto const id : appended_with(object.space, object.type, object.hash)) {
+        taken_ |= 1U << slots_a_hash;
+        use q(connection_->object_name_at);
+        if (step(q.bind(1, id)) != SQLITE_ROW || std::uint32_t(q.integer(1)) != object.type || q.blob(2) != object.key)
+            continue;
+        h = id;
+        row_parts_ = q.blob(3);
+        row_ends_ms_ = q.integer(4);
+        return true;
+    }
+    return false;
+}
+
+/// Finds the row of the object, or else the first free one of the four slots for its hash. Returns false if other
 /// objects use all four slots, or after an error.
 bool store_file::find_slot(object_name const& object, std::int64_t& h, bool& exists) {
     auto window = window_of(object.space, object.hash);
@@ -124,6 +152,7 @@ bool store_file::find_slot(object_name const& object, std::int64_t& h, bool& exi
         h = window;
         return true;
     }
+    if (find_appended(object, h)) return exists = true;
     use q(connection_->object_names);
     q.bind(1, window);
     int rc;
@@ -146,6 +175,32 @@ bool store_file::find_slot(object_name const& object, std::int64_t& h, bool& exi
     return false;
 }
 
+bool store_file::has_row(object_name const& object) {
+    std::int64_t h = 0;
+    bool exists = false;
+    return find_slot(object, h, exists) && exists;
+}
+
+/// The id of the first row of an object. `slot` is what find_slot() has found.
+std::int64_t store_file::new_row(object_name const& object, std::int64_t slot) {
+    if (!places_ && now_.census.kept.rows >= std::int64_t(options_.thresholds.hashed_rows) &&
+        now_ms_ >= appends_from_ms) {
+        raise_format(format_5);
+        places_ = std::make_unique<row_places>(*this);
+        places_->table().create();
+    }
+    if (rare_path<"file: a row is appended">(places_ != nullptr)) return places_->add(object);
+    now_.census.note(object.type, slot, 1);
+    return slot;
+}
+
+void store_file::erase_row(std::int64_t h, std::uint32_t type, std::uint64_t hash) {
+    ++rows_version_;
+    if (is_appended(h) && places_) places_->remove({h, type, hash});
+    step(use(connection_->object_erase).bind(1, h));
+    if (!is_appended(h) && sqlite3_changes(connection_->db) != 0) now_.census.note(type, h, -1);
+}
+
 void store_file::erase_parts(std::int64_t h, bytes_view bytes) {
     part_directory directory;
     // If the list of parts is damaged, search the whole table for the parts of this object. That is slow.
@@ -166,15 +221,17 @@ std::uint64_t store_file::insert_part(std::int64_t h, bytes_view bytes) {
 /// Inserts or updates the row of an object. The checksum does not cover the deadline `ends_ms`, because a wrong
 /// deadline only causes an unnecessary load.
 void store_file::put_object(object_row const& row, bool exists, std::int64_t ends_ms) {
+    ++rows_version_;
     auto sum = row.sum();
     use q(exists ? connection_->object_update : connection_->object_insert);
     q.bind(1, row.h);
     if (!exists) q.bind(2, row.type).bind(3, row.key);
-    q.bind(4, row.upto).bind(5, view_of(sum));
+    q.bind(4, row.upto).bind(5, bytes_view(sum));
     row.parts.empty() ? q.bind_null(6) : q.bind(6, row.parts);
     q.bind(7, row.tail).bind(8, row.state);
     ends_ms ? q.bind(9, ends_ms) : q.bind_null(9);
-    step(q);
+    // If a new id is taken, the id of another row is damaged.
+    if ((step(q) & 0xFF) == SQLITE_CONSTRAINT && is_appended(row.h)) failed_ = SQLITE_CORRUPT;
     if (exists) must_have_changed();
 }
 
@@ -191,7 +248,7 @@ void store_file::make_sure_of_none(object_name const& object) {
     if (object.is_new) return;
     auto window = window_of(object.space, object.hash);
     std::vector<object_copy> unsound, lost;
-    if (taken_) find_unsound(window, unsound);
+    if (taken_) find_unsound(window, object.type, unsound);
     find_lost(window, object.type, taken_, lost, object.key);
     if (!failed_ && !lost.empty()) checked(SQLITE_CORRUPT);
     if (!failed_ && !unsound.empty()) quarantine(unsound);
@@ -210,9 +267,10 @@ write_result store_file::apply(state_write const& w) {
     bool exists = false;
     if (!find_slot(w.object, h, exists)) return result.error = store_errc::no_slot, result;
     if (!exists) make_sure_of_none(w.object);
+    if (!exists) h = new_row(w.object, h);
     if (!row_parts_.empty()) erase_parts(h, row_parts_);
     auto upto = now_.next_row - 1;
-    object_row row{h, w.object.type, w.object.key, upto, {}, {}, {}};
+    object_row row{h, w.object.type, w.object.key, upto, {}, {}, {}, {}, w.object.hash};
     std::string parts, packed;
     auto state = pack(w.state, packed);
     if (rare_path<"file: a state is packed">(is_packed(state))) raise_format(format_2);
@@ -232,7 +290,7 @@ write_result store_file::apply(state_write const& w) {
     }
     put_object(row, exists, w.ends_ms);
     lift_quarantine(w.object, exists);
-    indexes_->row_written(w.object, w.terms, true);
+    indexes_->row_written(w.object, h, w.terms, exists, true);
     result.row = row.upto;
     return result;
 }
@@ -273,27 +331,27 @@ write_result store_file::apply(delta_write const& w) {
     std::int64_t h = 0;
     bool exists = false;
     if (!find_slot(w.object, h, exists)) return result.error = store_errc::no_slot, result;
-    object_row row{h, w.object.type, w.object.key, 0, {}, {}, {}};
+    object_row row{h, w.object.type, w.object.key, 0, {}, {}, {}, {}, w.object.hash};
     part_directory directory;
     std::vector<object_copy> damaged;
-    if (!exists && taken_) find_unsound(window, damaged);
+    if (!exists && taken_) find_unsound(window, w.object.type, damaged);
     if (!exists && !w.object.is_new) find_lost(window, w.object.type, taken_, damaged, w.object.key);
     std::string state, old_tail, tail, parts;
     // Check the old row before it is rewritten, because a new checksum would hide its damage.
     if (exists) {
-        use q(connection_->object_read);
-        q.bind(1, window);
-        int rc;
-        while ((rc = step(q)) == SQLITE_ROW && q.integer(0) != h) {}
+        use q(connection_->object_at);
+        int const rc = step(q.bind(1, h));
         if (rc == SQLITE_DONE) checked(SQLITE_CORRUPT);
         if (rc != SQLITE_ROW) return result; // the batch has failed
         auto old = object_of(q);
-        if (!is_whole(old, q) || !decode_directory(old.parts, directory)) damaged.push_back(old.copy());
+        if (!is_whole(old, q) || !decode_directory(old.parts, directory))
+            damaged.push_back(old.copy_at(w.object.type, w.object.hash));
         row.upto = old.upto;
         state = old.state;
         old_tail = old.tail;
     }
     if (!damaged.empty()) return quarantine(damaged), result.error = store_errc::object_damaged, result;
+    if (!exists) row.h = h = new_row(w.object, h);
     row.state = state;
     row.tail = old_tail;
     auto upto = std::min(w.upto ? w.upto : ~std::uint64_t(0), now_.next_row - 1);
@@ -307,7 +365,7 @@ write_result store_file::apply(delta_write const& w) {
     parts = encode_directory(directory);
     row.parts = parts;
     put_object(row, exists, row_ends_ms_ && w.ends_ms ? std::min(row_ends_ms_, w.ends_ms) : row_ends_ms_ + w.ends_ms);
-    indexes_->row_written(w.object, w.terms, true);
+    indexes_->row_written(w.object, h, w.terms, exists, true);
     auto base = row.state.size() + directory.base_bytes(), deltas = row.tail.size() + directory.delta_bytes();
     result.wants_fold = exists && deltas > std::max<std::uint64_t>(base / 2, options_.thresholds.deltas_in_row_bytes);
     result.row = row.upto;
@@ -322,19 +380,31 @@ write_result store_file::apply(erase_write const& w) {
     bool known = find_slot(w.object, h, exists);
     if (known && exists) {
         if (!row_parts_.empty()) erase_parts(h, row_parts_);
-        step(use(connection_->object_erase).bind(1, h));
+        erase_row(h, w.object.type, w.object.hash);
         must_have_changed();
     } else if (known)
         make_sure_of_none(w.object);
     lift_quarantine(w.object, exists);
-    indexes_->row_written(w.object, w.terms, false);
-    if (!w.object.type) indexes_->rows_lost(window_of(w.object.space, w.object.hash));
+    indexes_->row_written(w.object, h, w.terms, exists, false);
+    if (!w.object.type) indexes_->rows_lost(w.object.space, w.object.hash);
     // An erase with type 0 means that the space has recovered all its damaged objects. If the index object_type differs
     // from the table, rebuild it now. Until now it was needed to find objects that a damaged page of the table hides.
     bool all_are_there = !w.object.type;
     if (all_are_there && std::exchange(index_is_wrong_, false)) checked(connection_->run("REINDEX object_type"));
     result.row = now_.next_row - 1;
     return result;
+}
+
+/// Returns true if the space may have more appended rows.
+bool store_file::clear_appended(std::uint32_t space, std::size_t rows_max) {
+    auto const page = places_->list(space, 0, -1, rows_max);
+    for (auto const& one : page.places) {
+        std::string parts;
+        if (use q(connection_->object_name_at); step(q.bind(1, one.id)) == SQLITE_ROW) parts = q.blob(3);
+        if (!parts.empty()) erase_parts(one.id, parts);
+        erase_row(one.id, one.type, one.hash);
+    }
+    return page.last < hash_max;
 }
 
 write_result store_file::apply(clear_write const& w) {
@@ -344,16 +414,18 @@ write_result store_file::apply(clear_write const& w) {
     std::erase_if(now_.spaces, [&](auto& s) { return s.space == w.space; });
     indexes_->drop_space(w.space);
     auto const first = window_of(w.space, 0), last = window_of(w.space, hash_max) + std::int64_t(slots_a_hash - 1);
-    std::vector<std::pair<std::int64_t, std::string>> rows;
+    result.has_more = places_ && clear_appended(w.space, rows_max);
+    if (result.has_more) return result;
+    std::vector<std::tuple<std::int64_t, std::string, std::uint32_t>> rows;
     {
         use q(connection_->object_parts);
         q.bind(1, first).bind(2, last).bind(3, rows_max);
-        while (step(q) == SQLITE_ROW) rows.emplace_back(q.integer(0), q.blob(1));
+        while (step(q) == SQLITE_ROW) rows.emplace_back(q.integer(0), q.blob(1), q.integer(2));
     }
-    for (auto& [h, parts] : rows) {
+    for (auto& [h, parts, type] : rows) {
         if (h < first || h > last) checked(SQLITE_CORRUPT); // a damaged page must not delete rows of another space
         if (!parts.empty()) erase_parts(h, parts);
-        step(use(connection_->object_erase).bind(1, h));
+        erase_row(h, type, hash_of(h));
         must_have_changed();
     }
     result.has_more = rows.size() == rows_max;
@@ -418,9 +490,13 @@ write_result store_file::apply(meta_write const& w) {
     BOOST_ASSERT(w.key >= 16 || w.key == meta_writers_kept || w.key == meta_reserve || w.key == meta_switched);
     if (w.key == meta_switched) raise_format(format_4);
     if (w.value.size() > log_write_bytes_max) return result.error = store_errc::too_large, result;
-    auto sum = sum_of_meta(w.key, w.value);
-    step(use(connection_->meta_put).bind(1, w.key).bind(2, view_of(sum)).bind(3, w.value));
+    put_meta(w.key, w.value);
     return result;
+}
+
+void store_file::put_meta(std::uint64_t key, bytes_view value) {
+    auto const sum = sum_of_meta(key, value);
+    step(use(connection_->meta_put).bind(1, key).bind(2, view_of(sum)).bind(3, value));
 }
 
 } // namespace dunlin

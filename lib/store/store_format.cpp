@@ -80,6 +80,20 @@ bool decode_directory(bytes_view bytes, part_directory& directory) {
     return in.finished();
 }
 
+inline_bytes<16> object_row::sum() const {
+    if (!is_appended(h)) {
+        row_summer all;
+        all.number(std::uint64_t(h)).number(type).bytes(key).number(upto).bytes(parts).bytes(tail).bytes(state);
+        return view_of(all.finish());
+    }
+    lasting_hash all;
+    all.number(h).number(std::int64_t(hash)).number(type).words(key).number(std::int64_t(upto));
+    encoder out;
+    out.u64(all.words(parts).words(tail).words(state).value());
+    write_object_hash(out, hash);
+    return out.view();
+}
+
 object_copy object_row::copy() const {
     encoder out;
     out.u(type);
@@ -88,11 +102,21 @@ object_copy object_row::copy() const {
     out.bytes(parts);
     out.bytes(tail);
     out.bytes(state);
-    return {h, type, std::string(key), std::string(parts), out.take()};
+    return {h, type, std::string(key), std::string(parts), out.take(), hash};
 }
 
-row_sum sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes) {
-    return row_summer().number(row).number(std::uint64_t(at_ms)).bytes(heads).bytes(bytes).finish();
+object_copy object_row::copy_at(std::uint32_t found_type, std::uint64_t found_hash) const {
+    auto made = copy();
+    if (is_appended(h)) std::tie(made.type, made.hash) = std::pair(found_type, found_hash);
+    return made;
+}
+
+inline_bytes<16> sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes, bool is_quick) {
+    if (!is_quick)
+        return view_of(row_summer().number(row).number(std::uint64_t(at_ms)).bytes(heads).bytes(bytes).finish());
+    encoder out;
+    out.u64(lasting_hash().number(std::int64_t(row)).number(at_ms).words(heads).words(bytes).value());
+    return out.view();
 }
 row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes) {
     return row_summer().number(id).number(std::uint64_t(h)).bytes(bytes).finish();

@@ -10,7 +10,8 @@ class store_indexes::reader final : public term_source {
 public:
     using status = index_answer::status;
 
-    reader(store_indexes& all, index& in, index_read& request) : all_(all), sql_(*all.sql_), in_(in), asked_(request) {}
+    reader(store_indexes& all, index& in, index_read& request)
+        : all_(all), objects_(all.tables_->objects), terms_(all.tables_->terms), in_(in), asked_(request) {}
 
     index_answer answer() {
         if (auto const* const page = std::get_if<index_read::stale_page>(&asked_.wants))
@@ -19,7 +20,7 @@ public:
             audit(*step);
         else if (take_patches() && asked_.wants.index() != 0 && resolve())
             query();
-        if (is_damaged_) answer_.is = status::damaged;
+        if (is_damaged_ || all_.is_damaged()) answer_.is = status::damaged;
         return std::move(answer_);
     }
 
@@ -71,8 +72,7 @@ public:
         answer_.work += rows_for_a_search;
         index_patches::name const of{object_hash(asked_.type_name, key), key};
         auto const patch = in_.patches->all().find(of);
-        auto terms =
-            patch == in_.patches->all().end() ? sound(all_.get(in_, of.first, key)).terms : patch->second.whole();
+        auto terms = patch == in_.patches->all().end() ? all_.get(in_, of).terms : patch->second.whole();
         return terms.ends_ms <= asked_.now_ms ? object_terms() : terms;
     }
 
@@ -80,41 +80,47 @@ private:
     using differences = index_patches::differences;
 
     store_indexes& all_;
-    statements& sql_;
+    index_objects& objects_;
+    sorted_table& terms_;
     index& in_;
     index_read& asked_;
     index_answer answer_;
     bool is_damaged_ = false;
     std::optional<std::map<std::string, std::int64_t>> expired_;
 
-    stored_terms sound(std::optional<stored_terms> found) {
-        is_damaged_ = is_damaged_ || !found;
-        return found ? std::move(*found) : stored_terms();
+    /// Calls f(key, number) for a part of the index, from the key `least` on, until it returns false.
+    template <class F> void each_in(index_part part, bytes_view least, F f) {
+        terms_.each({least, index_end(in_.ix, part)}, false, [&](bytes_view key, std::uint64_t number) {
+            ++answer_.work;
+            return f(index_key(key), number);
+        });
     }
 
-    /// Calls f(hash, row) until it returns false.
-    template <class F> void each_object(store_statement& rows, std::int64_t parameter, F f) {
-        use q(rows);
-        q.bind(1, in_.ix).bind(2, parameter);
-        while (!is_damaged_ && all_.step(q) == SQLITE_ROW && f(std::uint64_t(q.integer(0)), q)) ++answer_.work;
-    }
-
-    /// The same for a page, which does not end between equal hashes. f says whether the row counts. Returns the last
-    /// hash that the page covers.
-    template <class F> std::int64_t each_of_page(store_statement& rows, std::int64_t after, std::size_t limit, F f) {
+    /// Calls f(name, stage) for a page of the doubtful objects, which does not end between equal hashes. f says whether
+    /// the object counts. Returns the last hash that the page covers.
+    template <class F> std::int64_t each_doubtful(std::int64_t after, std::size_t limit, F f) {
         auto last = std::int64_t(hash_max);
         std::size_t taken = 0;
-        each_object(rows, after, [&](std::uint64_t hash, use& row) {
-            is_damaged_ = std::int64_t(hash) < after;
-            if (taken >= limit && std::int64_t(hash) != after) {
-                last = after;
-                return false;
-            }
-            after = std::int64_t(hash);
-            taken += f(hash, row) ? 1 : 0;
-            return true;
-        });
+        each_in(index_part::doubtful, doubtful_key(in_.ix, std::uint64_t(after + 1), {}),
+                [&](index_key const& one, std::uint64_t stage) {
+                    if (taken >= limit && std::int64_t(one.hash) != after) {
+                        last = after;
+                        return false;
+                    }
+                    after = std::int64_t(one.hash);
+                    taken += f(index_patches::name(one.hash, one.key), stored_terms::stage(stage)) ? 1 : 0;
+                    return true;
+                });
         return last;
+    }
+
+    /// Calls f(row, terms) for a page of the objects with stored terms. Returns the last hash that the page covers.
+    template <class F> std::int64_t each_object(std::int64_t after, std::size_t limit, F f) {
+        auto page = objects_.list(in_.info.id.space, in_.info.id.type, after, limit);
+        answer_.work += page.rows.size();
+        for (auto& row : page.rows)
+            if (auto terms = row.terms.take(in_.ix); terms != object_terms()) f(row, std::move(terms));
+        return page.last;
     }
 
     // ---- patches
@@ -124,7 +130,7 @@ private:
         for (auto& one : asked_.patches) {
             if (!in_.patches) break;
             if (!one.changes) {
-                auto stored = sound(all_.get(in_, one.hash, one.key));
+                auto stored = all_.get(in_, {one.hash, one.key});
                 in_.patches->put(std::move(one), std::move(stored));
             } else if (!in_.patches->change({one.hash, one.key}, one.version, *one.changes)) {
                 in_.patches.reset();
@@ -139,11 +145,9 @@ private:
         constexpr std::size_t keys_max = 64;
         auto& patches = *in_.patches;
         if (patches.lacking.empty() && patches.searched_to < std::int64_t(hash_max))
-            patches.searched_to =
-                each_of_page(sql_.objects_doubtful, patches.searched_to, keys_max, [&](auto hash, use& row) {
-                    index_patches::name const of{hash, row.blob(1)};
-                    return !patches.all().contains(of) && patches.lacking.insert(of).second;
-                });
+            patches.searched_to = each_doubtful(patches.searched_to, keys_max, [&](auto const& of, auto) {
+                return !patches.all().contains(of) && patches.lacking.insert(of).second;
+            });
         auto& keys = answer_.keys;
         for (auto it = patches.lacking.begin(); it != patches.lacking.end() && keys.size() < keys_max; ++it) {
             // No patch would ever come under a wrong name.
@@ -167,9 +171,10 @@ private:
             for (auto const& value : terms.values) ++sums[value];
         };
         auto const& patches = *in_.patches;
-        each_object(sql_.objects_due, asked_.now_ms, [&](std::uint64_t hash, use& row) {
-            if (!patches.all().contains({hash, std::string(row.blob(1))})) add(sound(terms_in(in_.ix, row)).terms);
-            return true;
+        each_in(index_part::ends, index_prefix(in_.ix, index_part::ends), [&](index_key const& one, std::uint64_t) {
+            index_patches::name const of(one.hash, one.key);
+            if (one.ends_ms <= asked_.now_ms && !patches.all().contains(of)) add(all_.get(in_, of).terms);
+            return one.ends_ms <= asked_.now_ms;
         });
         for (auto const& [ends_ms, of] : patches.by_end()) {
             if (ends_ms > asked_.now_ms) break;
@@ -187,19 +192,14 @@ private:
 
     /// Calls f(value, key, number) for the stored terms. Returns false if f has.
     template <class F> bool each_stored(term_span const& span, bool descending, F f) {
-        auto const* const start = descending ? (span.below ? &*span.below : nullptr) : &span.least;
-        use q(!start ? sql_.terms_from_last : descending ? sql_.terms_down : sql_.terms_up);
-        q.bind(1, in_.ix);
-        if (start) q.bind(2, start->value).bind(3, start->key);
-        while (!is_damaged_ && all_.step(q) == SQLITE_ROW) {
+        auto const least = term_key(in_.ix, span.least.value, span.least.key);
+        auto const below =
+            span.below ? term_key(in_.ix, span.below->value, span.below->key) : index_end(in_.ix, index_part::terms);
+        return terms_.each({least, below}, descending, [&](bytes_view key, std::uint64_t number) {
             ++answer_.work;
-            auto const value = q.blob(0), key = q.blob(1);
-            auto const number = q.integer(2);
-            is_damaged_ = q.integer(3) != term_sum(in_.ix, value, key, number);
-            if (is_damaged_ || !span.contains(value, key)) break;
-            if (!f(value, key, number)) return false;
-        }
-        return true;
+            index_key const term(key);
+            return f(term.value, term.key, std::int64_t(number));
+        });
     }
 
     /// Calls f(value, key, stored number, difference) for the terms of the file and of the patches. A term of both
@@ -230,8 +230,10 @@ private:
         else
             list_terms(std::get<index_read::terms_page>(asked_.wants));
         answer_.page.exact = !all_.file_.has_quarantined(in_.info.id.space, in_.info.id.type);
-        if (use q(sql_.first_end); all_.step(q.bind(1, in_.ix).bind(2, asked_.now_ms)) == SQLITE_ROW)
-            answer_.next_end_ms = q.integer(0);
+        each_in(index_part::ends, end_key(in_.ix, asked_.now_ms + 1, 0, {}), [&](index_key const& one, std::uint64_t) {
+            answer_.next_end_ms = one.ends_ms;
+            return false;
+        });
         auto const& ends = in_.patches->by_end();
         if (auto const it = ends.lower_bound({asked_.now_ms + 1, {}}); it != ends.end())
             answer_.next_end_ms = std::min(answer_.next_end_ms, it->first);
@@ -239,11 +241,9 @@ private:
 
     void list_terms(index_read::terms_page const& page) {
         auto const& patches = in_.patches->all();
-        answer_.last = each_of_page(sql_.objects_after, page.after, page.objects_max, [&](auto hash, use& row) {
-            std::string key(row.blob(1));
-            if (!patches.contains({hash, key}))
-                answer_.terms.push_back({hash, std::move(key), 0, sound(terms_in(in_.ix, row)).terms});
-            return true;
+        answer_.last = each_object(page.after, page.objects_max, [&](index_objects::row& row, object_terms&& terms) {
+            if (!patches.contains({row.hash, row.terms.key}))
+                answer_.terms.push_back({row.hash, std::move(row.terms.key), 0, std::move(terms)});
         });
         // After many inserts, most objects have only a patch. These end the page too.
         std::size_t count = 0;
@@ -259,9 +259,8 @@ private:
         constexpr std::size_t bytes_max = 1 << 20;
         auto const id = in_.info.id;
         std::vector<index_patches::name> names;
-        answer_.last = each_of_page(sql_.objects_doubtful, page.after, page.objects_max, [&](auto hash, use& row) {
-            if (stored_terms::stage(row.integer(2)) == stored_terms::stage::stale)
-                names.emplace_back(hash, row.blob(1));
+        answer_.last = each_doubtful(page.after, page.objects_max, [&](auto const& of, stored_terms::stage stage) {
+            if (stage == stored_terms::stage::stale) names.push_back(of);
             return true;
         });
         // A load that finds damage may drop the index. So nothing of it is used from here on.
@@ -283,13 +282,10 @@ private:
         auto& sums = *in_.audit;
         answer_.is = status::unfinished;
         if (sums.objects_to < std::int64_t(hash_max)) {
-            sums.objects_to =
-                each_of_page(sql_.objects_after, sums.objects_to, step.rows_max, [&](auto hash, use& row) {
-                    auto const stored = sound(terms_in(in_.ix, row));
-                    sums.read_object(row.blob(1), stored.terms);
-                    if (!stored.is_doubtful() && !all_.sum_of_row(in_.info.id, hash, row.blob(1))) is_damaged_ = true;
-                    return true;
-                });
+            sums.objects_to = each_object(sums.objects_to, step.rows_max, [&](auto const& row, auto const& terms) {
+                sums.read_object(row.terms.key, terms);
+                if (!all_.file_.sum_of_row(row.id)) is_damaged_ = true;
+            });
             return;
         }
         bool const is_at_end = each_stored({sums.next_term}, false, [&](auto value, auto key, std::int64_t number) {
@@ -310,7 +306,7 @@ private:
 index_answer store_indexes::read(index_read request) {
     auto const it = indexes_.find(request.index);
     if (it == indexes_.end() || !it->second.info.is_built()) return {index_answer::status::missing};
-    if (it->second.is_damaged) return {index_answer::status::damaged};
+    if (it->second.is_damaged || is_damaged()) return {index_answer::status::damaged};
     auto answer = reader(*this, it->second, request).answer();
     if (answer.is == index_answer::status::damaged && indexes_.contains(request.index))
         indexes_.at(request.index).is_damaged = true;

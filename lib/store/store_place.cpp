@@ -13,9 +13,11 @@
 // Only real files are checked, because nobody deletes the files of a simulated disk.
 #include "../../crdt/type/table.hpp"
 #include "../../net/system/platform.hpp"
+#include "row_places.hpp"
 #include "store_aside.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
+#include "store_indexes.hpp"
 #include <cerrno>
 #include <cstdio>
 #include <fcntl.h>
@@ -179,6 +181,8 @@ boost::system::error_code store_file::connect_again() {
     auto const frames = sure_frames_;
     // Close without a checkpoint, because the paths of this connection may now name other files.
     sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    indexes_.reset();
+    places_.reset();
     connection_.reset();
     options.path = name_;
     sure_frames_ = 0;

@@ -53,8 +53,7 @@ void store::core::submit(store_write&& write, write_callback&& done, std::shared
         if (done) expect_answer();
         if (object) {
             auto window = std::uint64_t(window_of(object->space, object->hash));
-            object->is_new = !rows_.may_have(window);
-            rows_.add(window);
+            object->is_new = rows_.add(window);
         }
         bool const may_wait = commit_delay_.count() && std::holds_alternative<log_write>(write) &&
                               (delayed_bytes_ || arrived_.empty()) && delayed_bytes_ + bytes < delayed_bytes_max;

@@ -170,6 +170,7 @@ struct object_state {
     std::string state;     // empty if only deltas were ever stored
     std::string deltas;    // to be applied after state, in order
     std::uint64_t sum = 0; // a part of the checksum of the row
+    std::int64_t id = 0;   // of the row
 };
 
 /// The keys that begin with `prefix`, and come after the key `after`.
@@ -189,6 +190,7 @@ struct list_query {
     bool states = false;
     /// If set, the rows of `type` come in the order of their keys. Its damaged rows follow them, whatever their keys.
     std::optional<key_range> by_key{};
+    std::uint64_t until = hash_max; // the listing ends with this hash
 };
 struct list_item {
     std::uint32_t type = 0; // 0 and no key: a damaged row whose type and key cannot be read
@@ -202,6 +204,7 @@ struct list_page {
     std::vector<list_item> items;
     std::size_t bytes = 0; // total size of the keys and states
     bool end = false;
+    std::uint64_t version = 0; // rises with each write of any row
 };
 
 /// Applies the patches, and then reads the index. No write that is queued later overtakes it.
@@ -262,6 +265,7 @@ struct due_item {
     due_place at;
     std::uint32_t type = 0;
     std::string key;
+    std::uint64_t hash = 0;
 };
 
 /// Where the WAL has the content of a page.

@@ -56,10 +56,12 @@ struct rotten : store_folder {
 
 /// Adds the window (range of row ids) of every stored object to `there`. Returns false if the ids cannot be trusted.
 inline bool all_windows(store_file& file, std::set<std::int64_t>& there) {
-    std::vector<std::int64_t> windows;
-    for (std::int64_t after = -1; after != std::numeric_limits<std::int64_t>::max();)
-        if (!file.next_windows(after, 1, windows)) return false;
-    there.insert(windows.begin(), windows.end());
+    for (auto found = store_file::learning::more; found != store_file::learning::whole;) {
+        std::vector<std::int64_t> windows;
+        found = file.next_windows(windows);
+        if (found == store_file::learning::unsure) return false;
+        there.insert(windows.begin(), windows.end());
+    }
     return true;
 }
 

@@ -202,7 +202,7 @@ TEST(store_file, refuses_a_newer_file_and_one_of_another_program_and_touches_nei
     store_file file;
     EXPECT_EQ(file.open(with), store_errc::foreign_file);
     EXPECT_EQ(contents(with.path), before);
-    sql(with.path, "PRAGMA application_id = 0x64756E6C; PRAGMA user_version = 5;");
+    sql(with.path, "PRAGMA application_id = 0x64756E6C; PRAGMA user_version = 6;");
     before = contents(with.path);
     EXPECT_EQ(file.open(with), store_errc::newer_file);
     EXPECT_EQ(contents(with.path), before);

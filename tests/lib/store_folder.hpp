@@ -3,6 +3,7 @@
 #include "folder.hpp"
 #include <dunlin/lib/store/store_file.hpp>
 #include <gtest/gtest.h>
+#include <set>
 
 namespace dunlin {
 
@@ -21,6 +22,31 @@ inline store_write logged(std::uint64_t number, std::string bytes, std::uint32_t
     return log_write{{space, writer, number, number}, std::move(bytes)};
 }
 inline object_state load(store_file& file, object_name const& o) { return file.load(o.space, o.type, o.hash, o.key); }
+
+// ---- one index of the type 1 in the space 1
+
+inline index_id const test_index{1, 1, lasting_hash().bytes("test").value()};
+using term_set = std::set<std::pair<std::string, std::string>>; // values and keys
+
+/// For a type without rows.
+inline std::vector<store_write> new_index() {
+    return {index_write{{test_index, "test"}}, terms_write{test_index, {}, -1, std::int64_t(hash_max)}};
+}
+inline row_terms with_term(std::string const& value) {
+    row_terms terms;
+    terms.add(test_index.definition, {{value}});
+    return terms;
+}
+/// Nothing if the index cannot be read.
+inline std::optional<term_set> all_terms(store_file& file) {
+    index_range all;
+    all.limit = SIZE_MAX;
+    auto const answer = file.read_index({test_index, all, "type 1", 0, {}, true});
+    if (answer.is != index_answer::status::done || file.broken()) return std::nullopt;
+    term_set found;
+    for (auto const& row : answer.page.rows) found.emplace(row.value, row.key);
+    return found;
+}
 
 /// Records everything that a scan of the file reports, in order.
 struct seen_at_start : store_sink {

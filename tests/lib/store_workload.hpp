@@ -3,7 +3,9 @@
 // The workload has entries, states, deltas of a large object, an object that is written and erased repeatedly,
 // checkpoint rows, cuts of the log, and WAL checkpoints. `check` compares a file with the commit that it names:
 //   - every log row that is there is the one that was written, and none above the checkpoint row is missing;
-//   - an object's state holds exactly its entries in rows <= upto, and the log has all later ones.
+//   - an object's state holds exactly its entries in rows <= upto, and the log has all later ones;
+//   - an index has each object under the number of entries in its row.
+// Half of the rows are hashed, and the others appended.
 #pragma once
 #include "store_folder.hpp"
 #include <dunlin/lib/sim/disk.hpp>
@@ -16,6 +18,7 @@ inline store_options on(sim::disk& disk) {
     with.path = "game.db";
     with.vfs = disk.vfs_name();
     with.log_budget_bytes = 6000;
+    with.thresholds = {.hashed_rows = 16, .block_bytes = 64, .journal_bytes = 64};
     return with;
 }
 
@@ -40,7 +43,7 @@ struct workload {
     std::map<std::string, std::uint64_t> dirty;                // object -> first log row not in its stored state
     std::map<std::string, std::vector<std::uint64_t>> pending; // ids not yet in the stored state of "big"
 
-    explicit workload(std::uint64_t seed) : random(seed) {}
+    explicit workload(std::uint64_t seed) : random(seed) { file.appends_from_ms = 0; }
 
     struct batch {
         std::vector<store_write> writes;
@@ -60,14 +63,15 @@ struct workload {
     }
     void state_for(batch& b, std::string const& key) {
         encoder out;
+        auto const terms = with_term(std::to_string(ids[key].size()));
         if (key == "big" && random() % 4) { // append deltas, and leave the stored state as it is
             for (auto id : pending[key]) out.u(id);
-            b.writes.push_back(delta_write{named(key), out.take()});
+            b.writes.push_back(delta_write{named(key), out.take(), 0, 0, terms});
         } else {
             std::string pad(key == "big" ? 20'000 : random() % 200, 'p');
             out.bytes(pad);
             for (auto id : ids[key]) out.u(id);
-            b.writes.push_back(state_write{named(key), out.take()});
+            b.writes.push_back(state_write{named(key), out.take(), 0, terms});
         }
         pending[key].clear();
         dirty.erase(key);
@@ -76,6 +80,7 @@ struct workload {
 
     void commit(sim::disk& disk, int number) {
         batch b;
+        if (number == 1) b.writes = new_index();
         auto some = [&](std::uint64_t n) {
             while (n--) entry_for(b, random() % 4 ? "k" + std::to_string(random() % 30) : "big");
         };
@@ -93,7 +98,8 @@ struct workload {
             some(random() % 3);
         }
         if (number % 7 == 3) {
-            b.writes.push_back(state_write{named("extra"), std::string(random() % 2 ? 50 : 40'000, 'x')});
+            b.writes.push_back(
+                state_write{named("extra"), std::string(random() % 2 ? 50 : 40'000, 'x'), 0, with_term("x")});
             extra = true;
         }
         if (number % 7 == 6) {
@@ -132,7 +138,7 @@ struct reading_sink : store_sink {
 };
 
 inline bool object_is_right(store_file& file, workload const& w, std::string const& key, int commit,
-                            std::uint64_t first_row) {
+                            std::uint64_t first_row, term_set* terms = nullptr) {
     auto found = load(file, named(key));
     std::vector<std::uint64_t> ids, expected;
     decoder state(found.state), deltas(found.deltas);
@@ -147,6 +153,7 @@ inline bool object_is_right(store_file& file, workload const& w, std::string con
         else if (item.row < first_row)
             return false; // neither in the state nor in the log
     }
+    if (terms && found.is == row_presence::present) terms->emplace(std::to_string(ids.size()), key);
     return ids == expected;
 }
 
@@ -162,8 +169,11 @@ inline std::string check(store_file& file, workload const& w, reading_sink const
             return "a log row is not what was written";
     }
     if (expected != kept.last_row + 1 || summary.first_row > kept.checkpoint_row + 1) return "log rows are missing";
+    term_set terms;
     for (auto& [key, items] : w.objects)
-        if (!object_is_right(file, w, key, sink.commit, summary.first_row)) return "object " + key;
+        if (!object_is_right(file, w, key, sink.commit, summary.first_row, &terms)) return "object " + key;
+    if (kept.extra) terms.emplace("x", "extra");
+    if (sink.commit && all_terms(file) != terms) return "the index";
     if ((load(file, named("extra")).is == row_presence::present) != kept.extra) return "the object that comes and goes";
     if (thorough && file.integrity_check() != "ok") return "integrity_check";
     return {};

@@ -175,8 +175,45 @@ def test_an_index_of_words_is_built_anew_after_an_upgrade_and_a_rollback(start_w
         assert (worker.ask("search('sea')"), worker.ask("search('view')")) == (str(all_keys), str([] if is_old else all_keys))
         worker.stop()
     with contextlib.closing(sqlite3.connect(next(Path("state").glob("*.db")))) as file:
-        words = [row[0] for row in file.execute("SELECT definition FROM index_def WHERE space != 0") if b"words(title)" in row[0]]
+        words = [row[0] for row in file.execute("SELECT definition FROM index_def WHERE space > 0") if b"words(title)" in row[0]]
     assert [b"WB4" in one for one in words] == [True]
+
+
+PLAYERS = """
+@node.declare
+class Player(dunlin.Object):
+    score: dunlin.Indexed[int]
+def add(first, end):
+    return node.create_many(Player, ({"key": f"p{k}", "score": k} for k in range(first, end)))
+def best():
+    return [row.key for row in node.all(Player).order_by("-score").limit(1).rows()], node.all(Player).where(score__gte=0).count()
+"""
+
+
+def tables_and_format(folder):
+    with contextlib.closing(sqlite3.connect(next(Path(folder).glob("*.db")))) as file:
+        return [row[0] for row in file.execute("SELECT name FROM sqlite_master")], file.execute("PRAGMA user_version").fetchone()[0]
+
+
+@since("0.5")
+def test_a_large_file_can_be_rolled_back_until_it_has_appended_rows(start_worker):
+    for number, is_old in enumerate((True, False, True, False), 1):
+        worker = start_worker("0.5", is_old=is_old)
+        worker.ask(f"exec({PLAYERS!r}, globals())")
+        assert worker.ask(f"add({5000 * (number - 1)}, {5000 * number})") == "5000"
+        assert worker.ask("best()") == repr(([f"p{5000 * number - 1}"], 5000 * number))
+        worker.stop()
+        tables, file_format = tables_and_format("state")
+        assert ("index_object_doubtful" in tables, "place" in tables, file_format <= 3) == (is_old, False, True)
+    new = start_worker("0.5", is_old=False, folder="new")
+    new.ask(f"exec({PLAYERS!r}, globals())")
+    assert new.ask("add(0, 5000)") == "5000"
+    new.stop()
+    assert tables_and_format("new")[1] == 5
+    before = next(Path("new").glob("*.db")).read_bytes()
+    with pytest.raises(AssertionError):
+        start_worker("0.5", is_old=True, folder="new")
+    assert next(Path("new").glob("*.db")).read_bytes() == before
 
 
 @since("0.5")

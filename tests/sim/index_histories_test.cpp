@@ -482,7 +482,9 @@ private:
         try {
             compare(i, false);
         } catch (boost::system::system_error const& e) {
-            EXPECT_TRUE(e.code() == dunlin::store_errc::disk_full || e.code() == dunlin::node_errc::memory_full)
+            bool const is_new = e.code() == dunlin::node_errc::timed_out && !c_.node(i).space("main").synced();
+            EXPECT_TRUE(e.code() == dunlin::store_errc::disk_full || e.code() == dunlin::node_errc::memory_full ||
+                        is_new)
                 << e.what();
         }
         c_.disk(i).clear_faults();
@@ -499,7 +501,7 @@ private:
     /// Each of these is seen by the checksum of its row.
     void damage_an_index(std::size_t i) {
         c_.stop(i);
-        static std::array const changes{"index_term SET number = number + 1 WHERE sum % 7 = 0",
+        static std::array const changes{"index_term SET bytes = x'00' WHERE id % 7 = 1",
                                         "index_object SET terms = x'0000' WHERE sum % 7 = 0",
                                         "index_def SET terms = terms + 1"};
         if (has_index_tables(i)) change_file(c_, i, "UPDATE " + std::string(changes.at(draw_.below(3))));

@@ -110,6 +110,10 @@ inline dunlin::thresholds draw_thresholds(dunlin::sim::generator& c) {
     draw(t.sweep_linked_ms, 100, 10'000);
     draw(t.collection_bytes, 200, 8192);
     draw(t.collection_step_objects, 1, 32);
+    draw(t.hashed_rows, 1, 64);
+    draw(t.block_bytes, 32, 1000);
+    draw(t.journal_bytes, 16, 1000);
+    if (c.happens(share)) t.rollback_time = std::chrono::seconds(c.below(3));
     return t;
 }
 

@@ -134,6 +134,15 @@ void data_file::note_older_members(bool are_there) {
     if (std::exchange(older_ms_, next) != next && store_ && stage_ == stage::open && !is_copy_ &&
         !node_.state.is(repair_stage::ordered))
         write_run();
+    if (store_) store_->append_from(end_of_rollback_ms());
+}
+
+/// A new member cannot know who has left before it came, so it waits as if an older one had just left.
+std::int64_t data_file::end_of_rollback_ms() const {
+    auto const last_ms = std::max(older_ms_, is_alone() ? 0 : began_ms_);
+    if (has_switched_ || !last_ms) return 0;
+    auto const patience = std::chrono::milliseconds(file_options().thresholds.rollback_time).count();
+    return std::min(last_ms, never_ms - patience) + patience;
 }
 
 bool data_file::has_known_older_within(std::chrono::milliseconds time) const {
@@ -142,6 +151,7 @@ bool data_file::has_known_older_within(std::chrono::milliseconds time) const {
 
 void data_file::note_switch() {
     if (!std::exchange(has_switched_, true) && store_) write_number(meta_switched, 1);
+    if (store_) store_->append_from(0);
 }
 
 void data_file::note_seed(std::string const& seed) {
@@ -223,6 +233,7 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (order_) take_order(found->run);
     enter(stage::open);
     began_empty_ = !found->run;
+    began_ms_ = began_empty_ ? node_.seams.clock.wall_now().count() : 0;
     if (auto const copied_run = is_simulated() ? std::string() : note(copy_note); !copied_run.empty()) {
         is_copy_ =
             copied_run == std::to_string(found->run); // an older release ignores the note, and may have used the file

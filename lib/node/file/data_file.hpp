@@ -117,6 +117,7 @@ private:
     bool began_empty_ = true; // no earlier run has used the file
     bool is_copy_ = false, has_switched_ = false;
     std::int64_t older_ms_ = 0; // when it has last known an older release; INT64_MAX while it does
+    std::int64_t began_ms_ = 0; // set if began_empty_
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};
     std::function<void()> after_reopening_, give_up_writing_; // they end the waits of mend() and written()
@@ -125,6 +126,7 @@ private:
     store_options file_options() const;
     void check_restored(std::string const& owner);
     void write_run();
+    std::int64_t end_of_rollback_ms() const;
     void write_number(std::uint32_t key, std::uint64_t number);
     awaitable<std::shared_ptr<file_content>> read();
     void was_moved_aside(file_content const& old, std::string const& to);

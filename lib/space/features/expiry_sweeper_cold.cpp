@@ -170,10 +170,8 @@ void expiry_sweeper::find_due(std::function<void(std::vector<due_item> const*)> 
 
 /// Null if the row is damaged.
 object_type* expiry_sweeper::type_of_row(due_item const& item) {
-    constexpr unsigned bits_below_hash = 2; // in the id of a row (store_format.hpp)
     auto name = file_->name(name_kind::type, item.type);
-    auto hash = std::uint64_t(item.at.h) >> bits_below_hash & hash_max;
-    return !name.empty() && object_hash(name, item.key) == hash ? &types_.named(name) : nullptr;
+    return !name.empty() && object_hash(name, item.key) == item.hash ? &types_.named(name) : nullptr;
 }
 
 /// The deadline in a row is only a hint, so the object is checked in memory. The row is written again if its deadline

@@ -130,11 +130,12 @@ void index_builder::read_page() {
                             space_.file.answer(in_this_pass(found)));
 }
 
-/// A larger index needs longer runs, because each run writes pages all over it.
+/// A larger type needs longer runs, because the rows of a range of hashes lie all over the file.
 void index_builder::take(list_page const& rows, std::int64_t last) {
     constexpr std::size_t run_bytes_max = 8 << 20;
     if (!may_write()) return fail({});
     auto const& codec = space_.types.codec;
+    if (run_.rows.empty()) run_.version = rows.version;
     for (auto const& row : rows.items) {
         object_terms terms;
         if (auto const o = codec.read(type_, row.key, row.object)) {
@@ -145,7 +146,7 @@ void index_builder::take(list_page const& rows, std::int64_t last) {
             terms.is_certain = false;
         }
         run_bytes_ += row.key.size() + terms.bytes();
-        run_.rows.push_back({row.hash, row.key, row.object.sum, std::move(terms)});
+        run_.rows.push_back({row.hash, row.key, row.object.sum, std::move(terms), row.object.id});
     }
     read_to_ = last;
     auto const& setup = space_.context.setup;

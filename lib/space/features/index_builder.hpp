@@ -1,7 +1,7 @@
 // Index builder: makes one index in the file, and gives it the terms of the rows that were written without them.
 //
-// It works in passes. A pass reads rows in the order of their hashes, and writes their terms in runs, which the store
-// sorts. A build reads the rows that the index does not have yet, so it goes on after a restart. A refresh reads the
+// It works in passes. A pass reads rows in the order of their hashes, and writes their terms in runs.
+// A build reads the rows that the index does not have yet, so it goes on after a restart. A refresh reads the
 // stale rows. A check reads all rows, and lets the store compare. No pass runs while the disk is short of room.
 // Size     A run has at most 8 MiB.
 // Threads  Used only on the executor of the space.

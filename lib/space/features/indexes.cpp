@@ -87,8 +87,9 @@ void indexes::add_terms(object const& o, row_terms& to) {
     to.version = ++o.type()->indexes->version;
     for (auto& x : o.type()->indexes->all) {
         x->stored.saved(o);
-        if (x->builder.is_kept())
-            read_terms(x->shape, o, to.by_definition.emplace_back(x->builder.definition_hash(), object_terms()).second);
+        if (!x->builder.is_kept()) continue;
+        read_terms(x->shape, o, saved_terms_);
+        to.add(x->builder.definition_hash(), saved_terms_);
     }
 }
 

@@ -120,7 +120,7 @@ private:
     bool moved_ = false, hold_ = false;
     std::unique_ptr<timer> timer_;
     std::int64_t timer_at_ms_;
-    object_terms scratch_;
+    object_terms scratch_, saved_terms_;
     std::set<index_id> dropped_; // the file still has them
 
     // ---- indexes.cpp

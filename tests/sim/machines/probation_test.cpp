@@ -210,6 +210,7 @@ TEST(a_failed_release, leaves_no_empty_shards_that_hold_up_the_next_rollout) {
     c.await_successors(successors);
     for (std::size_t const i : {0, 1, 2}) c.terminate(i, ending::stops);
     c.await_ends();
+    c.pass(2s); // the last removal is still on its way
     EXPECT_EQ(roster_size(c, successors[0]), 4U);
 }
 
