@@ -193,12 +193,17 @@ awaitable<std::vector<pinned>> space::open_all(space in, struct_ops const& type,
     auto& known = body->type_of(type);
     std::vector<pinned> all;
     all.reserve(keys.size());
-    while (all.size() < keys.size()) {
+    for (bool has_gone_on = false; all.size() < keys.size();) {
         auto const next = keys.begin() + std::ssize(all);
         body->objects().look_ahead(known, keys, all.size());
         auto* const o = may_open_at_once(*body, in.node_) ? body->objects().open_at_once(known, *next) : nullptr;
         if (o) {
             all.emplace_back(body, o);
+            has_gone_on = true;
+            continue;
+        }
+        if (std::exchange(has_gone_on, false)) { // perhaps only the time slice is used up
+            co_await boost::asio::post(in.executor(), boost::asio::use_awaitable);
             continue;
         }
         auto const count = std::min(keys.size() - all.size(), body->context().setup.thresholds.opened_together);

@@ -198,7 +198,6 @@ std::optional<fetched_object> fetch_at_once(space const& here, commit_feed& feed
     admit_type(body, r.type);
     auto& type = body.types().registry.named(r.type);
     auto* o = body.objects().open_at_once(type, r.key);
-    if (!o) o = body.objects().open_without_row(type, r.key);
     if (!o) return std::nullopt;
     auto found = fetched(body, last->writer, *o, r);
     body.unpin(*o);

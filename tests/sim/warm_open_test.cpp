@@ -75,8 +75,21 @@ TEST(warm_open, works_for_a_type_that_is_declared_at_run_time) {
         EXPECT_EQ(dunlin::dynamic_value(kind, bytes.take()), one["visits"].get());
         EXPECT_EQ(all.at(1)["visits"].get(), one["visits"].get());
     };
+    goes_through_executor(c, visit);
+    c.stop(0);
+    c.restart(0);
     EXPECT_TRUE(goes_through_executor(c, visit));
     EXPECT_FALSE(goes_through_executor(c, visit));
+}
+
+TEST(warm_open, of_a_new_object_goes_on_at_once_unless_the_log_has_little_room) {
+    for (bool const is_small : {false, true}) {
+        cluster c(1, seed(2), [=](auto, dunlin::options& o) { o.log_budget(is_small ? 32 << 10 : 256 << 20); });
+        fill_players(c, 1);
+        c.advance(1s);
+        auto const open_new = [](dunlin::node& n) -> awaitable<void> { co_await n.open<player>("new"); };
+        EXPECT_EQ(goes_through_executor(c, open_new), is_small);
+    }
 }
 
 TEST(warm_open, never_calls_a_callback_from_the_call_that_has_started_it) {

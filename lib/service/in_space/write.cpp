@@ -339,6 +339,30 @@ awaitable<write_result> space_writer::write() {
     if (method) take_snapshot(); // only now, so that the last answer to concurrent calls shows all their changes
     co_return std::move(result_);
 }
+
+write_result create_at_once(space const& in, write_request const& r) {
+    auto const& type = *r.declared;
+    // The program may catch an error, and go on with its atomic. Any valid key stands for a random one.
+    std::string const key = !r.key.empty()             ? r.key
+                            : rules::makes_uuids(type) ? "00000000-0000-0000-0000-000000000000"
+                                                       : "0";
+    if (auto const* const values = r.as<draft>()) values->check(&key);
+    auto const fill = [&](pinned const& to) { apply_change(r, to, nullptr); };
+    return {.object = rules::create_now(in, type, r.key, fill, {r.is_of_program, {}, r.shares_life()})};
+}
+
+/// A type without lives has no rule that could wait. It ends after a failure, or before a key that needs more.
+write_results create_without_rules(space const& in, std::span<write_request const> rows) {
+    write_results all;
+    all.reserve(rows.size());
+    try {
+        for (auto const& r : rows) {
+            if (r.key.empty() ? !rules::makes_uuids(*r.declared) : !rules::can_be_key(r.key)) break;
+            all.push_back(create_at_once(in, r));
+        }
+    } catch (...) { all.push_back({.failure = std::current_exception()}); }
+    return all;
+}
 } // namespace
 
 awaitable<write_result> in_space::write(space in, write_request r) {
@@ -352,6 +376,9 @@ awaitable<write_results> in_space::write_some(space in, std::span<write_request>
     for (auto const& r : rows)
         if (rules::can_be_key(r.key)) keys.push_back(r.key);
     auto const in_memory = co_await rules::insider::open_all(in, *rows.front().declared, std::move(keys));
+    auto const& type = *rows.front().declared;
+    if (rows.front().action == write_action::create && !type.has_lives() && rules::serves_at_once(in))
+        if (auto done = create_without_rules(in, rows); !done.empty()) co_return done;
     if (rows.front().action != write_action::erase) co_return co_await space_writer::write_together(in, rows);
     for (auto& r : rows) r.may_share_entry = true;
     co_return co_await write_in_turn(in, rows);
@@ -366,19 +393,13 @@ std::optional<write_result> in_space::write_at_once(space const& in, write_reque
                                rules::serves_at_once(in) && !in.body()->overloaded();
     if (!atomic_now && !is_unheard_of && object.is_empty()) return std::nullopt;
 
-    // The program may catch an error, and go on with its atomic. Any valid key stands for a random one.
-    std::string const key = !r.key.empty()             ? r.key
-                            : rules::makes_uuids(type) ? "00000000-0000-0000-0000-000000000000"
-                                                       : "0";
-    if (auto const* const values = r.as<draft>()) values->check(creates ? &key : nullptr);
-    auto const fill = [&](pinned const& to) { apply_change(r, to, nullptr); };
-    if (creates)
-        return write_result{.object = rules::create_now(in, type, r.key, fill, {r.is_of_program, {}, r.shares_life()})};
+    if (creates) return create_at_once(in, r);
+    if (auto const* const values = r.as<draft>()) values->check(nullptr);
     if (object.is_empty()) object = rules::insider::open_now(in, type, r.key);
     write_result done{.object = std::move(object).tied(r.condition.life)};
     done.existed = done.object.exists();
     if (!done.existed && r.action != write_action::erase) throw_not_found(r.type, r.key);
-    r.action == write_action::erase ? done.object.erase() : fill(done.object);
+    r.action == write_action::erase ? done.object.erase() : apply_change(r, done.object, nullptr);
     return done;
 }
 

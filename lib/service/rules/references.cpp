@@ -262,7 +262,8 @@ bool outlives_target(object const& o, std::string const& field, std::string cons
 }
 
 awaitable<remaining_children> erase_children(space in, scoped_field children, ended_target target) {
-    constexpr std::size_t at_once = 128;
+    // Calls to shards run at the same time, and a transaction has a limit.
+    std::size_t const at_once = children.in.shards() || children.type->is_transactional() ? 128 : 512;
     auto const value = reference_to(*children.member, target.key);
     auto const left = std::make_shared<remaining_children>();
     for (std::string after;;) {

@@ -583,7 +583,7 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
     if (!body.turns().in_atomic()) body.seal();
     make_room_for_life(body, o);
     auto const make = [&] {
-        begin(body, o, how.shares_life ? shared_life(body, o) : new_life(body));
+        begin(body, o, !o.has_lives() ? 0 : how.shares_life ? shared_life(body, o) : new_life(body));
         auto const end = [before = std::exchange(body.turns().new_with_targets, &o)](space_turns* turns) {
             turns->new_with_targets = before;
         };

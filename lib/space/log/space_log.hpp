@@ -60,8 +60,9 @@ public:
     }
     bool is_full_for_erases() const { return is_full() && !file_->favours_erases(); }
     /// True if half as much waits. The space then slows down.
-    bool is_half_full() const {
-        return file_.exists() && (file_->half_full() || entries_.unsaved_bytes() > context_.setup.log_bytes / 2);
+    bool is_half_full(std::size_t with_more = 0) const {
+        return file_.exists() &&
+               (file_->half_full(with_more) || entries_.unsaved_bytes() + with_more > context_.setup.log_bytes / 2);
     }
     /// True if entries are queued for a store that works, so that a commit will come.
     bool awaits_commit() const;

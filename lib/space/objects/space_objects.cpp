@@ -133,25 +133,35 @@ object* space_objects::open_at_once(object_type& type, std::string const& key, b
     thread_check::scope const inside(context_.threads());
     if (context_.ended() || context_.state.is_rebuilding() || is_join_stuck(context_.state, file_)) return nullptr;
     auto* o = find(type, key);
+    bool const is_cold = !o && file_.exists();
     // With a file, only a valid key gets into the memory.
-    if (file_.exists() ? !o : bool(why_not_to_open(type, key))) return nullptr;
+    if ((is_cold && !is_on_executor) || ((is_cold || !file_.exists()) && why_not_to_open(type, key))) return nullptr;
+    auto const hash = is_cold ? hash_without_row(type, key) : std::nullopt;
+    if (is_cold && !hash) return nullptr;
     if (is_on_executor && !slice_.may_go_on()) return nullptr;
-    if (!o) o = &cache_.make(type, key);
+    context_.counts.loads += is_cold ? 1 : 0;
+    if (!o) o = is_cold ? take_row(type, key, *hash, {}) : &cache_.make(type, key);
+    if (!o) return nullptr;
     cache_.pin(*o);
     ++context_.counts.opens;
     context_.figures.changed();
     return o;
 }
 
-object* space_objects::open_without_row(object_type& type, std::string const& key) {
-    if (!file_.exists() || find(type, key) || why_not_to_open(type, key) || context_.state.is_rebuilding())
-        return nullptr;
+/// If the disk cannot keep up, a load reads the file even for an object that is known to have no row. So a program that
+/// creates many objects slows down before the space has to refuse changes. At start, this also makes the load finish
+/// after that of the schema, which is needed to change an object.
+bool space_objects::is_behind() const { return !types_.schema.get() || log_.is_half_full() || saver_.has_many_new(); }
+
+/// The hash of a cold object, if a load of it would succeed without reading the file. The log does not know the
+/// running turn yet, so it must have room for all that a program can write in a time slice.
+std::optional<std::uint64_t> space_objects::hash_without_row(object_type& type, std::string const& key) {
+    constexpr std::size_t slice_bytes = 2 << 20;
+    if (file_.error() || context_.state.is(rows_stage::mismatched) || is_behind() || log_.is_half_full(slice_bytes))
+        return std::nullopt;
     auto name = types_.codec.name_of(type, key);
     name.space = file_.readable_number();
-    error_code ignored; // open() reports it
-    auto* const o = file_->is_absent(name) && slice_.may_go_on() ? load_now(type, key, ignored) : nullptr;
-    if (o) pin(*o);
-    return o;
+    return file_->is_absent(name) && !why_not_to_load() ? std::optional(name.hash) : std::nullopt;
 }
 
 object& space_objects::open_now(object_type& type, std::string const& key) {
@@ -197,12 +207,8 @@ void space_objects::load(object_type& type, std::string const& key) {
     ++context_.counts.loads;
     auto name = types_.codec.name_of(type, key);
     name.space = file_.readable_number();
-    // The store answers at once if it knows that the object has no row. With `behind`, it reads the file anyway. So if
-    // the disk cannot keep up, a program that creates many objects slows down before the space has to refuse changes.
-    // At start, this also makes the load finish after that of the schema, which is needed to change an object.
-    bool behind = !types_.schema.get() || log_.is_half_full() || saver_.has_many_new();
     auto then = [this, &type, name](auto ec, object_state row) { loaded(type, name, ec, std::move(row)); };
-    file_->load(std::move(name), file_.answer(std::move(then)), behind);
+    file_->load(std::move(name), file_.answer(std::move(then)), is_behind());
 }
 
 void space_objects::loaded(object_type& type, object_name const& name, error_code ec, object_state&& row) {

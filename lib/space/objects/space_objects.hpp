@@ -41,9 +41,8 @@ public:
     /// Loads the object if necessary. The handler gets it pinned, or an error. It is never called from here.
     void open(object_type& type, std::string key, open_handler handler);
     /// The object, pinned, if open() has nothing to wait for or to refuse, and the time slice is not used up. Or null.
+    /// A cold object needs no wait if the store knows that it has no row.
     object* open_at_once(object_type& type, std::string const& key, bool is_on_executor = true);
-    /// The same for a cold object of which the store knows that it has no row.
-    object* open_without_row(object_type& type, std::string const& key);
     /// Counts a call that need not wait. False if it must let other work run first.
     bool may_go_on() { return slice_.may_go_on(); }
     /// Like open(), but it blocks while the row is read, and throws its errors. An atomic may be open.
@@ -143,6 +142,8 @@ private:
 
     error_code why_not_to_open(object_type const& type, std::string const& key) const;
     error_code why_not_to_load();
+    bool is_behind() const;
+    std::optional<std::uint64_t> hash_without_row(object_type& type, std::string const& key);
     error_code explained_for(object_type const& type, std::string const& key, error_code ec) const;
     object* load_now(object_type& type, std::string const& key, error_code& ec);
     void take_reserved(error_code ec, object* found);

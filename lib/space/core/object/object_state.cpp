@@ -33,12 +33,16 @@ writer_names full_names(writers& table) {
 
 std::string encode_object(object const& o, writers const& table, writer_names const& names) {
     used_writers used(o, table);
-    encoder out;
+    constexpr std::size_t kept_bytes_max = 16 << 10;
+    thread_local std::string kept; // so that a small state takes one allocation, of its own size
+    encoder out(std::move(kept));
     out.u(used.slots.size());
     for (auto s : used.slots) names.write(out, s);
     state_writer s{out, used.indices};
     o.fields().encode(o.value(), s);
-    return out.take();
+    if (out.size() > kept_bytes_max) return out.take();
+    kept = out.take();
+    return kept;
 }
 
 bool decode_object(object& o, bytes_view state, writer_names const& names, std::uint32_t self,
