@@ -217,7 +217,8 @@ public:
                 values = send_pieces(r, values, how);
             }
             auto& b = batches_[{r.space, r.type}];
-            b.rows += (b.lines.empty() ? "[" : ",[") + dunlin::json_text(json::string(r.key)) + "," + values + "]";
+            b.rows.append(b.lines.empty() ? "[" : ",[").append(dunlin::json_text(json::string(r.key)));
+            b.rows.append(",").append(values).append("]");
             b.lines.push_back(r.at);
             if (is_large || b.lines.size() == rows_max || b.rows.size() > bytes_max || batches_.size() > 100)
                 send_all(how);

@@ -1,6 +1,7 @@
 #include "workers.hpp"
 #include "terminal.hpp"
 #include <boost/json.hpp>
+#include <charconv>
 #include <dunlin/lib/backup/backup_file.hpp>
 #include <dunlin/net/error.hpp>
 #include <dunlin/net/explain.hpp>
@@ -72,8 +73,22 @@ worker_slot read_slot(files::path const& folder, int number) {
 std::vector<worker_slot> used_slots(std::string const& folder) {
     constexpr int slots_max = 1024;
     if (::access(folder.c_str(), X_OK) != 0) fail_to_read(folder);
+    // Each name of a slot's file has its number, or the next one. A folder that cannot be listed may have any slot.
+    std::set<int> numbers{0};
+    std::error_code unlisted;
+    for (auto const& one : files::directory_iterator(folder, unlisted)) {
+        auto const name = one.path().filename().string();
+        auto const read = [&](std::size_t at, int less) {
+            int number = 0;
+            std::from_chars(name.data() + at, name.data() + name.size(), number);
+            if (number > less && number - less < slots_max) numbers.insert(number - less);
+        };
+        read(0, 0);
+        read(name.rfind('.') + 1, 1);
+    }
+    for (int number = 0; unlisted && number < slots_max; ++number) numbers.insert(number);
     std::vector<worker_slot> all;
-    for (int number = 0; number < slots_max; ++number)
+    for (int const number : numbers)
         if (auto slot = read_slot(folder, number); slot.has_data || slot.runs) all.push_back(std::move(slot));
     return all;
 }

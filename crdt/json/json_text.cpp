@@ -46,6 +46,8 @@ std::size_t plain_bytes(boost::json::string_view text) {
 }
 
 void write(std::string& out, boost::json::string_view text) {
+    if (auto const needed = out.size() + text.size() + 2; needed > out.capacity())
+        out.reserve(needed + needed / 8 + 64);
     out += '"';
     for (auto plain = plain_bytes(text); plain < text.size(); plain = plain_bytes(text)) {
         if (std::uint8_t(text[plain]) < 0x20) return void(out.append(boost::json::serialize(text), 1));
