@@ -142,7 +142,7 @@ class Run:
 
     def queries(self, deadline: float) -> str:
         sizes = ["--objects=10000", "--tasks=10000", "--rounds=1"] if self.is_short else []
-        return execute("queries", [sys.executable, "-B", TOP / "benchmarks/python/queries.py", *sizes], deadline).strip()
+        return execute("queries", [sys.executable, "-B", TOP / "benchmarks/python/queries.py", f"--program={self.programs}/players", *sizes], deadline).strip()
 
     def application(self, program: str, arguments: list[str], deadline: float) -> str:
         rounds = 1 if self.is_short else 3

@@ -1,6 +1,7 @@
-"""Compares queries and indexed writes with plain SQLite. Run it with `./run bench queries`.
+"""Compares queries and indexed writes with plain SQLite, and new objects from C++ with Tarantool. Run it with `./run bench queries`.
 
-Both sides get the same players, each with a name, an indexed city and an indexed score. Each group of questions runs
+All sides get the same players, each with a name, an indexed city and an indexed score. They have both indexes from the beginning, and
+sync after every 1,000 writes. Each group of questions runs
 in a new process, after a clean stop unless its name says otherwise. Times are the CPU time of that process, with all
 its threads. The files are in the cache of the system.
 """
@@ -23,6 +24,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from benchmarks.stack.servers import figure
 
+HERE = Path(__file__).resolve().parent
 CITIES = 1000
 SAVED_EVERY = 1000
 WARM_OBJECTS = 10_000
@@ -43,8 +45,8 @@ def tasks(count: int) -> Iterator[tuple[str, int, int, int, int, str]]:
         yield key_of(k), k % (count // 100), k % (count // 10_000), draw.randrange(5), draw.randrange(100), title
 
 
-def players(count: int) -> Iterator[tuple[str, str, str, int]]:
-    return ((key_of(k), f"player number {k}", f"city{k % CITIES}", k * 7919 % 100_000_007 + 1) for k in range(count))
+def players(numbers: range) -> Iterator[tuple[str, str, str, int]]:
+    return ((key_of(k), f"player number {k}", f"city{k % CITIES}", k * 7919 % 100_000_007 + 1) for k in numbers)
 
 
 class Dunlin:
@@ -54,7 +56,7 @@ class Dunlin:
         class Player(dunlin.Object, name="player"):
             name: str
             city: dunlin.Indexed[str]
-            score: dunlin.Indexed[dunlin.Counter]
+            score: dunlin.Indexed[int]
 
         class Task(dunlin.Object):
             owner: dunlin.Indexed[int]
@@ -68,16 +70,17 @@ class Dunlin:
         self.node.declare(Player)
         self.all = self.node.all(Player)
 
-    def fill(self, count: int) -> None:
-        for k, (key, name, city, score) in enumerate(players(count), 1):
-            player = self.node.open(self.cls, key)
-            player.name, player.city = name, city
-            player.score += score
-            if k % SAVED_EVERY == 0:
-                self.save()
+    def begin(self) -> None:
+        self.where("city1"), self.top()
 
-    def index(self) -> None:
-        self.count(), self.where("city1"), self.top()
+    def add(self, numbers: range) -> None:
+        self.node.create_many(self.cls, ({"key": key, "name": name, "city": city, "score": score} for key, name, city, score in players(numbers)))
+
+    def add_index(self) -> list[str]:
+        return [row.key for row in self.all.where(city="city1").order_by("score").limit(10).rows()]
+
+    def erase(self, keys: list[str]) -> None:
+        self.node.erase_many(self.node.open_many(self.cls, keys))
 
     def count(self) -> int:
         return self.all.count()
@@ -126,13 +129,19 @@ class Sqlite:
     def column(self, sql: str, *values: object) -> list[Any]:
         return [row[0] for row in self.db.execute(sql, values)]
 
-    def fill(self, count: int) -> None:
+    def begin(self) -> None:
         self.db.execute("CREATE TABLE player(key TEXT PRIMARY KEY, name, city, score) WITHOUT ROWID")
-        self.db.executemany("INSERT INTO player VALUES(?,?,?,?)", players(count))
-        self.save()
-
-    def index(self) -> None:
         self.db.executescript("CREATE INDEX by_city ON player(city); CREATE INDEX by_score ON player(score)")
+
+    def add(self, numbers: range) -> None:
+        self.db.executemany("INSERT INTO player VALUES(?,?,?,?)", players(numbers))
+
+    def add_index(self) -> list[str]:
+        self.db.execute("CREATE INDEX by_both ON player(city, score)")
+        return self.column("SELECT key FROM player WHERE city = 'city1' ORDER BY score, key LIMIT 10")
+
+    def erase(self, keys: list[str]) -> None:
+        self.db.executemany("DELETE FROM player WHERE key = ?", ((key,) for key in keys))
 
     def count(self) -> int:
         return int(self.column("SELECT count(*) FROM player")[0])
@@ -197,9 +206,20 @@ def write_all(db: Side, keys: list[str]) -> None:
             db.save()
 
 
-def prepare(db: Side, count: int, timed: Timed) -> None:
-    timed("create all objects, one by one", lambda: db.fill(count))
-    timed("build two indexes and the count", db.index)
+def fill_and_stop(db: Side, count: int) -> None:
+    for first in range(0, count, SAVED_EVERY):
+        db.add(range(first, first + SAVED_EVERY))
+        db.save()
+    db.stop()
+
+
+def fill(db: Side, count: int, timed: Timed) -> None:
+    db.begin()
+    timed("create all objects, and the stop", lambda: fill_and_stop(db, count))
+
+
+def prepare_count(db: Side, _count: int, _timed: Timed) -> None:
+    db.count()
 
 
 def first_answer(db: Side, _: int, timed: Timed) -> None:
@@ -241,6 +261,27 @@ def warm(db: Side, count: int, timed: Timed) -> None:
     timed(f"{WARM_WRITES:,} writes to {WARM_OBJECTS:,} warm objects, saved every {SAVED_EVERY:,}, and the stop", lambda: write_and_stop(db, chosen))
 
 
+def changes(db: Side, count: int, timed: Timed) -> None:
+    keys = [key_of(k) for k in random.Random(6).sample(range(count), count // 10)]
+    timed("change a random tenth, and the stop", lambda: write_and_stop(db, keys))
+
+
+def erase_and_stop(db: Side, keys: list[str]) -> None:
+    for first in range(0, len(keys), SAVED_EVERY):
+        db.erase(keys[first : first + SAVED_EVERY])
+        db.save()
+    db.stop()
+
+
+def erases(db: Side, count: int, timed: Timed) -> None:
+    keys = [key_of(k) for k in random.Random(7).sample(range(count), count // 10)]
+    timed("erase a random tenth, and the stop", lambda: erase_and_stop(db, keys))
+
+
+def new_index(db: Side, _: int, timed: Timed) -> None:
+    timed("build an index of both fields", db.add_index)
+
+
 def killed(db: Side, count: int, _: Timed) -> None:
     """It ends just before a checkpoint of dunlin is due."""
     write_all(db, [key_of(k) for k in random.Random(4).sample(range(count), min(count, 49_000))])
@@ -265,18 +306,24 @@ def expressions(db: Side, count: int, timed: Timed) -> None:
         timed(label, ask)
 
 
-GROUPS = {f.__name__: f for f in (prepare, first_answer, killed, after_kill, first_queries, read_all, cold, warm, expressions)}
+FIRST = (fill, prepare_count)
+GROUPS = {f.__name__: f for f in (*FIRST, first_answer, killed, after_kill, first_queries, read_all, cold, warm, changes, erases, new_index, expressions)}
+
+
+def figure_of_process(file: str, name: str) -> int:
+    words = Path("/proc/self", file).read_text().split()
+    return int(words[words.index(f"{name}:") + 1])
 
 
 def child(side: str, group: str, folder: Path, count: int) -> None:
     db: Side = Dunlin(folder) if side == "dunlin" else Sqlite(folder)
 
     def timed(label: str, ask: Callable[[], object]) -> None:
-        before = time.process_time()
+        written, before = figure_of_process("io", "wchar"), time.process_time()
         answer = ask()
         ms = (time.process_time() - before) * 1000
-        status = Path("/proc/self/status").read_text().split()
-        print(json.dumps([label, ms, int(status[status.index("VmHWM:") + 1]) // 1024, answer]), flush=True)
+        megabytes = [(figure_of_process("io", "wchar") - written) // 10**6, figure_of_process("status", "VmHWM") // 1024]
+        print(json.dumps([label, ms, megabytes, answer]), flush=True)
 
     GROUPS[group](db, count, timed)
     db.stop()
@@ -291,7 +338,7 @@ def run(side: str, group: str, folder: str, count: int) -> list[Any]:
 
 
 def compare(count: int, rounds: int, groups: list[str]) -> None:
-    print(f"| CPU time with {count:,} objects, ms | dunlin | SQLite | Ratio | Peak memory, MB |\n|---|---|---|---|---|")
+    print(f"| CPU time with {count:,} objects, ms | dunlin | SQLite | Ratio | Written, MB | Peak memory, MB |\n|---|---|---|---|---|---|")
     with tempfile.TemporaryDirectory() as folder:
         for group in groups:
             repeats = rounds if group in ("first_answer", "first_queries", "read_all") else 1
@@ -300,26 +347,52 @@ def compare(count: int, rounds: int, groups: list[str]) -> None:
                 if answer != pairs[0][1][at][3]:
                     sys.exit(f"{label}: the two sides have different answers")
                 ours, theirs = (statistics.median(pair[side][at][1] for pair in pairs) for side in (0, 1))
-                memory = f"{ours_mb} / {pairs[0][1][at][2]}"
-                print(f"| {label} | {figure(ours)} | {figure(theirs)} | {figure(ours / theirs)} | {memory} |", flush=True)
+                sizes = " | ".join(f"{a:,} / {b:,}" for a, b in zip(ours_mb, pairs[0][1][at][2], strict=True))
+                print(f"| {label} | {figure(ours)} | {figure(theirs)} | {figure(ours / theirs)} | {sizes} |", flush=True)
+    print()
+
+
+def costs_of_players(command: list[str], count: int) -> tuple[float, float]:
+    """For each object: the CPU time in µs, and the bytes written in the last fifth, with the stop."""
+    printed = subprocess.run([*command, str(count)], stdout=subprocess.PIPE, check=True).stdout
+    seconds, written = zip(*(map(float, line.split()) for line in printed.splitlines()), strict=True)
+    return (seconds[10] - seconds[0]) * 1e6 / count, (written[10] - written[8]) * 5 / count
+
+
+def compare_cpp(wanted: argparse.Namespace) -> None:
+    def one_round(how: str) -> list[tuple[float, float]]:
+        with tempfile.TemporaryDirectory() as folder:
+            commands = [wanted.program, f"{folder}/players.db"], [wanted.tarantool, f"{HERE}/players.lua", folder]
+            return [costs_of_players([*command, how], wanted.objects) for command in commands]
+
+    print(f"| CPU time for each of {wanted.objects:,} new objects, µs | dunlin, C++ | Tarantool | Ratio | Bytes written |\n|---|---|---|---|---|")
+    for how, label in ("open", "`open` and assign; `replace`"), ("create", "`create_many`; `insert`"):
+        rounds = [one_round(how) for _ in range(wanted.rounds)]
+        ours, our_bytes, theirs, their_bytes = (statistics.median(one[side][at] for one in rounds) for side in (0, 1) for at in (0, 1))
+        print(f"| {label} | {figure(ours)} | {figure(theirs)} | {figure(ours / theirs)} | {our_bytes:,.0f} / {their_bytes:,.0f} |", flush=True)
     print()
 
 
 def main() -> None:
+    choices = [*list(GROUPS)[len(FIRST) :], "cpp"]
     parser = argparse.ArgumentParser(prog="./run bench queries", description=__doc__)
-    parser.add_argument("--objects", type=int, default=1_000_000, help="at least 10,000")
+    parser.add_argument("--objects", type=int, default=1_000_000, help="a multiple of 10,000")
     parser.add_argument("--tasks", type=int, default=200_000, help="the objects of the group expressions; at least 10,000")
-    parser.add_argument("--rounds", type=int, default=3, help="of the groups that change nothing")
-    parser.add_argument("--only", nargs="+", choices=list(GROUPS)[1:], default=list(GROUPS)[1:], metavar="GROUP")
+    parser.add_argument("--rounds", type=int, default=3, help="of cpp, and of the groups that change nothing")
+    parser.add_argument("--only", nargs="+", choices=choices, default=choices, metavar="GROUP", help=", ".join(choices))
+    parser.add_argument("--program", default=f"{HERE.parents[1]}/build/release/players", help="built from players.cpp")
+    parser.add_argument("--tarantool", default=f"{HERE.parents[1]}/build/tools/tarantool")
     parser.add_argument("--child", nargs=3, help=argparse.SUPPRESS)
     wanted = parser.parse_args()
-    if min(wanted.objects, wanted.tasks) < WARM_OBJECTS or wanted.rounds < 1:
-        parser.error("it needs at least 10,000 objects and one round")
+    if min(wanted.objects, wanted.tasks) < WARM_OBJECTS or wanted.objects % WARM_OBJECTS or wanted.rounds < 1:
+        parser.error("it needs a multiple of 10,000 objects, at least 10,000 tasks, and one round")
     if wanted.child:
         child(wanted.child[0], wanted.child[1], Path(wanted.child[2]), wanted.objects)
         return
-    if of_players := [group for group in wanted.only if group != "expressions"]:
-        compare(wanted.objects, wanted.rounds, ["prepare", *of_players])
+    if of_players := [group for group in wanted.only if group not in ("expressions", "cpp")]:
+        compare(wanted.objects, wanted.rounds, [*(f.__name__ for f in FIRST), *of_players])
+    if "cpp" in wanted.only:
+        compare_cpp(wanted)
     if "expressions" in wanted.only:
         compare(wanted.tasks, wanted.rounds, ["expressions"])
 
