@@ -4,7 +4,7 @@
 #include <dunlin/lib/backup/backup_gaps.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <dunlin/lib/space/own_objects.hpp>
-#include <dunlin/lib/store/store_file.hpp>
+#include <dunlin/lib/store/store_opener.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
 #include <dunlin/net/system/platform.hpp>
@@ -87,8 +87,7 @@ private:
         dunlin::store_file file;
         dunlin::file_content found(false);
         dunlin::store_summary summary;
-        auto failed = file.open(options);
-        if (!failed) failed = file.scan(found, summary);
+        auto const failed = dunlin::store_opener(file).open(options, found, summary);
         if (failed == store_errc::damaged_file || failed == store_errc::not_a_database)
             fail_as_damaged("SQLite cannot read it");
         if (failed) throw boost::system::system_error(dunlin::explained(failed, "'" + dunlin::printable(path) + "'"));

@@ -3,7 +3,7 @@
 #include "../node/file/file_content.hpp"
 #include "../space/core/state/join_progress.hpp"
 #include "../store/page_check.hpp"
-#include "../store/store_file.hpp"
+#include "../store/store_opener.hpp"
 
 namespace dunlin {
 
@@ -38,8 +38,7 @@ database_report check_database(std::string const& copy, std::function<void()> co
     store_file file;
     file_content found(false);
     store_summary summary;
-    auto failed = file.open(options);
-    if (!failed) failed = file.scan(found, summary);
+    auto const failed = store_opener(file).open(options, found, summary);
     if (failed) return {failed.message()};
     if (!found.damage.empty()) return {"a row of its log or its own records has a wrong checksum"};
     found.checkpoint_row = summary.checkpoint_row;

@@ -97,11 +97,6 @@ bool row_places::next_windows(std::string& from, std::vector<std::int64_t>& wind
     return next.has_value();
 }
 
-bool row_places::is_sound() {
-    table_.each({}, false, [](bytes_view, std::uint64_t) { return true; });
-    return !table_.is_damaged();
-}
-
 std::int64_t row_places::add(object_name const& object) {
     if (!serial_) serial_ = table_.get({}).value_or(0);
     auto const id = appended_id(object.space, ++*serial_);

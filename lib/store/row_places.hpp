@@ -40,8 +40,6 @@ public:
     std::optional<place> of_row(std::uint32_t type, std::int64_t id);
     /// Adds the windows of the next places from the key `from` on, and advances that. Returns false at the end.
     bool next_windows(std::string& from, std::vector<std::int64_t>& windows);
-    /// Reads the whole table. Damage does not break the file.
-    bool is_sound();
 
     // ---- inside of a transaction
     /// Returns the id for a new row.

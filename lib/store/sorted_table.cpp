@@ -122,6 +122,13 @@ sorted_table::block_bytes sorted_table::read(block const& b) {
     return found;
 }
 
+bool sorted_table::is_sound() {
+    if (!is_usable()) return false;
+    std::map<std::int64_t, block const*> in_file_order;
+    for (auto const& [fence, b] : blocks_) in_file_order[b.id] = &b;
+    return std::ranges::all_of(in_file_order, [this](auto const& one) { return read(*one.second) != nullptr; });
+}
+
 bool sorted_table::each(key_span const& span, bool descending, visitor const& f) {
     if (!is_usable() || span.ends_before(span.least)) return true;
     auto it = !descending ? block_with(span.least)

@@ -41,6 +41,8 @@ public:
     int open();
     bool is_damaged() const { return is_damaged_; }
 
+    /// Reads all blocks.
+    bool is_sound();
     /// Calls f for the entries until it returns false, and returns false then. f may read the table.
     bool each(key_span const& span, bool descending, visitor const& f);
     std::optional<std::uint64_t> get(bytes_view key);

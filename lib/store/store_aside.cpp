@@ -206,8 +206,7 @@ bool store_file::lose_damaged_indexes() {
 
 /// Returns false if the places are still damaged.
 bool store_file::mend_places() {
-    if (open_places() == SQLITE_OK && (!places_ || places_->is_sound())) return !broken_;
-    if (broken_) return false;
+    if (int const rc = open_places(); rc != SQLITE_CORRUPT || broken_) return rc == SQLITE_OK;
     places_ = std::make_unique<row_places>(*this);
     begin(now_ms_);
     places_->rebuild();

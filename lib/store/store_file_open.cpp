@@ -138,9 +138,17 @@ void store_file::found_damage() {
     if (!has_failed()) in_batch_ ? void(checked(SQLITE_CORRUPT)) : void(break_with(SQLITE_CORRUPT));
 }
 
+/// Returns SQLITE_CORRUPT if they are damaged. A start reads all of them anyway, and can mend them only at this point.
 int store_file::open_places() {
-    places_ = now_.format >= format_5 ? std::make_unique<row_places>(*this) : nullptr;
-    return places_ ? checked(places_->table().open()) : SQLITE_OK;
+    places_.reset();
+    std::int64_t tables = 0;
+    if (int const rc = connection_->query("SELECT count(*) FROM sqlite_master WHERE name = 'place'", tables)) return rc;
+    if (tables) now_.format = format_5; // the number in the file has no checksum
+    if (now_.format < format_5) return SQLITE_OK;
+    places_ = std::make_unique<row_places>(*this);
+    if (int const rc = places_->table().open()) return rc == SQLITE_ERROR ? SQLITE_CORRUPT : rc;
+    if (places_->table().is_sound()) return SQLITE_OK;
+    return broken_ == store_errc::unknown_outcome ? SQLITE_IOERR : SQLITE_CORRUPT;
 }
 
 boost::system::error_code store_file::open(store_options const& options, bool reads_indexes) {
@@ -172,8 +180,7 @@ boost::system::error_code store_file::open(store_options const& options, bool re
         error = store_errc::locked;
     indexes_ = std::make_unique<store_indexes>(*this);
     if (int const rc = error || !reads_indexes ? SQLITE_OK : checked(indexes_->open())) error = meaning(rc);
-    if (int const rc = error || !reads_indexes ? SQLITE_OK : open_places())
-        error = rc == SQLITE_ERROR ? store_errc::damaged_file : meaning(rc);
+    if (int const rc = error || !reads_indexes ? SQLITE_OK : open_places()) error = meaning(rc);
     if (!error) {
         note_place();
         if (options.vfs.empty()) connection_->files.emplace(closer_of_files(*connection_));

@@ -150,14 +150,19 @@ TEST(appended_rows, get_their_places_again_if_those_are_damaged) {
         f.sql(damage);
         store_opener opener(f.file);
         ASSERT_FALSE(opener.open(f.with, f.seen, f.summary)) << damage;
-        if (f.list({1}); f.file.broken()) {
-            opener.failed(f.file.broken_reason());
-            ASSERT_FALSE(opener.open(f.with, f.seen, f.summary)) << damage;
-        }
         f.add(290, 310);
         EXPECT_EQ(f.list({1}).size(), 310U) << damage;
         EXPECT_EQ(all_terms(f.file).value_or(term_set()).size(), 310U);
     }
+}
+
+TEST(appended_rows, are_found_if_the_format_number_is_damaged) {
+    appending_file f;
+    f.add(0, 100);
+    f.file.close();
+    f.sql("PRAGMA user_version = 4");
+    f.open();
+    EXPECT_EQ(f.list({1}).size(), 100U);
 }
 
 TEST(appended_rows, leave_no_byte_after_a_purge) {

@@ -1,10 +1,12 @@
 """The tool takes a Python folder, the files of stopped nodes, and pipes (docs/operating/tool.md)."""
 
+import contextlib
 import gzip
 import json
 import os
 import pty
 import shutil
+import sqlite3
 import subprocess
 import sys
 from pathlib import Path
@@ -324,6 +326,15 @@ def test_a_damaged_file_gives_no_backup(worker):
         assert "is damaged" in refusal("verify", file)
         assert "is damaged" in refusal("backup", "state", "-")
         assert file.read_bytes() == damaged
+
+
+def test_damaged_places_do_not_keep_a_stopped_file_from_being_read(worker):
+    one = worker()
+    one.do("node.create_many(Page, {f'p{n}': {'visits': 1} for n in range(5000)})")
+    one.stop()
+    with contextlib.closing(sqlite3.connect("state/0.db")) as file, file:
+        assert file.execute("UPDATE place SET bytes = x'00' WHERE id = (SELECT max(id) FROM place)").rowcount == 1
+    assert len(visits("state")) == 5000
 
 
 def test_a_node_that_never_met_its_cluster_gives_no_backup(worker):

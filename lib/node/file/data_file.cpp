@@ -126,6 +126,7 @@ void data_file::write_run() {
     encoder bytes;
     bytes.u(highest_run());
     bytes.i(older_ms_);
+    bytes.i(began_ms_);
     store_->write(meta_write{meta_run, bytes.take()});
 }
 
@@ -139,7 +140,7 @@ void data_file::note_older_members(bool are_there) {
 
 /// A new member cannot know who has left before it came, so it waits as if an older one had just left.
 std::int64_t data_file::end_of_rollback_ms() const {
-    auto const last_ms = std::max(older_ms_, is_alone() ? 0 : began_ms_);
+    auto const last_ms = std::max(older_ms_, began_ms_);
     if (has_switched_ || !last_ms) return 0;
     auto const patience = std::chrono::milliseconds(file_options().thresholds.rollback_time).count();
     return std::min(last_ms, never_ms - patience) + patience;
@@ -233,7 +234,7 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (order_) take_order(found->run);
     enter(stage::open);
     began_empty_ = !found->run;
-    began_ms_ = began_empty_ ? node_.seams.clock.wall_now().count() : 0;
+    began_ms_ = began_empty_ && !is_alone() ? node_.seams.clock.wall_now().count() : found->began_ms;
     if (auto const copied_run = is_simulated() ? std::string() : note(copy_note); !copied_run.empty()) {
         is_copy_ =
             copied_run == std::to_string(found->run); // an older release ignores the note, and may have used the file

@@ -117,7 +117,7 @@ private:
     bool began_empty_ = true; // no earlier run has used the file
     bool is_copy_ = false, has_switched_ = false;
     std::int64_t older_ms_ = 0; // when it has last known an older release; INT64_MAX while it does
-    std::int64_t began_ms_ = 0; // set if began_empty_
+    std::int64_t began_ms_ = 0; // when the file was made, if its node did not begin alone
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};
     std::function<void()> after_reopening_, give_up_writing_; // they end the waits of mend() and written()

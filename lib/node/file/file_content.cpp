@@ -22,6 +22,7 @@ void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (decoder in(value); key == meta_run) {
         run = std::uint32_t(in.u());
         if (!in.done()) older_ms = in.i();
+        if (!in.done()) began_ms = in.i();
     }
     has_switched = has_switched || key == meta_switched;
     if (key == meta_sound_votes) sound_votes = value;

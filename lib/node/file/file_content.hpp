@@ -28,6 +28,7 @@ public:
     std::vector<std::uint32_t> never_synced;      // the numbers of spaces
     std::uint32_t run = 0;
     std::optional<std::int64_t> older_ms; // follows the run in its row. Releases up to 0.5 leave it out
+    std::int64_t began_ms = 0;            // follows that
     std::uint64_t cluster = 0;
     std::string sound_votes, clean_stop, leaving, restored_as, used_seeds; // the values of these rows
     bool is_removed = false, is_outdated = false, has_switched = false;
