@@ -142,7 +142,7 @@ if((DUNLIN_TESTS AND NOT DUNLIN_INSTALL) OR dunlin_for_python) # neither the dem
 endif()
 dunlin_layer(crdt crdt PUBLIC Boost::headers Boost::json)
 dunlin_layer(net net PUBLIC dunlin_crdt Threads::Threads PRIVATE sodium::sodium)
-dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE ${sqlite} zstd::zstd)
+dunlin_layer(lib lib PUBLIC dunlin_net PRIVATE ${sqlite} zstd::zstd ${CMAKE_DL_LIBS})
 set(linked dunlin_lib) # the library that dunlin_program links
 if(NOT simulator STREQUAL dunlin_lib)
   dunlin_layer(simulator lib/sim PUBLIC dunlin_lib PRIVATE ${sqlite})
@@ -163,6 +163,7 @@ dunlin_batches(dunlin_lib
   "shards=lib/(shards|service)/"
   "node=lib/(node/[a-z]+|figures)/"
   "decisions=lib/(decide|jobs)/"
+  "archive=lib/archive/"
   "simulator=lib/sim/")
 set_target_properties(dunlin_crdt PROPERTIES EXPORT_NAME crdt)
 set_target_properties(dunlin_net PROPERTIES EXPORT_NAME net)

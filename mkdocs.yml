@@ -116,6 +116,7 @@ nav:
           - docs/operating/cluster.md
           - docs/operating/tool.md
           - docs/operating/backups.md
+          - docs/operating/archive.md
           - docs/operating/import.md
           - docs/operating/shards.md
           - docs/operating/deploy.md
@@ -155,4 +156,5 @@ nav:
       - Formats:
           - docs/internals/wire.md
           - docs/internals/disk.md
+          - docs/internals/archive.md
           - docs/internals/formats.md

@@ -1,8 +1,10 @@
 // Backup: the commands that make a backup, and check a backup or a data file.
+#include "archive_source.hpp"
 #include "copy.hpp"
 #include "stopped_files.hpp"
 #include <boost/json.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
+#include <dunlin/lib/space/own_objects.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
 #include <dunlin/net/system/platform.hpp>
@@ -29,6 +31,7 @@ std::chrono::seconds age_of(std::chrono::milliseconds time) {
 /// What the parts of a backup hold.
 struct inventory {
     std::uint64_t bytes = 0, objects = 0;
+    std::uint64_t identity = 0; // of the cluster
     std::chrono::milliseconds made{}, last_change{};
     std::map<std::pair<std::string, std::string>, std::uint64_t> counts; // by space and type
     bool was_ever_used = false;                                          // true also if all objects were erased
@@ -52,7 +55,19 @@ struct inventory {
                 ++objects;
             });
         }
+        if (is_first) read_identity(node);
         node.require_sound();
+    }
+
+    void read_identity(lone_node& node) {
+        auto const copy = [](dunlin::cluster_entry const& e) { return e.identity.value(); };
+        node.await([&](auto done) {
+            dunlin::read_all<dunlin::cluster_entry>(node->body()->spaces.at("dunlin"), copy,
+                                                    [this, done](auto ec, auto all) {
+                                                        identity = all["cluster"];
+                                                        done(ec);
+                                                    });
+        });
     }
 
     boost::json::object json(std::string const& file) const {
@@ -99,6 +114,7 @@ void spare_older_objects(std::string const& path) {
 
 part_reader source_of_backup(call const& c, std::vector<std::string>& warnings) {
     auto const& from = c.words[0];
+    if (is_archive(from) || c.has("--at") || c.has("--skip-damaged")) return parts_of_source(c, from);
     if ((looks_like_address(from) && from.find('/') == from.npos) || !is_file(from))
         return parts_of_cluster(from, c.key, {}, &warnings, c.other_workers);
     if (has_data_files(from)) return part_of_files(from, file_purpose::backup, {}, &warnings);
@@ -116,7 +132,7 @@ void refuse_name_of_slot(std::filesystem::path const& path) {
                                  "' would be the data file of a Python worker; put the backup into another folder");
 }
 
-inventory write_backup(part_reader const& source, std::string const& path) {
+inventory write_backup(part_reader const& source, std::string const& path, std::vector<std::string>& warnings) {
     std::optional<dunlin::backup_writer> file;
     inventory taken;
     progress shown;
@@ -133,7 +149,8 @@ inventory write_backup(part_reader const& source, std::string const& path) {
         return true;
     });
     if (!taken.objects && !taken.was_ever_used) spare_older_objects(path);
-    file.value().finish();
+    if (auto const warning = file.value().finish(taken.identity); !warning.empty())
+        report_warnings({warnings.emplace_back(warning)}, nullptr);
     return taken;
 }
 
@@ -162,12 +179,12 @@ void send_to_output(std::string const& path) {
 }
 
 /// The backup is finished in TMPDIR first. So the reader gets nothing of one that fails, and may be slow.
-inventory stream_backup(part_reader const& source) {
+inventory stream_backup(part_reader const& source, std::vector<std::string>& warnings) {
     if (::isatty(STDOUT_FILENO))
         throw wrong_arguments{"a backup is binary, and standard output is a terminal. Redirect it, or name a file"};
     if (::fcntl(STDOUT_FILENO, F_GETFD) < 0) fail_to_send();
     private_folder const folder;
-    auto taken = write_backup(source, folder.file("backup"));
+    auto taken = write_backup(source, folder.file("backup"), warnings);
     send_to_output(folder.file("backup"));
     return taken;
 }
@@ -179,7 +196,7 @@ int backup(call const& c) {
     refuse_name_of_slot(path);
     std::vector<std::string> warnings;
     auto const source = source_of_backup(c, warnings);
-    auto const taken = path == "-" ? stream_backup(source) : write_backup(source, path);
+    auto const taken = path == "-" ? stream_backup(source, warnings) : write_backup(source, path, warnings);
     auto report = taken.json(path);
     report["warnings"] = boost::json::array(warnings.begin(), warnings.end());
     if (path == "-") {
@@ -200,13 +217,18 @@ int verify_file(call const& c) {
     auto const& path = c.words[0];
     bool const is_data = has_data_files(path);
     std::vector<std::string> warnings;
-    auto const found =
-        inventory_of(path, is_data ? part_of_files(path, file_purpose::check, {}, &warnings) : parts_of_backup(path));
+    auto const found = inventory_of(path, is_data ? part_of_files(path, file_purpose::check, {}, &warnings)
+                                                  : parts_of_source(c, path));
     auto report = found.json(path);
-    if (is_data) report["warnings"] = boost::json::array(warnings.begin(), warnings.end());
+    auto const earliest = dunlin::time_text(std::chrono::ceil<std::chrono::seconds>(found_in_archive().earliest));
+    if (is_archive(path)) report["earliest"] = earliest, warnings = found_in_archive().warnings;
+    if (is_data || is_archive(path)) report["warnings"] = boost::json::array(warnings.begin(), warnings.end());
     if (c.wants_json) return print_json(report);
     found.print();
-    std::cout << (is_data ? "No damage was found.\n" : "The backup is whole.\n");
+    if (is_archive(path))
+        std::cout << "The restore has succeeded. The earliest time that can be restored is " << earliest << ".\n";
+    else
+        std::cout << (is_data ? "No damage was found.\n" : "The backup is whole.\n");
     return 0;
 }
 

@@ -8,6 +8,7 @@
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>
+#include <thread>
 
 namespace cli {
 
@@ -215,12 +216,52 @@ static int cancel_purge(call const& c) {
     return c.wants_json ? print_json(answer) : 0;
 }
 
+/// Null without an archive.
+static json::value ask_about_archive(connection& node, char const* what) {
+    auto const answer = node.ask({"archive", what});
+    if (answer.failed && answer.text != dunlin::unknown_question) throw std::runtime_error(answer.text);
+    return answer.failed ? json::value() : json::parse(answer.text);
+}
+
+static bool may_delete_archived(call const& c, connection& node) {
+    auto const archive = ask_about_archive(node, "times");
+    if (archive.is_null()) throw std::runtime_error("this node has no archive; leave out --archive");
+    if (!archive.at("earliest").is_null())
+        std::cerr << "No time from " << plain_text(archive.at("earliest"))
+                  << " until the end of the purge can be restored afterwards.\n";
+    if (is_confirmed(c.has("--yes"))) return true;
+    std::cerr << "Nothing was changed. To go on, add --yes.\n";
+    return false;
+}
+
+/// Deletes the purged data from the archive, or says how long it stays there.
+static void purge_archive(call const& c, connection& node, json::object& report) {
+    auto archive = ask_about_archive(node, c.has("--archive") ? "delete" : "report");
+    if (archive.is_null()) return;
+    for (progress shown; c.has("--archive") && archive.at("renewing") == true;
+         archive = ask_about_archive(node, "report")) {
+        shown.show("making and checking a new base");
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+    }
+    if (c.has("--archive") && archive.at("problem") != "")
+        throw std::runtime_error("the members have purged their files, but the archive still has the data; repeat the "
+                                 "command with --follow. " +
+                                 plain_text(archive.at("problem")));
+    auto const kept = std::chrono::seconds(archive.at("keep_seconds").to_number<std::int64_t>());
+    auto const until = dunlin::time_text(dunlin::machine_clock().wall_now() + kept);
+    report["archived_until"] = c.has("--archive") ? nullptr : json::value(until);
+    std::cerr << (c.has("--archive") ? "The archive has a new base, and all that is older was deleted.\n"
+                                     : "The archive keeps the data until about " + until +
+                                           ". `dunlin purge --follow --archive` deletes it now.\n");
+}
+
 int purge(call const& c) {
     if (c.has("--cancel")) return cancel_purge(c);
     using steady = std::chrono::steady_clock;
     auto const begun = steady::now();
     auto const patience = std::chrono::seconds(c.number("--timeout", 600, 0, 1'000'000'000));
     auto node = c.connect();
+    if (c.has("--archive") && !may_delete_archived(c, node)) return 3;
     auto report = node.json({"purge", c.has("--follow") ? "report" : "begin"});
     for (json::value shown; !report.at("waits_for").as_array().empty(); report = node.json({"purge", "report"})) {
         if (std::exchange(shown, report.at("waits_for")) != report.at("waits_for"))
@@ -233,6 +274,7 @@ int purge(call const& c) {
     if (report.at("round") == 0) throw std::runtime_error("this cluster was never purged; leave out --follow");
     if (report.as_object().contains("cancelled") && report.at("cancelled") == true)
         throw std::runtime_error("the purge was cancelled, so erased data may still be in the files");
+    purge_archive(c, node, report.as_object());
     auto const& remains = report.at("remains").as_array();
     for (auto const& one : remains) std::cerr << "remains: " << shown_text(plain_text(one)) << "\n";
     std::cerr << (remains.empty() ? "All members have purged their files. Backups and exports still have the data.\n"

@@ -1,4 +1,5 @@
 #include "commands.hpp"
+#include "archive_source.hpp"
 #include "release.hpp"
 #include "repair.hpp"
 #include "verify.hpp"
@@ -48,6 +49,10 @@ std::vector<command> const& commands() {
     constexpr command_option space{"--space", "NAME", "a space other than main, or a sharded space"};
     constexpr command_option type{"--type", "TYPE", "the type of the objects; CSV needs it"};
     constexpr command_option ignore{"--ignore", "NAME", "leaves this field or type out; may be repeated"};
+    constexpr command_option at{"--at", "TIME", "for an archive: such as 2027-01-05T14:30:00Z, or 15m for so long ago"};
+    constexpr command_option skip{"--skip-damaged", nullptr, "for an archive: leaves out missing and damaged files"};
+    constexpr command_option key{"--archive-key-file", "FILE", "the default is DUNLIN_ARCHIVE_KEY_FILE"};
+    constexpr command_option yes{"--yes", nullptr, "goes on without asking"};
     // clang-format off
     static std::vector<command> const all{
         {"key new", "[FILE]", "makes a cluster key in FILE, or prints one", 0, 1, new_key, {},
@@ -125,34 +130,48 @@ std::vector<command> const& commands() {
         {"purge", "ADDRESS", "removes all erased data from the files of all members", 1, 1, purge,
          {{"--timeout", "SECONDS", "stops waiting after this time, while the purge goes on; the default is 600"},
           {"--follow", nullptr, "waits for the last purge, and begins no new one"},
-          {"--cancel", nullptr, "ends the running purge on all members"}},
+          {"--cancel", nullptr, "ends the running purge on all members"},
+          {"--archive", nullptr, "then makes and checks a new base, and deletes all older data of the archive"}, yes},
          "The exit status is 3 if something remains that a purge cannot reach."},
-        {"backup", "ADDRESS or DATAFILE, and FILE", "makes a checked backup in FILE on this machine", 2, 2, backup, {},
+        {"backup", "ADDRESS or DATAFILE, and FILE", "makes a checked backup in FILE on this machine", 2, 2, backup,
+         {at, skip, key},
          "A running node may lack shards. They come from other members, so this machine must reach them too.\n"
-         "FILE may be - for standard output, which gets nothing until the whole backup is checked in TMPDIR.",
+         "FILE may be - for standard output, which gets nothing until the whole backup is checked in TMPDIR.\n"
+         "The source may also be an archive.",
          reads_files},
-        {"verify", "ADDRESS, DATAFILE or BACKUP", "compares a node with its peers, or checks a file for damage", 1, 1,
+        {"verify", "ADDRESS, DATAFILE, BACKUP or ARCHIVE", "compares a node with its peers, or checks for damage",
+         1, 1,
          [](call const& c) {
+             require_archive_for_its_options(c, c.words[0]);
              if (c.has("--cluster")) return verify_cluster(c);
              bool const frees = c.has("--free-values");
-             if (c.words[0] != "-" && !is_file(c.words[0])) return verify(c.words[0], c.key, frees);
+             if (c.words[0] != "-" && !is_archive(c.words[0]) && !is_file(c.words[0]))
+                 return verify(c.words[0], c.key, frees);
              if (frees) throw wrong_arguments{"--free-values needs a running node"};
              return verify_file(c);
          }, {{"--cluster", nullptr, "compares each node with its peers, and so covers all shards"},
-             {"--free-values", nullptr, "frees the unique values whose objects are gone"}},
+             {"--free-values", nullptr, "frees the unique values whose objects are gone"}, at, skip, key},
          "A running node also looks for duplicates and orphans, checks its indexes, and builds a damaged one again.\n"
          "The exit status is 3 if it finds one of these or the nodes differ, and 1 if a file is damaged.\n"
-         "BACKUP may be - for standard input.",
+         "BACKUP may be - for standard input. For an ARCHIVE, it rehearses a restore in TMPDIR.",
          reads_files | shows_one_node},
-        {"restore", "BACKUP FILE", "creates a data file from a backup", 2, 2, restore,
+        {"restore", "BACKUP or ARCHIVE, and FILE", "creates a data file from a backup or an archive", 2, 2, restore,
          {{"--member", nullptr, "for a new member of the cluster that the backup is from"},
-          {"--new-cluster", nullptr, "for the first node of a new cluster, whose jobs are paused"}},
-         "Give one of the two options. BACKUP may be - for standard input. For Python, FILE is an empty folder."},
-        {"export", "ADDRESS, DATAFILE or BACKUP, and FILE",
+          {"--new-cluster", nullptr, "for the first node of a new cluster, whose jobs are paused"}, at, skip, key},
+         "A backup needs --member or --new-cluster, and may be - for standard input. An archive, such as\n"
+         "s3://bucket/shop, always gives a new cluster, and needs room in TMPDIR. For Python, FILE is a new folder."},
+        {"revert", "ADDRESS SOURCE TYPE [KEY...]", "takes objects back to their values in a backup or an archive",
+         3, 10'000, revert,
+         {at, space, {"--prune", nullptr, "also erases the objects that did not exist then"}, yes, ignore, skip, key},
+         "SOURCE is a backup or an archive. Without a KEY, it takes all objects of the type back. It first shows what\n"
+         "would change, and asks. The exit status is 3 if objects still differ.\n"
+         "    dunlin revert 127.0.0.1:7700 s3://bucket/shop customer ada --at 2027-01-05T14:30:00Z"},
+        {"export", "ADDRESS, DATAFILE, BACKUP or ARCHIVE, and FILE",
          "writes a snapshot of the objects as JSON Lines, CSV or SQLite",
          2, 2, export_objects,
          {type, {"--space", "NAME", "only this space; for CSV the default is main"},
-          {"--format", "FORMAT", "jsonl, csv, sqlite, or snapshots for check_classes; FILE.csv means csv"}},
+          {"--format", "FORMAT", "jsonl, csv, sqlite, or snapshots for check_classes; FILE.csv means csv"},
+          at, skip, key},
          "FILE may be - for standard output, and BACKUP - for standard input. The export needs room in TMPDIR for\n"
          "a copy of the data file, or for two if it reads a DATAFILE.", reads_files},
         {"classes", "FILE", "prints Python classes for the tables of a database", 1, 1, write_classes, {},
@@ -162,6 +181,7 @@ std::vector<command> const& commands() {
         {"import", "ADDRESS FILE", "creates the objects of a file or a database that do not exist yet",
          2, 2, import_objects,
          {type, space, {"--dry-run", nullptr, "checks the file and counts, but changes nothing"},
+          {"--replace", nullptr, "also overwrites the objects that exist"},
           {"--key", "COLUMN", "the column with the keys; the default is key, or else id"},
           {"--columns", "A,B,C", "the names of the columns, for a file without a header"},
           {"--ignore", "COLUMN", "leaves this column out, or in a database TABLE or TABLE.COLUMN; may be repeated"},
@@ -177,8 +197,8 @@ std::vector<command> const& commands() {
           {"--decimal", "SIGN", "point or comma, if it cannot be detected from the numbers"},
           {"--dates", "ORDER", "dmy or mdy, if it cannot be detected from the dates"},
           {"--zone", "ZONE", "for times without an offset: UTC, which a database gets by default, or Europe/Berlin"}},
-         "FILE is JSON Lines, CSV, a table of pg_dump, an SQLite database, or the JSON of Django's dumpdata. It may be\n"
-         "- for standard input. All rows are checked before the first is written."},
+         "FILE is JSON Lines, CSV, a table of pg_dump, an SQLite database, or the JSON of Django's dumpdata. It may\n"
+         "be - for standard input. All rows are checked before the first is written."},
         {"copy", "ADDRESS TYPE", "copies the objects of a type into another space, and compares the result", 2, 2,
          copy_type,
          {{"--to", "NAME", "the destination: a space or a sharded space"},
@@ -225,9 +245,11 @@ std::vector<command> const& commands() {
         {"shards drop", "ADDRESS NAME", "deletes a sharded space on all nodes", 2, 2, drop_sharded,
          {{"--force", nullptr, "even if it has data, which is then lost"}},
          "Remove the space from your programs first. A node that still declares it recreates it at its next start."},
-        {"shards restore", "ADDRESS NAME BACKUP", "brings lost shards back from a backup", 3, 3, restore_shards,
+        {"shards restore", "ADDRESS NAME BACKUP", "brings lost shards back from a backup or an archive", 3, 3,
+         restore_shards,
          {{"--again", nullptr, "adds what this backup has to the shards that were last restored"},
-          {"--replace", nullptr, "overwrites objects in the restored shards that differ from the backup"}, ignore},
+          {"--replace", nullptr, "overwrites objects in the restored shards that differ from the backup"}, ignore,
+          at, skip, key},
          "A shard is lost when all its holders were removed, with `dunlin remove --force`. Other shards stay as they\n"
          "are, and so does an object that was written since `dunlin shards refound`."},
         {"shards adopt", "ADDRESS NAME", "moves objects that a misconfigured node stored elsewhere into their shards",

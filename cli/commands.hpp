@@ -112,10 +112,11 @@ int drop_index(call const& c);
 void print_indexes(boost::json::value const& all);
 /// Lets the node check its indexes, and says the result on standard error. Null if it has none.
 boost::json::value check_indexes(connection& node);
-// backup.cpp, restore.cpp, export.cpp, import.cpp
+// backup.cpp, restore.cpp, revert.cpp, export.cpp, import.cpp
 int backup(call const& c);
 int verify_file(call const& c);
 int restore(call const& c);
+int revert(call const& c);
 int export_objects(call const& c);
 int import_objects(call const& c);
 /// Checks or writes lines of an export. Returns how many objects it has created, or throws.

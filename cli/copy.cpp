@@ -144,7 +144,7 @@ void lone_node::run_until(std::function<bool()> const& is_done) {
     auto& io = world_->io;
     auto const guard = boost::asio::make_work_guard(io);
     for (io.restart(); !is_done(); io.run_one_for(std::chrono::milliseconds(50)))
-        shown_.show(objects_ ? "read " + std::to_string(objects_) + " objects" : "opening the copy");
+        shown_.show(objects_ ? "read " + std::to_string(objects_) + " objects" : activity_.first, activity_.second);
 }
 
 void lone_node::each_object(dunlin::space const& in, dunlin::object_type* type,

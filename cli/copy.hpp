@@ -63,6 +63,23 @@ public:
         run_until([&] { return result.has_value(); });
         if (*result) throw std::runtime_error(result->message());
     }
+    /// Runs a procedure of the node to its end. It is interrupted if the user ends the command.
+    template <class T> T finish(dunlin::awaitable<T> work) {
+        auto const result = std::make_shared<std::optional<std::pair<std::exception_ptr, T>>>();
+        auto& context = node_->body()->context;
+        boost::asio::co_spawn(context.executor, std::move(work),
+                              [result](std::exception_ptr const& e, T value) { result->emplace(e, std::move(value)); });
+        try {
+            run_until([&] { return result->has_value(); });
+        } catch (...) {
+            context.tasks.close();
+            throw;
+        }
+        if ((*result)->first) std::rethrow_exception((*result)->first);
+        return std::move((*result)->second);
+    }
+    /// Sets the text of the progress.
+    void show(std::string what, double done) { activity_ = {std::move(what), done}; }
     /// Calls f for the objects of a type in the order of their keys, or for all objects if `type` is null. Erased ones
     /// are included. f must not change them.
     void each_object(dunlin::space const& in, dunlin::object_type* type,
@@ -74,6 +91,7 @@ private:
     std::string damage_;
     std::optional<dunlin::node> node_;
     progress shown_;
+    std::pair<std::string, double> activity_{"opening the copy", -1};
     std::uint64_t objects_ = 0; // that were read
 
     void start(std::string const& file);

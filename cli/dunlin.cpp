@@ -3,6 +3,7 @@
 //
 // The exit status is 0 on success, 1 if the command failed (no answer, wrong key, no such object), and 2 if the
 // arguments are wrong. `verify` and `purge` can also end with 3.
+#include "archive_source.hpp"
 #include "help.hpp"
 #include "terminal.hpp"
 #include "workers.hpp"
@@ -116,6 +117,7 @@ void complete_arguments(command const& of, std::vector<std::string>& words) {
 
 /// Puts an address in place of a folder. Throws if the word is nothing that the command takes.
 void find_node(command const& of, std::string& word, call& c) {
+    if (is_archive(word) && std::ranges::count(std::array{"backup", "export", "verify"}, of.name)) return;
     if (looks_like_address(word) && word.find('/') == word.npos) return;
     bool const takes_files = (of.traits & reads_files) && !c.has("--cluster");
     find_worker(of, word, c, takes_files);

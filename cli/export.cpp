@@ -1,6 +1,7 @@
 // Export: writes the objects of one moment as JSON Lines, CSV or SQLite. It reads them from a copy of the data file, so
 // the
 // node only has to send that file.
+#include "archive_source.hpp"
 #include "copy.hpp"
 #include "sql_export.hpp"
 #include "stopped_files.hpp"
@@ -55,7 +56,8 @@ public:
         if (!path.empty()) tables_.emplace(path);
         auto const& from = call_.words[0];
         std::optional<connection> node;
-        if (from != "-" && !is_file(from)) node.emplace(from, call_.key);
+        require_archive_for_its_options(call_, from);
+        if (from != "-" && !is_archive(from) && !is_file(from)) node.emplace(from, call_.key);
         bool has_space = false, has_type = type_.empty();
         auto const name_of = [&](std::string const& space, dunlin::backup_head const& part, bool is_first) {
             auto name = provided_as(space, part, is_first);
@@ -69,7 +71,7 @@ public:
         };
         auto const parts = node ? parts_of_cluster(from, call_.key, space_, nullptr, call_.other_workers)
                            : has_data_files(from) ? part_of_files(from, file_purpose::objects, space_)
-                                                  : parts_of_backup(from, space_);
+                                                  : parts_of_source(call_, from, space_);
         object_source source{parts, name_of, type_, node ? &*node : nullptr, begin_type};
         if (tables_) source.describe_type = std::bind_front(&sql_export::begin_type, &*tables_);
         read_objects(source, [this](stored_object& o) { write(o); });

@@ -270,7 +270,7 @@ int import_objects(call const& c) {
     for (bool const writes : {false, true}) {
         try {
             if (is_database && !writes) reader.open_database(c, is_sqlite ? path : copy);
-            if (!writes || !is_dry) reader.run(copy, writes ? "write" : "check");
+            if (!writes || !is_dry) reader.run(copy, !writes ? "check" : c.has("--replace") ? "replace" : "write");
         } catch (misfit const& e) {
             for (auto const& line : e.lines) std::cerr << shown_text(line) << "\n";
             std::cerr << "Nothing was changed.\n";
@@ -280,15 +280,19 @@ int import_objects(call const& c) {
             std::cerr
                 << "dunlin: " << shown_text(path) << ": " << shown_text(of_link ? of_link->code().message() : e.what())
                 << "\n"
-                << (writes ? "Some objects were created. Run the same import at the same node again; it skips them.\n"
-                           : "Nothing was changed.\n");
+                << (writes && c.has("--replace") ? "Some objects were written. Run the same import again.\n"
+                    : writes ? "Some objects were created. Run the same import at the same node again; it skips them.\n"
+                             : "Nothing was changed.\n");
             return 1;
         }
     }
     auto& n = reader.counts;
+    if (c.has("--replace")) n["created"] += std::exchange(n["skipped"], 0);
     if (c.wants_json)
         return print_json(json::object{
             {"created", n["created"]}, {"skipped", n["skipped"]}, {"empty", n["empty"]}, {"dry_run", is_dry}});
+    if (c.has("--replace"))
+        return std::cout << (is_dry ? "Would write " : "Wrote ") << n["created"] << " objects.\n", 0;
     std::cout << (is_dry ? "Would create " : "Created ") << n["created"] << " objects. " << n["skipped"]
               << " exist already, and " << n["empty"] << " have expired.\n";
     return 0;

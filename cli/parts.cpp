@@ -133,8 +133,12 @@ void require_caught_up_once(connection& node) {
                                  ": this node has not caught up with the cluster; wait, or ask another member");
 }
 
-offered_part ask_for_part(connection& node) {
-    auto const made = node.json({"backup"}).as_object();
+/// `away` has the ids of the members for which the node need not wait.
+offered_part ask_for_part(connection& node, std::string const& away = {}) {
+    auto const quick = away.empty() ? std::nullopt : std::optional(node.ask({"backup", away}));
+    if (quick && quick->failed && quick->text != dunlin::unknown_question)
+        throw std::runtime_error(node.address() + ": " + quick->text);
+    auto const made = (quick && !quick->failed ? json::parse(quick->text) : node.json({"backup"})).as_object();
     offered_part part;
     part.id = plain_text(made.at("id"));
     part.head.bytes = made.at("bytes").to_number<std::uint64_t>();
@@ -211,6 +215,7 @@ class cluster_reader {
     std::map<std::string, int> tries_; // by node id
     std::string problem_;              // of the last member that could not be asked
     std::set<std::string> away_;       // the members that the first node does not reach
+    std::string known_away_;           // the same before a pause, as the node has said it
     dunlin::backup_gaps gaps_;
     std::vector<std::string> warnings_;
 
@@ -283,7 +288,7 @@ class cluster_reader {
             if (std::ranges::count(others, address, &connection::address)) continue;
             try {
                 auto& other = others.emplace_back(address, key_);
-                if (auto part = ask_for_part(other); erase_held(missing, part))
+                if (auto part = ask_for_part(other, known_away_); erase_held(missing, part))
                     all.emplace_back(&other, std::move(part));
                 else
                     others.pop_back();
@@ -382,7 +387,7 @@ class cluster_reader {
     std::optional<offered_part> ask_other(connection& other) {
         offered_part part;
         try {
-            part = ask_for_part(other);
+            part = ask_for_part(other, known_away_);
         } catch (std::runtime_error const& e) {
             problem_ = std::string(". ") + e.what();
             return std::nullopt;
@@ -433,8 +438,10 @@ public:
     /// Returns the warnings.
     std::vector<std::string> run(piece_taker const& take, part_ender const& ended) {
         auto const* const how = ask_for_records(first_).empty() ? "gather" : "begin";
+        if (first_.ask({"pause", "ask"}).text == "true")
+            if (auto const away = first_.ask({"away"}); !away.failed) known_away_ = away.text;
         bool const is_paused = first_.ask({"pause", how}).text == "true";
-        auto part = ask_for_part(first_);
+        auto part = ask_for_part(first_, known_away_);
         away_ = part.unreached["main"];
         leave_stale_shards(first_, part);
         choose_spaces(part);

@@ -2,22 +2,14 @@
 //
 // A new member gets the file as it is. For a new cluster, the file is changed:
 //   - It gets a random cluster id, so that no node of another cluster links to it. Its roster is dropped.
-//   - All rights of bounded counters go to the new node.
-//   - The decisions keep their records, but have no voters. Their epoch grows, so tokens and sequences jump.
-//   - Jobs are paused.
-//   - The log is cut, because it does not show these rights. New peers then get the state.
-//   - Each further part (parts.hpp) becomes the file of another node, with only the shards that it provides. All shards
-//     count as founded, so none begins empty while its node is away.
+//   - It takes the steps of lib/backup/new_cluster.hpp, and its jobs are paused.
+//   - Each further part (parts.hpp) becomes the file of another node, with only the shards that it provides.
+#include "archive_source.hpp"
 #include "copy.hpp"
 #include <boost/json.hpp>
-#include <dunlin/crdt/bounded_counter.hpp>
-#include <dunlin/lib/decide/epoch.hpp>
-#include <dunlin/lib/decide/pause.hpp>
-#include <dunlin/lib/decide/space_values.hpp>
-#include <dunlin/lib/purge/file_purge.hpp>
-#include <dunlin/lib/shards/placement.hpp>
-#include <dunlin/lib/space/core/members/shard_records.hpp>
-#include <dunlin/lib/space/features/space_waits.hpp>
+#include <dunlin/lib/backup/new_cluster.hpp>
+#include <dunlin/lib/space/core/members/roster.hpp>
+#include <dunlin/lib/space/own_objects.hpp>
 #include <dunlin/lib/store/store_file.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>
@@ -46,108 +38,22 @@ void leave_old_cluster(std::string const& database, std::uint64_t new_cluster, b
     if (failed) throw std::runtime_error(failed.message());
 }
 
-/// Calls `change` with the object, and seals the turn.
-template <class Change>
-void change_object(lone_node& node, space const& in, object_type& type, std::string const& key, Change change) {
-    auto& body = *in.body();
-    object* found = nullptr;
-    node.await([&](auto done) { body.waits().for_room(done); });
-    node.await([&](auto done) {
-        body.open(type, key, [&found, done](boost::system::error_code ec, object* o) {
-            found = o;
-            done(ec);
-        });
-    });
-    change(*found);
-    body.seal();
-    body.unpin(*found);
-}
-
-template <class T, class Change> void change_own(lone_node& node, space const& in, char const* key, Change change) {
-    change_object(node, in, in.body()->type_of(struct_of<T>(), true), key,
-                  [&](object& o) { change(*static_cast<T*>(o.value())); });
-}
-
-std::vector<bounded_counter*> counters_with_rights(object const& o) {
-    std::vector<bounded_counter*> all;
-    if (o.undeclared())
-        for (auto const& field : *o.undeclared())
-            if (field.type == &bounded_counter::of() && static_cast<bounded_counter*>(field.value)->value() > 0)
-                all.push_back(static_cast<bounded_counter*>(field.value));
-    return all;
-}
-
-void take_over_rights(lone_node& node, space const& in) {
-    if (in.body()->types().registry.with_rights().empty()) return;
-    std::vector<type_and_key> found;
-    node.each_object(in, nullptr, [&](object const& o) {
-        if (!counters_with_rights(o).empty()) found.push_back({o.type(), o.key});
-    });
-    for (auto const& [type, key] : found)
-        change_object(node, in, *type, key, [&](object& o) {
-            in.body()->objects().saver().changed_without_entry(o);
-            for (auto* const counter : counters_with_rights(o)) counter->take_over();
-        });
-}
-
-/// The last proposal may have been confirmed, so its writes stay. The first decider applies them.
-void dismiss_voters(deciding::group_entry& group) {
-    constexpr std::uint64_t jump = std::uint64_t(1) << 32; // above all that the old cluster has done since
-    decoder in(group.term.value());
-    auto p = deciding::proposal::read(group.proposal.value()).value_or(deciding::proposal());
-    p = {{deciding::term::read(in).number + jump, {}},
-         p.index + jump,
-         true,
-         0,
-         deciding::epoch_after(p.epoch, machine_clock().wall_now()),
-         {},
-         {},
-         std::move(p.writes)};
-    encoder term;
-    p.term.write(term);
-    group.term.raise(term.take());
-    group.proposal.raise(p.bytes());
-    group.foundings.clear();
-}
-
-void mark_restored_shards(lone_node& node, backup_head const& part) {
-    space const roster(node->body()->spaces.at("dunlin"), node->body());
-    for (auto const& [name, shards] : part.sharded) {
-        change_own<sharding::shards_entry>(node, roster, ("/" + name).c_str(), [count = shards.count](auto& e) {
-            e.count = count;
-            for (std::uint32_t k = 0; k < count; ++k) e.shards.insert(k);
-        });
-        for (auto const k : shards.whole) {
-            auto const shard = node->space(sharding::space_of_shard(name, k));
-            node.await([&](auto done) { shard.when_synced(done); });
-            change_own<sharding::whole_copies>(node, shard, "copies", [&](auto& e) {
-                e.stays.clear();
-                e.stays[hex_of(node->id())] = sharding::restored_stay;
-            });
-        }
-    }
-}
-
 void found_new_cluster(std::string const& database, std::uint64_t id, backup_head const& part, bool is_first) {
     leave_old_cluster(database, id, part, is_first);
     lone_node node(database, std::nullopt);
-    auto const closed = node->body()->spaces.ended().closed();
-    for (auto const& s : node.open_spaces()) {
-        take_over_rights(node, s);
-        if (s.name() == deciding::space_name) change_own<deciding::group_entry>(node, s, "group", dismiss_voters);
-    }
-    mark_restored_shards(node, part);
+    auto& body = *node->body();
+    auto const closed = body.spaces.ended().closed();
+    node.open_spaces();
+    node.await([&](auto done) { body.context.tasks.spawn(renew_for_new_cluster(body.parts, is_first), done); });
+    node.await([&](auto done) { body.context.tasks.spawn(adopt_restored_shards(body.parts, part.sharded), done); });
     if (!is_first) // it lacks the decisions, so it must not count as founded
-        change_own<newcomer_entry>(node, space(node->body()->spaces.at("dunlin"), node->body()),
-                                   hex_of(node->id()).c_str(), [](auto& e) { e.waits = true; });
-    if (is_first)
-        change_own<deciding::pause_entry>(node, node->space("main"), deciding::pause_key,
-                                          [](auto& e) { e.paused = true; });
-    try {
-        node.await([&](auto done) { node->body()->context.tasks.spawn(purge_file(node->body()->parts, 0), done); });
-    } catch (purge_obstacle const& e) { throw std::runtime_error("the new node cannot be made, because " + e.why); }
+        node.await([&](auto done) {
+            change_object<newcomer_entry>(
+                body.spaces.at("dunlin"), hex_of(node->id()), [](auto const& e) { e->waits = true; }, done);
+        });
+    node.await([&](auto done) { body.context.tasks.spawn(cut_log_of_restored(body.parts), done); });
     node.require_sound();
-    node->body()->file.store()->write(meta_write{meta_restored_as, hex_of(node->id())});
+    body.file.store()->write(meta_write{meta_restored_as, hex_of(node->id())});
     for (auto const& [name, held] : closed) node.await([&](auto done) { node->space(name).close(done); });
     node.await([&](auto done) { node->stop(done); });
 }
@@ -185,7 +91,9 @@ void warn_of_damage(std::string const& backup, std::string const& database) {
 } // namespace
 
 int restore(call const& c) {
-    bool const is_new_cluster = c.has("--new-cluster");
+    bool const is_new_cluster = c.has("--new-cluster") || is_archive(c.words[0]);
+    if (is_archive(c.words[0]) && c.has("--member"))
+        throw wrong_arguments{"an archive restores a new cluster; a new member needs only DUNLIN_JOIN"};
     if (is_new_cluster == c.has("--member"))
         throw wrong_arguments{
             "'restore' needs either --member, for a new member of the cluster that the backup is from, "
@@ -195,7 +103,9 @@ int restore(call const& c) {
         throw std::runtime_error("'" + c.words[1] +
                                  "' is a backup, and was not touched; name the backup first, and then the new place");
     std::filesystem::path const named = c.words[1];
-    if (c.words[1].ends_with('/')) std::filesystem::create_directories(named);
+    if (c.words[1].ends_with('/') ||
+        (is_archive(c.words[0]) && !named.has_extension() && !std::filesystem::exists(named)))
+        std::filesystem::create_directories(named);
     auto const target = (std::filesystem::is_directory(named) ? named / "data.db" : named).string();
     require_free(target);
     require_use_by_workers(target, is_new_cluster);
@@ -204,7 +114,7 @@ int restore(call const& c) {
     backup_head head;
     std::vector<std::pair<std::string, std::string>> files; // each copy, and its target
     auto const place = [&] { return folder.file(("copy" + std::to_string(files.size())).c_str()); };
-    copy_parts(parts_of_backup(c.words[0]), place, [&](std::string const& database, backup_head const& part) {
+    copy_parts(parts_of_source(c, c.words[0]), place, [&](std::string const& database, backup_head const& part) {
         bool const is_first = files.empty();
         if (is_first) head = part;
         files.emplace_back(database, is_first ? target : target + "." + std::to_string(files.size() + 1));
@@ -230,7 +140,8 @@ int restore(call const& c) {
     bool const suits_python = file.filename() == "data.db";
     auto const python_data = file.has_parent_path() ? file.parent_path().string() : ".";
     std::cerr
-        << "Restored the backup of " << time_text(head.made) << ". Start a node with DUNLIN_DATA=" << shown_text(target)
+        << (is_archive(c.words[0]) ? "Restored the archive as of " : "Restored the backup of ") << time_text(head.made)
+        << ". Start a node with DUNLIN_DATA=" << shown_text(target)
         << (suits_python ? " (in Python: " + shown_text(python_data) + "/)" : "")
         << (is_new_cluster
                 ? ", and without DUNLIN_JOIN.\n"

@@ -102,4 +102,13 @@ void catch_interrupts() {
     std::signal(SIGXFSZ, SIG_IGN);
 }
 
+bool is_confirmed(bool is_given) {
+    if (is_given || !::isatty(STDIN_FILENO) || !::isatty(STDERR_FILENO)) return is_given;
+    std::cerr << "Go on? [y/N] ";
+    std::string answer;
+    std::getline(std::cin, answer);
+    progress().show(""); // throws if the user has pressed Ctrl-C
+    return answer == "y" || answer == "yes";
+}
+
 } // namespace cli

@@ -40,6 +40,9 @@ public:
     void show(std::string_view what, double done = -1);
 };
 
+/// True with `is_given`. Otherwise it asks the user, if there is a terminal.
+bool is_confirmed(bool is_given);
+
 /// From now on, SIGINT and SIGTERM make progress::show() throw. So destructors can delete unfinished files.
 void catch_interrupts();
 

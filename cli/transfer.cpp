@@ -24,6 +24,7 @@ class transferrer {
     struct known_object {
         dunlin::octets<16> hash;
         bool has_lives = false, is_in_source = false;
+        std::string value{}; // of a named key
     };
     using object_name = std::pair<std::string, std::string>; // type and key
 
@@ -37,16 +38,22 @@ class transferrer {
     std::vector<object_name> to_erase_, to_prune_;
     std::uint64_t to_create_ = 0;
     bool changes_in_place_ = false;
+    std::vector<planned_change> plan_;
     transfer_result result_;
 
     /// Takes out what --ignore names. Returns false if that is the whole type.
     bool keeps(stored_object& o) const {
+        if (!order_.keys.empty() && !order_.keys.contains(o.key)) return false;
         for (auto [it, end] = call_.options.equal_range("--ignore"); it != end; ++it) {
             if (it->second == o.type) return false;
             o.value.erase(it->second);
             o.comparable.erase(it->second);
         }
         return true;
+    }
+
+    std::string shown_value(stored_object const& o) const {
+        return order_.keys.empty() ? "" : dunlin::json_text(o.value);
     }
 
     void read_target() {
@@ -62,7 +69,7 @@ class transferrer {
                       true},
                      [&](stored_object& o) {
                          if (keeps(o) && (!count || !is_in_wrong_shard(o.space, o.key, order_.to, count)))
-                             target_[{o.type, o.key}] = {hash_of_values(o), o.has_lives};
+                             target_[{o.type, o.key}] = {hash_of_values(o), o.has_lives, false, shown_value(o)};
                      });
     }
 
@@ -84,9 +91,13 @@ class transferrer {
         if (differs) note(result_.different, name, "has other values");
         if (!is_missing && !(differs && order_.replaces && is_first)) return;
         // An erase would take the children along. Other objects are erased, because older nodes can do only that.
-        if (differs && !known.has_lives) to_erase_.push_back(name);
-        changes_in_place_ = changes_in_place_ || known.has_lives;
-        (known.has_lives ? changed : rows) << exported_line(order_.to, o);
+        bool const is_in_place = known.has_lives || (differs && order_.approves);
+        if (differs && !is_in_place) to_erase_.push_back(name);
+        changes_in_place_ = changes_in_place_ || is_in_place;
+        if (order_.approves)
+            plan_.push_back({differs ? planned_change::kind::replaces : planned_change::kind::creates, o.key,
+                             known.value, shown_value(o)});
+        (is_in_place ? changed : rows) << exported_line(order_.to, o);
         ++to_create_;
     }
 
@@ -94,6 +105,7 @@ class transferrer {
         result_ = {.created = result_.created, .erased = result_.erased, .examples = {}};
         to_erase_.clear();
         to_prune_.clear();
+        plan_.clear();
         to_create_ = 0;
         read_target();
         std::ofstream rows(rows_, std::ios::binary), changed(changed_, std::ios::binary),
@@ -105,6 +117,7 @@ class transferrer {
             result_.only_in_target += !known.is_in_source;
             if (known.is_in_source || !order_.prunes) continue;
             to_prune_.push_back(name);
+            if (order_.approves) plan_.push_back({planned_change::kind::erases, name.second, known.value, {}});
             stored_object empty{order_.to, order_.to, name.first, name.second, {}, known.has_lives};
             if (known.has_lives) pruned << exported_line(order_.to, empty);
         }
@@ -164,7 +177,9 @@ public:
 
     transfer_result run() {
         compare();
-        std::cerr << "Read " << result_.objects << " objects; " << to_create_ << " are to be written.\n";
+        if (order_.approves && !order_.approves(plan_)) return result_;
+        if (!order_.approves)
+            std::cerr << "Read " << result_.objects << " objects; " << to_create_ << " are to be written.\n";
         if (!to_create_ && to_prune_.empty()) return result_;
         check();
         apply();

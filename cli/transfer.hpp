@@ -10,6 +10,12 @@
 
 namespace cli {
 
+/// One step of a transfer. The values are JSON, and are known only for named keys.
+struct planned_change {
+    enum class kind : std::uint8_t { creates, replaces, erases } does;
+    std::string key, now, then;
+};
+
 struct transfer_order {
     object_source from; // its name_of gives the name of the target
     std::string to;
@@ -17,6 +23,9 @@ struct transfer_order {
     bool replaces = false;                             // an object that has other values gets those of the source
     bool prunes = false;                               // one that the source lacks is erased
     bool is_within_target = false; // the objects of the source have their unique values there already
+    std::set<std::string> keys{};  // not empty: all other objects of both sides are left alone
+    /// If set, it may refuse the plan, and each object is replaced in one step.
+    std::function<bool(std::vector<planned_change> const&)> approves{};
 };
 
 struct transfer_result {

@@ -1,4 +1,5 @@
 // Transfer commands: copy a type, restore lost shards, and adopt strays (lib/shards/shard_cleaner.hpp).
+#include "archive_source.hpp"
 #include "copy.hpp"
 #include "transfer.hpp"
 #include <boost/json.hpp>
@@ -33,11 +34,11 @@ json::object await_sharded(connection& node, call const& c, std::string const& w
 }
 
 /// Throws unless the backup has this sharded space of this cluster. Returns its time.
-std::chrono::milliseconds require_backup_of(std::string const& backup, std::string const& name,
+std::chrono::milliseconds require_backup_of(call const& c, std::string const& backup, std::string const& name,
                                             json::object const& state) {
     dunlin::sharding::shard_definition found;
     std::optional<std::chrono::milliseconds> made;
-    each_copy(parts_of_backup(backup, name), [&](std::string const& database, dunlin::backup_head const& part) {
+    each_copy(parts_of_source(c, backup, name), [&](std::string const& database, dunlin::backup_head const& part) {
         if (std::exchange(made, made.value_or(part.made)) || !part.sharded.contains(name)) return;
         lone_node node(database, part.made);
         auto const& catalog = node->body()->members.catalog();
@@ -66,7 +67,7 @@ int fill_emptied(call const& c, connection& node, std::chrono::milliseconds made
         return emptied.contains(dunlin::sharding::shard_of_key(o.key, count));
     };
     auto const r =
-        transfer(c, {{parts_of_backup(c.words[2], name), only_space(name, name)}, name, takes, c.has("--replace")});
+        transfer(c, {{parts_of_source(c, c.words[2], name), only_space(name, name)}, name, takes, c.has("--replace")});
     if (r.missing)
         return report_transfer(c, r, false, std::to_string(r.missing) + " objects are missing. Repeat the command.");
     node.json({"sharded", name, "restored"});
@@ -145,7 +146,7 @@ int restore_shards(call const& c) {
         throw std::runtime_error("the holders of " + plain_text(state["holders_away"]) +
                                  " shards are unreachable, but still members; start them, or use `dunlin remove "
                                  "--force` if they are gone for good. Nothing was changed");
-    auto const made = require_backup_of(backup, name, state);
+    auto const made = require_backup_of(c, backup, name, state);
     if (node.ask({"pause", "ask"}).text == "true")
         std::cerr << "dunlin: warning: the restored shards will be older than the others, so transactions across them "
                      "may be half undone; check that your data is still consistent\n";

@@ -25,6 +25,6 @@ endif()
 # end of a node, membership, backups, and the answers to the tool. Only some requests pass through `shards` and `decisions`.
 if(CMAKE_CXX_FLAGS_RELEASE MATCHES "-O3") # otherwise the user has chosen the flags
   set(batch ${PROJECT_BINARY_DIR}/batches/dunlin_lib)
-  set_property(SOURCE ${batch}_node.cpp ${batch}_rest.cpp APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-Os>)
+  set_property(SOURCE ${batch}_node.cpp ${batch}_archive.cpp ${batch}_rest.cpp APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-Os>)
   set_property(SOURCE ${batch}_shards.cpp ${batch}_decisions.cpp APPEND PROPERTY COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 endif()

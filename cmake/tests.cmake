@@ -94,7 +94,7 @@ endfunction()
 set(batched_programs crdt_tests net_tests lib_tests sim_tests examples_tests gateway_tests)
 set(crdt_tests_batches "alone=/(print|struct)_test" "a_to_l=tests/crdt/[a-l]")
 set(lib_tests_batches "a_to_i=tests/lib/[a-i]" "j_to_r=tests/lib/[j-r]")
-set(sim_tests_batches "machines=tests/sim/machines/" "a_to_e=tests/sim/[a-e]" "f_to_o=tests/sim/[f-o]" "p_to_se=tests/sim/([p-r]|s[a-e])")
+set(sim_tests_batches "archive=tests/sim/archive/" "machines=tests/sim/machines/" "a_to_e=tests/sim/[a-e]" "f_to_o=tests/sim/[f-o]" "p_to_se=tests/sim/([p-r]|s[a-e])")
 
 add_library(source_dir OBJECT EXCLUDE_FROM_ALL tests/source_dir.cpp)
 target_compile_definitions(source_dir PRIVATE DUNLIN_SOURCE_DIR="${PROJECT_SOURCE_DIR}" DUNLIN_BUILD_DIR="${PROJECT_BINARY_DIR}")

@@ -84,6 +84,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees too few copies of {{ $labels.sharded }}"
           description: "Start the missing holders, or add nodes."
+      - alert: DunlinArchiveBehind
+        expr: dunlin_archive_lag_seconds > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The archive lacks a change of {{ $labels.instance }} that is {{ $value | humanizeDuration }} old"
+          description: "`dunlin health` says why."
+      - alert: DunlinArchiveFails
+        expr: dunlin_archive_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the archive"
+          description: "`dunlin health` says why."
       - alert: DunlinJobsSetAside
         expr: dunlin_jobs{state="set_aside"} > 0
         labels: {severity: warning}

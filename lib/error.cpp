@@ -86,6 +86,7 @@ constexpr std::pair<node_errc, char const*> messages[] = {
                           "changed nothing; try again"},
     {node_errc::is_protected, "dunlin.node.is_protected: another object refers to this one, and protects it; change or "
                               "erase the referring object first"},
+    {node_errc::archive_failed, "dunlin.node.archive_failed: the archive cannot be used; `dunlin health` says why"},
 };
 
 class category final : public boost::system::error_category {

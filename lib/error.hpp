@@ -47,6 +47,7 @@ enum class node_errc {
     taken,            // another object has this key, or this value of a unique field
     conflict,         // another transaction has changed what this one has read
     is_protected,     // a reference protects the object, so it was not erased
+    archive_failed,   // the archive cannot be used; the text says why
 };
 
 /// The category of node errors. Errors of values have crdt_category().

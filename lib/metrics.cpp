@@ -78,6 +78,14 @@ void add_node(exposition& out, node_stats const& s) {
     out.gauge("dunlin_node_memory_limit_bytes", "The option node_memory. 0 means no limit.", s.node_memory_limit_bytes);
     out.gauge("dunlin_closed_spaces", "Spaces that are in the data file, but not open.", s.closed_spaces);
     out.gauge("dunlin_detects_failures", "Whether the failure detector is on.", s.detects_failures);
+    if (s.archive) {
+        out.family("dunlin_archive_lag_seconds", "gauge", "Age of the oldest change that the archive lacks.");
+        out.add({}, s.archive->lag_seconds);
+        out.gauge("dunlin_archive_failing", "Whether the archive cannot be written, or gets no base.",
+                  !s.archive->problem.empty());
+        out.family("dunlin_archive_requests_total", "counter", "Requests to the store of the archive.");
+        out.add({}, s.archive->requests);
+    }
     out.family("dunlin_alarms_total", "counter", "Alarms by what they are about.");
     for (auto& [kind, times] : s.alarms) out.add({{"kind", kind}}, times);
 }

@@ -26,6 +26,9 @@
 namespace dunlin {
 
 class store_runner;
+namespace archiving {
+class bucket;
+}
 struct identity;
 
 /// The parts of a node's environment that a simulator replaces. Other programs do not need this struct.
@@ -43,7 +46,9 @@ struct surroundings {
     std::size_t closes_runs = 0;               // close ended runs when there are this many; 0: the default
     std::chrono::milliseconds closes_every{0}; // after this time, fewer than closes_runs are enough
     dunlin::thresholds thresholds = {};
-    comparison_pace comparing = {}; // how often the node compares its objects with its peers
+    comparison_pace comparing = {};                  // how often the node compares its objects with its peers
+    std::shared_ptr<archiving::bucket> archive = {}; // null: that of options::archive
+    std::string archive_key = {};                    // key text; empty: options::archive_key_file
 };
 
 class node : public object_calls<node> {

@@ -171,10 +171,38 @@ public:
         return *this;
     }
 
+    /// Where the cluster keeps a copy of all changes: "s3://bucket/prefix" or "file:///folder". A cluster without data
+    /// restores it. See docs/operating/archive.md. Default: no archive.
+    options& archive(std::string address) {
+        archive_ = std::move(address);
+        return *this;
+    }
+    /// The file with the key that encrypts the archive, made by `dunlin key new`.
+    options& archive_key_file(std::string path) {
+        archive_key_file_ = std::move(path);
+        return *this;
+    }
+    /// For how long each past time can be restored. Default 7 days.
+    options& archive_keep(time_span<std::chrono::seconds> time) {
+        archive_keep_ = time;
+        return *this;
+    }
+    /// For a staging copy: a cluster without data restores the archive, but never writes to it. Default: off.
+    options& archive_read_only(bool is) {
+        archive_read_only_ = is;
+        return *this;
+    }
+    /// Lets this cluster take the archive from the cluster that writes this generation. An error names the number.
+    options& archive_take_over(std::size_t generation) {
+        archive_take_over_ = generation;
+        return *this;
+    }
+
     /// Reads the variables DUNLIN_DATA, _LISTEN, _ANNOUNCE, _JOIN, _FOUNDERS, _KEY_FILE, _NAME, _ZONE, _DISK; _MEMORY,
     /// _NODE_MEMORY and _LOG_BUDGET (bytes); _SYNC_DEADLINE, _SAVE_DELAY, _PUSH_DELAY and _STOP_GRACE (milliseconds);
     /// _REMOVE_AFTER and _PRESENCE_TIMEOUT (seconds); _EXPECT; _DISPOSABLE, _DETECT_FAILURES, _TRUST_CLEAN_STOP and
-    /// _RELEASE_AFTER_CRASH (0 or 1); and _VOTERS. Throws bad_option with the variable's name.
+    /// _RELEASE_AFTER_CRASH (0 or 1); _VOTERS; and _ARCHIVE, with _ARCHIVE_KEY_FILE, _ARCHIVE_KEEP (seconds),
+    /// _ARCHIVE_READ_ONLY and _ARCHIVE_TAKE_OVER. Throws bad_option with the variable's name.
     static options from_env();
 
     ///@{
@@ -206,6 +234,11 @@ public:
     std::string const& zone() const { return zone_; }
     std::string const& disk() const { return disk_; }
     bool all_spaces() const { return all_spaces_; }
+    std::string const& archive() const { return archive_; }
+    std::string const& archive_key_file() const { return archive_key_file_; }
+    std::chrono::seconds archive_keep() const { return archive_keep_; }
+    bool archive_read_only() const { return archive_read_only_; }
+    std::size_t archive_take_over() const { return archive_take_over_; }
     ///@}
 
 private:
@@ -220,6 +253,10 @@ private:
     bool detect_failures_ = false, release_after_crash_ = false, trust_clean_stop_ = false, all_spaces_ = false;
     bool disposable_ = false, save_at_members_ = false;
     std::size_t voters_ = 0, expect_ = 0;
+    std::string archive_, archive_key_file_;
+    std::chrono::seconds archive_keep_ = std::chrono::hours(7 * 24);
+    bool archive_read_only_ = false;
+    std::size_t archive_take_over_ = 0;
 };
 
 } // namespace dunlin

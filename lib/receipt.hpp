@@ -1,9 +1,10 @@
-// Receipt: stands for some changes, and lets you wait until they are on disk. There are three ways to wait:
+// Receipt: stands for some changes, and lets you wait until they are on disk. There are four ways to wait:
 //
 //   co_await r.saved()              waits for this node's disk. The changes then survive kill -9 and power loss here
 //   co_await r.replicated(5s)       also waits for the disk of a second machine, if the cluster has one to rely on
 //   co_await r.copies(3, 500ms)     waits for three disks, this one included. The changes then survive the loss of two
 //                                   of these nodes
+//   co_await r.archived(10s)        waits for the archive. The changes then survive the loss of all disks
 //
 // A receipt also covers all earlier changes that its node has made in the space since its start. If there are none,
 // these calls return at once. If an atomic was undone, its receipt converts to false. Waiting on such a receipt fails
@@ -39,6 +40,8 @@ class receipt {
 public:
     /// As a number of copies, this means what replicated() waits for.
     static constexpr std::size_t second_machine = 0x7fff'fffe;
+    /// The same for archived().
+    static constexpr std::size_t in_archive = 0x7fff'fffd;
 
     /// A null dot means that nothing was changed.
     receipt(std::shared_ptr<space_body> space, dot at) : space_(std::move(space)), at_(at) {}
@@ -75,6 +78,12 @@ public:
     template <class Token = default_token>
     auto replicated(time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
         return copies(second_machine, deadline, std::forward<Token>(token));
+    }
+    /// Waits until the archive (options::archive) has the changes and all that they depend on. That takes about a
+    /// second. Fails with archive_failed if another cluster has taken the archive over.
+    template <class Token = default_token>
+    auto archived(time_span<std::chrono::nanoseconds> deadline, Token&& token = Token()) const {
+        return copies(in_archive, deadline, std::forward<Token>(token));
     }
     ///@{
     /// Waits until `k` nodes have the changes on disk. This node counts too, if it has a file. Without a deadline it

@@ -151,6 +151,15 @@ struct health_stats {
     bool is_founded = true;     // it has found or founded its cluster
 };
 
+struct archive_stats {
+    std::string address;
+    double lag_seconds = 0;                // the age of the oldest change that this node has, and the archive lacks
+    std::string problem;                   // empty unless it fails
+    std::uint64_t generation = 0;          // 0 unless this node knows that its cluster may write to it
+    std::chrono::milliseconds base_time{}; // since 1970; 0 before the first base
+    std::uint64_t requests = 0;            // of this run
+};
+
 struct node_stats {
     node_id node{};
     std::string name, address;
@@ -172,6 +181,7 @@ struct node_stats {
     /// Why the loss of one more machine would lose data or stop decisions. Empty if it would not, or if fewer than
     /// three machines are expected.
     std::string one_loss_away{};
+    std::optional<archive_stats> archive{}; // empty without options::archive
 };
 
 } // namespace dunlin

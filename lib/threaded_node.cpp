@@ -288,6 +288,11 @@ void threaded_node::replicated(time_span<std::chrono::nanoseconds> deadline) con
     node_->wait([&](node& n) { return n.seal().replicated(deadline, use_awaitable); });
 }
 
+void threaded_node::archived(time_span<std::chrono::nanoseconds> deadline) const {
+    refuse_in_transaction("archived()");
+    node_->wait([&](node& n) { return n.seal().archived(deadline, use_awaitable); });
+}
+
 std::string threaded_node::address() const {
     std::string own;
     node_->locked([&] { own = node_->its_node().address(); });

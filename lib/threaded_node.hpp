@@ -198,6 +198,8 @@ public:
     void saved() const;
     /// The same for the disk of a second machine too, see receipt::replicated().
     void replicated(time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
+    /// The same for the archive, see receipt::archived().
+    void archived(time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;
     /// See node::address().
     std::string address() const;
     /// Saves everything, and closes the links and the file. Calls that still wait are cancelled, and fail with

@@ -42,5 +42,11 @@ install(TARGETS _native LIBRARY DESTINATION dunlin)
 
 set(DUNLIN_LICENSES "" CACHE PATH "A folder with the licences of the libraries that the wheel will contain")
 if(DUNLIN_LICENSES)
+  # dunlin loads libcurl only for an archive in S3. This empty library makes auditwheel put it into the wheel.
+  find_package(CURL REQUIRED)
+  file(CONFIGURE OUTPUT curl.cpp CONTENT "")
+  add_library(dunlin_curl MODULE ${PROJECT_BINARY_DIR}/curl.cpp)
+  target_link_libraries(dunlin_curl PRIVATE -Wl,--no-as-needed CURL::libcurl)
+  install(TARGETS dunlin_curl LIBRARY DESTINATION dunlin)
   install(DIRECTORY ${DUNLIN_LICENSES}/ DESTINATION ${SKBUILD_METADATA_DIR}/licenses/bundled)
 endif()

@@ -13,6 +13,14 @@ install_wheel_tools() { # PYTHON FOLDER
     echo "$wanted" >"$2/installed"
 }
 
+# libcurl, and the libraries that it needs.
+packages_of_curl() {
+    local curl
+    curl=$(g++ -print-file-name=libcurl.so.4)
+    { echo libcurl.so.4; ldd "$curl" | awk '/=>/ { print $1 }'; } | sed 's|^|*/|' | xargs -d '\n' dpkg -S |
+        cut -d: -f1 | sort -u | grep -vx 'libc6\|libc6-.*\|zlib1g\|libssl3\|libzstd1'
+}
+
 gather_licenses() { # TOOLS FOLDER
     local name nanobind
     mkdir -p "$2"
@@ -20,6 +28,8 @@ gather_licenses() { # TOOLS FOLDER
         cp "/usr/share/doc/lib$name-dev/copyright" "$2/$name.txt" ||
             die "./run wheel takes the licences of the libraries from Debian's packages. On other systems, use: pip install ."
     done
+    for name in $(packages_of_curl); do cp "/usr/share/doc/$name/copyright" "$2/$name.txt"; done
+    cp /usr/share/common-licenses/{GPL-2,GPL-3,LGPL-2.1,LGPL-3} "$2" # some of those files point to these
     cat /usr/share/common-licenses/Apache-2.0 >>"$2/ssl.txt" # Debian's file only points to it
     cp LICENSE "$2/boost.txt"                                # dunlin has the licence of Boost
     nanobind=$("$1/bin/python" -c 'import nanobind; print(nanobind.__path__[0])')

@@ -2,6 +2,7 @@
 #include "../../net/explain.hpp"
 #include "../../net/system/platform.hpp"
 #include "../error.hpp"
+#include "../space/core/members/roster.hpp"
 #include "../store/store_aside.hpp"
 #include <cerrno>
 #include <fcntl.h>
@@ -185,11 +186,29 @@ void backup_writer::begin_next_part(backup_head const& head) {
     missing_ = head.bytes;
 }
 
-void backup_writer::finish() {
+/// Returns its new name, or nothing if it may be replaced.
+static std::string keep_backup_from_before(std::string const& path, std::chrono::seconds time) {
+    if (!is_backup(path)) return {};
+    std::ifstream in(path, std::ios::binary);
+    next_bytes(in, backup_magic.size() + 8);
+    std::chrono::milliseconds const made(decoder(next_bytes(in, 8)).u64());
+    if (made >= time) return {};
+    auto kept = path + ".of-earlier-cluster-" + std::to_string(made.count() / 1000);
+    // With a link, there is a backup under the usual name at each moment.
+    if (::link(path.c_str(), kept.c_str()) != 0 && ::rename(path.c_str(), kept.c_str()) != 0)
+        fail_to_write(kept, errno);
+    return kept;
+}
+
+std::string backup_writer::finish(std::uint64_t cluster_identity) {
     delete_copy();
+    auto const kept = cluster_identity ? keep_backup_from_before(path_, time_of_identity(cluster_identity)) : "";
     if (platform::sync(file_) != 0 || ::rename(partial_.c_str(), path_.c_str()) != 0) fail_to_write(path_, errno);
     ::close(std::exchange(file_, -1));
     sync_folder_with(path_);
+    if (kept.empty()) return {};
+    return "the last backup is older than this cluster, which may have begun empty after a loss; it was kept as '" +
+           printable(kept) + "'";
 }
 
 bool is_backup(std::string const& path) {

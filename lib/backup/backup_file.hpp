@@ -50,7 +50,9 @@ public:
     /// A copy of the database, which the caller may use from end_part() until the next part begins.
     std::string copy() const { return folder_ + "/copy"; }
     void begin_next_part(backup_head const& head);
-    void finish();
+    /// A backup that is older than the cluster with this identity has data that the cluster may have lost. So it gets
+    /// another name, and the result is a warning about that. Otherwise it is replaced, and the result is empty.
+    std::string finish(std::uint64_t cluster_identity = 0);
 
 private:
     std::string path_, partial_, folder_;

@@ -68,7 +68,8 @@ awaitable<bool> save_for_backup(node_parts node) {
 /// Compares the spaces with those of the other holders, and notes in the result what the backup may lack.
 class holder_survey {
 public:
-    holder_survey(node_parts node, backup_source& result) : node_(node), result_(result) {}
+    holder_survey(node_parts node, backup_source& result, std::set<node_id> away = {})
+        : node_(node), result_(result), away_(std::move(away)) {}
 
     /// Returns false if it must look again. Throws if the node cannot catch up.
     awaitable<bool> look() {
@@ -95,6 +96,7 @@ private:
 
     node_parts const node_;
     backup_source& result_;
+    std::set<node_id> const away_;
     std::chrono::nanoseconds const begun_ = node_.context.now();
     int looks_ = 0; // silence is measured in looks, so that a pause of this process does not count
     std::map<std::string, std::shared_ptr<heads_poll>> polls_;
@@ -114,7 +116,8 @@ private:
             if (!missing.empty()) result_.unreached[name] = missing;
             if (lag.empty()) lag = lag_of(name, r);
             if (!r.is_synced && has_never_caught_up(name)) never_filled = name;
-            expects_more = expects_more || !missing.empty() || !r.peers.silent.empty() || !never_filled.empty();
+            expects_more = expects_more || !std::ranges::includes(away_, missing) ||
+                           !std::ranges::includes(away_, r.peers.silent) || !never_filled.empty();
         }
         bool const waits = (expects_more && !result_.is_disk_full && looks_ <= looks_of_patience) || !lag.empty();
         if (links && waits && node_.context.now() - begun_ < backup_catch_up_max) {
@@ -192,10 +195,22 @@ void refuse_backup(std::string const& why) {
     throw boost::system::system_error(reworded(node_errc::backup_failed, why));
 }
 
-awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std::function<bool()> is_wanted) {
+awaitable<std::set<node_id>> find_away_members(node_parts node) {
+    backup_source found;
+    for (holder_survey survey(node, found);;) {
+        require_fit_for_backup(node);
+        found.is_disk_full = cannot_save(node);
+        bool const is_ready = co_await survey.look();
+        if (is_ready) co_return found.unreached["main"];
+        co_await node.context.tasks.sleep(backup_look_pause);
+    }
+}
+
+awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std::function<bool()> is_wanted,
+                                       std::set<node_id> away) {
     backup_source made;
     backup_contents whole_before;
-    for (holder_survey survey(node, made);;) {
+    for (holder_survey survey(node, made, away);;) {
         require_fit_for_backup(node);
         if (is_wanted && !is_wanted()) refuse_backup("the tool has left");
         whole_before = whole_shards(shards, node);

@@ -22,8 +22,12 @@ struct backup_source {
     std::uint64_t position = 0; // of the last commit that it has; 0 without transactions
 };
 
-/// It gives up when `is_wanted` returns false. These two throw backup_failed.
-awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std::function<bool()> is_wanted = {});
+/// The members that stay out of reach. A tool asks this before it pauses the commits, so that no part has to wait for
+/// them during the pause.
+awaitable<std::set<node_id>> find_away_members(node_parts node);
+/// It gives up when `is_wanted` returns false, and does not wait for those that are `away`. All throw backup_failed.
+awaitable<backup_source> take_snapshot(node_parts node, shard_lister shards, std::function<bool()> is_wanted = {},
+                                       std::set<node_id> away = {});
 awaitable<std::string> read_snapshot(node_parts node, store::snapshot_handle of, std::uint64_t offset);
 
 [[noreturn]] void refuse_backup(std::string const& why);

@@ -12,6 +12,7 @@ bool lacks_shards(backup_contents const& all) {
 class backup_thread {
 public:
     std::optional<backup_writer> writer; // used only by the work
+    std::string warning;                 // of the last work
 
     explicit backup_thread(node_context& node) : tasks_(node.tasks), runner_(node.make_runner()) {
         runner_->start([this] {
@@ -109,11 +110,13 @@ awaitable<void> node_backup::write(std::string path) {
         co_await thread->run(std::move(add));
     }
     from.snapshot = nullptr;
-    auto const check_and_rename = [](backup_thread& t) {
+    auto const* const links = node_.members.links();
+    auto const check_and_rename = [identity = links ? links->roster.identity() : 0](backup_thread& t) {
         t.writer->end_part([&] { t.throw_if_ending(); });
-        t.writer->finish();
+        t.warning = t.writer->finish(identity);
     };
     co_await thread->run(check_and_rename);
+    if (!thread->warning.empty()) node_.context.alarm({alarm_kind::membership, "backup: " + thread->warning});
     for (auto const& text : backup_warnings(from, node_.spaces))
         node_.context.alarm({alarm_kind::membership, "backup: " + text});
 }

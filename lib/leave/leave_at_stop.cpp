@@ -175,7 +175,7 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
         co_await context.tasks.sleep(5ms);
     }
     if (links().departures.is_removing_self()) co_return;
-    if (leaves)
+    if (leaves && (context.settings.archive().empty() || !staying().empty()))
         context.alarm({alarm_kind::membership,
                        staying().empty()
                            ? "the node stops without leaving, because it reaches no member that stays; if all disks "

@@ -1,4 +1,5 @@
 #include "node_body.hpp"
+#include "../archive/node_archive.hpp"
 #include "../backup/node_backup.hpp"
 #include "../decide/decider.hpp"
 #include "../leave/leave.hpp"
@@ -23,23 +24,27 @@ struct node_body::all_features {
     sharding::shard_cleaner shard_cleaner;
     space_keeper keeper;
     node_leave leave;
+    std::unique_ptr<node_archive> archive;
 
     explicit all_features(node_body& node)
         : decisions(node.parts, [&node](done_handler h) { node.start(std::move(h)); }),
           backup(node.parts, [&node] { return node.shard_figures(); }), purge(node.parts),
           repair(node.parts, node.sharded_), shard_cleaner(node.parts), keeper(node.parts),
-          leave(node.parts, decisions, node.sharded_, shard_cleaner, keeper) {}
+          leave(node.parts, decisions, node.sharded_, shard_cleaner, keeper),
+          archive(node.context.settings.archive().empty() ? nullptr : std::make_unique<node_archive>(node.parts)) {}
 };
 
 node_body::node_body(any_io_executor executor, options const& o, std::optional<surroundings> outside)
     : context(std::move(executor), o, std::move(outside)), features_(std::make_unique<all_features>(*this)),
       decisions(features_->decisions), backup(features_->backup), purge(features_->purge), repair(features_->repair),
-      shard_cleaner(features_->shard_cleaner), keeper(features_->keeper), leave(features_->leave) {
+      shard_cleaner(features_->shard_cleaner), keeper(features_->keeper), leave(features_->leave),
+      archive(features_->archive.get()) {
     file.on_failed = [this](boost::system::error_code ec) { file_failed(ec); };
     members.on_change = [this] { members_changed(); };
     spaces.on_unique_field = [this] { decisions.foresee(); };
     context.commits = [this] { return spaces.has_transactions() ? decisions.feed() : nullptr; };
     decisions.keep_space = [this](std::string const& space) { return keeper.keep_commits(space); };
+    if (archive && archive->writes()) purge.on_ended = [this] { archive->begin_renewal(false); };
     members.on_shards = [this] { shards_changed(); };
     members.voters = [this] { return decisions.figures().value_or(decision_stats()).voters; };
 }
@@ -150,6 +155,7 @@ void node_body::start(done_handler handler) {
                 return context.tasks.spawn(start_from_file());
             }
             spaces.begin();
+            if (archive) archive->start_without_file();
         }
         members.start();
     } catch (boost::system::system_error const& e) { return finish_start(e.code()); }
@@ -161,9 +167,21 @@ awaitable<void> node_body::start_from_file() {
     try {
         auto const found = co_await file.open();
         co_await spaces.start(*found);
+        if (archive) co_await start_archive(std::move(found->archived));
         members.start();
     } catch (boost::system::system_error const& e) { ec = e.code(); }
     finish_start(ec);
+}
+
+/// The spaces may have a part of the archive afterwards, so this node cannot try again.
+awaitable<void> node_body::start_archive(std::string saved) {
+    try {
+        co_await archive->start(std::move(saved));
+    } catch (boost::system::system_error const& e) {
+        context.state.enter(node_stage::failed);
+        failure_ = e.code();
+        throw;
+    }
 }
 
 void node_body::finish_start(boost::system::error_code ec) {
@@ -324,6 +342,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
         if (!unsaved || unsaved == store_errc::disk_full) break;
     }
     if (unsaved) context.alarm({lost_at_stop(unsaved, file.name()), severity::error});
+    if (archive) co_await archive->finish();
     co_await members.stop();
     if (!unsaved && context.has_file()) co_await spaces.finish_checkpoints();
     co_await file.close();
@@ -342,6 +361,7 @@ void node_body::halt(boost::system::error_code for_stop) {
     failure_ = for_stop;
     tools_.reset();
     context.tasks.close();
+    if (archive) archive->halt();
     if (sharded_) sharded_->drop();
     shard_cleaner.stop();
     decisions.drop();

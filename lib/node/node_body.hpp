@@ -1,6 +1,6 @@
 // Node body: the implementation of dunlin::node. It owns the parts, and decides the order in which they start and stop.
 //
-//   decisions, shards, backup, purge, repair, leave each has its own state, and uses the row below (node_parts.hpp)
+//   decisions, shards, archive, backup, purge, ...  each has its own state, and uses the row below (node_parts.hpp)
 //   membership ──▶ space set ──▶ data file          each uses those to its right
 //   context                                         settings, state, procedures, alarms
 //
@@ -12,6 +12,7 @@
 
 namespace dunlin {
 
+class node_archive;
 class node_backup;
 class node_decisions;
 class node_leave;
@@ -50,6 +51,7 @@ public:
     sharding::shard_cleaner& shard_cleaner;
     space_keeper& keeper;
     node_leave& leave;
+    node_archive* const archive; // null without options::archive
     /// A gateway adds its functions here, also before there is a sharded space.
     std::vector<std::weak_ptr<sharding::offers const>> shard_offers;
     std::shared_ptr<transacting::flights> flights; // null until the first transaction
@@ -93,6 +95,7 @@ private:
     void shards_changed();
     void stand_in_if_needed();
     awaitable<void> start_from_file();
+    awaitable<void> start_archive(std::string saved);
     void finish_start(boost::system::error_code ec);
     void file_failed(boost::system::error_code ec);
     awaitable<void> give_up_start(boost::system::error_code why);

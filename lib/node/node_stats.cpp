@@ -1,4 +1,5 @@
 // Node stats: collects the statistics of a node.
+#include "../archive/node_archive.hpp"
 #include "../decide/node_decisions.hpp"
 #include "node_status.hpp"
 #include "resilience.hpp"
@@ -40,6 +41,7 @@ node_stats stats_of(node_body& node) {
     out.closed_spaces = node.spaces.ended().closed().size();
     out.detects_failures = links && node.spaces.needs_detector();
     out.decisions = node.decisions.figures();
+    if (node.archive) out.archive = node.archive->figures();
     out.sharded = node.shard_figures();
     for (std::size_t k = 0; k < alarm_kinds; ++k) out.alarms[name_of(alarm_kind(k))] = node.context.alarms.counts[k];
     if (node.file.store()) {

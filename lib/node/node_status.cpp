@@ -1,5 +1,6 @@
 #include "node_status.hpp"
 #include "../../crdt/json/json_text.hpp"
+#include "../archive/node_archive.hpp"
 #include "../leave/leave.hpp"
 #include "../space/core/index/index_shape.hpp"
 #include "../space/features/ended_pockets.hpp"
@@ -133,6 +134,15 @@ boost::json::object shards_json(std::vector<sharded_stats> const& all) {
     return out;
 }
 
+static boost::json::object archive_json(archive_stats const& of) {
+    return {{"address", json_name(of.address)},
+            {"generation", of.generation},
+            {"base", of.base_time.count() ? boost::json::value(time_text(of.base_time)) : nullptr},
+            {"lag_seconds", of.lag_seconds},
+            {"requests", of.requests},
+            {"problem", json_name(of.problem)}};
+}
+
 std::string status_of(node_body& node) {
     auto const* const links = node.members.links();
     thread_check::scope inside(*node.context.threads);
@@ -153,6 +163,7 @@ std::string status_of(node_body& node) {
     out["closed_spaces"] = node.spaces.ended().closed().size();
     out["detects_failures"] = links && node.spaces.needs_detector();
     out["leave"] = node.leave.status();
+    if (node.archive) out["archive"] = archive_json(node.archive->figures());
     out["decisions"] = decisions_json(node.decisions.figures());
     if (auto const sharded = node.shard_figures(); !sharded.empty()) out["sharded"] = shard_summary_json(sharded);
     auto& spaces = out["spaces"].emplace_object();

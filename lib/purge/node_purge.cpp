@@ -112,9 +112,11 @@ awaitable<purge_report> node_purge::run(bool begins, std::chrono::nanoseconds pa
             };
             auto const failed = co_await write(begin);
             if (failed) throw boost::system::system_error(failed);
+            has_begun_one_ = true;
             wake();
         } else {
             auto const state = report(round_of(*all), *all, node_.members.view());
+            if (state.waits_for.empty() && std::exchange(has_begun_one_, false) && !state.is_cancelled) on_ended();
             if (state.waits_for.empty() || waited >= patience) co_return state;
         }
         co_await node_.context.tasks.sleep(std::chrono::milliseconds(100));

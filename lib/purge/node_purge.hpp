@@ -21,6 +21,9 @@ class node_purge {
 public:
     explicit node_purge(node_parts node) : node_(node) {}
 
+    /// Called when a purge that this node has begun is seen to have ended.
+    std::function<void()> on_ended = [] {};
+
     /// Begins a new round, if `begins`. Returns when the latest round has ended, or else after `patience`.
     awaitable<purge_report> run(bool begins, std::chrono::nanoseconds patience);
     /// Ends the latest round on all members. Returns false if it had ended already.
@@ -37,7 +40,7 @@ private:
     using records = std::map<node_id, record>;
 
     node_parts const node_;
-    bool is_working_ = false, is_woken_ = false;
+    bool is_working_ = false, is_woken_ = false, has_begun_one_ = false;
     std::int64_t blanked_at_ms_ = never_ms; // later erases are not part of the round; unknown after a restart
 
     std::string name_of(node_id const& n) const { return "node " + node_.members.name_of(n); }

@@ -79,6 +79,7 @@ dunlin::node& cluster::node(std::size_t i) {
     if (!running(i)) throw std::logic_error("the node does not run");
     return *members_[i]->node;
 }
+options& cluster::settings(std::size_t i) { return members_.at(i)->settings; }
 sim::disk& cluster::disk(std::size_t i) { return members_.at(i)->disk; }
 node_clock& cluster::clock(std::size_t i) { return members_.at(i)->clock; }
 std::vector<std::string> const& cluster::alarms(std::size_t i) const { return members_.at(i)->alarms; }
@@ -107,6 +108,8 @@ bool cluster::restart(std::size_t i, nanoseconds limit) {
     outside.closes_runs = closes_runs_;
     outside.closes_every = closes_every_;
     outside.comparing = comparing_;
+    if (!m.settings.archive().empty()) outside.archive = bucket_.client(m.name);
+    if (m.settings.archive_key_file().empty()) outside.archive_key = key_;
     outside.new_identity = [&m](std::string const&) { m.own = identity::make(*m.chance); };
     m.node = std::make_unique<dunlin::node>(any_io_executor(m.run->get_executor()), m.settings, outside);
     m.node->on_alarm([&m](std::string const& text) { m.alarms.push_back(text); });

@@ -32,6 +32,7 @@
 #undef slots
 #undef emit
 #include "../node.hpp"
+#include "bucket.hpp"
 #include "disk.hpp"
 #include "network.hpp"
 #include "node_clock.hpp"
@@ -43,6 +44,7 @@ class cluster {
     struct member;
     world world_;
     network network_;
+    sim::bucket bucket_{world_};
     std::string key_;
     std::vector<std::unique_ptr<member>> members_;
     std::unique_ptr<disk_registration> registration_;
@@ -77,10 +79,14 @@ public:
     bool running(std::size_t i) const;
     bool held(std::size_t i) const;
     dunlin::node& node(std::size_t i);
+    /// A change takes effect at the next start of the node.
+    options& settings(std::size_t i);
     sim::disk& disk(std::size_t i);
     node_clock& clock(std::size_t i);
     sim::world& time() { return world_; }
     sim::network& wire() { return network_; }
+    /// The store of the nodes that have options::archive. Their key is that of the cluster, unless they name a file.
+    sim::bucket& bucket() { return bucket_; }
     /// All texts that on_alarm received at that node, also before restarts.
     std::vector<std::string> const& alarms(std::size_t i) const;
 

@@ -60,6 +60,7 @@ public:
     space_runs& runs() { return runs_; }
     checkpointer& checkpoints() { return checkpoints_; }
     object_lister& lister() { return lister_; }
+    catch_up& catching_up() { return catch_up_; }
     state_intake& intake() { return intake_; }
     space_recovery& recovery() { return recovery_; }
     space_features& features() { return features_; }

@@ -46,15 +46,27 @@ bytes_view pack(bytes_view state, std::string& packed) {
 
 bool unpack(std::string& in_row) {
     if (!is_packed(in_row)) return true;
-    auto frame = bytes_view(in_row).substr(1);
+    auto state = decompressed(bytes_view(in_row).substr(1));
+    if (state) in_row = std::move(*state);
+    return state.has_value();
+}
+
+std::string compressed(bytes_view bytes) {
+    std::string frame(ZSTD_compressBound(bytes.size()), '\0');
+    auto const size = ZSTD_compress(frame.data(), frame.size(), bytes.data(), bytes.size(), 1);
+    if (ZSTD_isError(size)) throw std::bad_alloc();
+    frame.resize(size);
+    return frame;
+}
+
+std::optional<std::string> decompressed(bytes_view frame) {
     auto size = ZSTD_getFrameContentSize(frame.data(), frame.size());
     // A compressed block takes at least 4 bytes, and expands to at most 128 KiB. Refuse a size that the frame cannot
     // hold, so that a damaged size field cannot cause a huge allocation.
-    if (size > state_bytes_max || size > frame.size() * (ZSTD_BLOCKSIZE_MAX / 4)) return false;
-    std::string state(size, '\0');
-    if (ZSTD_decompress(state.data(), state.size(), frame.data(), frame.size()) != size) return false;
-    in_row = std::move(state);
-    return true;
+    if (size > state_bytes_max || size > frame.size() * (ZSTD_BLOCKSIZE_MAX / 4)) return std::nullopt;
+    std::string bytes(size, '\0');
+    if (ZSTD_decompress(bytes.data(), bytes.size(), frame.data(), frame.size()) != size) return std::nullopt;
+    return bytes;
 }
 
 } // namespace dunlin

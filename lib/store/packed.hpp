@@ -24,4 +24,9 @@ inline bool is_packed(bytes_view in_row) { return !in_row.empty() && std::uint8_
 /// Replaces the bytes of a row with the unpacked state. Returns false if the bytes are damaged.
 [[nodiscard]] bool unpack(std::string& in_row);
 
+/// One frame of zstd, for any bytes. It is made quickly, rather than small.
+std::string compressed(bytes_view bytes);
+/// Nothing if the frame is damaged, or claims more than state_bytes_max.
+std::optional<std::string> decompressed(bytes_view frame);
+
 } // namespace dunlin

@@ -75,6 +75,8 @@ public:
     std::atomic<bool> takes_long = false;
     /// The time from which a file may get its first appended row, which release 0.5 cannot read. Any thread may set it.
     std::atomic<std::int64_t> appends_from_ms = never_ms;
+    /// See store::keep_log(). Any thread may set it.
+    std::atomic<std::uint64_t> log_bytes_wanted = 0;
 
     store_file();
     ~store_file();

@@ -69,7 +69,7 @@ std::uint64_t store_file::room_of_log() const {
 /// objects, it gets the objects instead. So no peer needs a longer log.
 std::uint64_t store_file::log_bytes_kept() {
     std::uint64_t const budget = std::min(options_.log_budget_bytes, reserve_.log_bytes_max(before_.log_bytes));
-    std::uint64_t const least = options_.thresholds.log_bytes_least;
+    std::uint64_t const least = std::max<std::uint64_t>(options_.thresholds.log_bytes_least, log_bytes_wanted);
     if (now_.log_bytes <= std::min(least, budget)) return budget;
     // SQLite compiles a pragma again for each use. So it is not asked while only the log grows.
     auto& c = *connection_;

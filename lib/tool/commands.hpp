@@ -37,9 +37,9 @@ query_scope scope_named(node_body& node, std::string const& name);
 command list_types, list_fields, list_objects, show_usage, get_object, set_object, erase_object, import_objects,
     watch_object, start_jobs;
 // operator_commands.cpp, health_report.cpp and verify_report.cpp
-command status, quick_status, schema, begin_backup, read_backup, lend_file, metrics, purge, release, repair_status,
-    begin_repair, verify, remove_member, leave_status, begin_leave, join_cluster, show_decisions, force_decisions,
-    trust_files, health, failed_jobs, retry_job;
+command status, quick_status, schema, find_away, begin_backup, read_backup, archive, lend_file, metrics, purge, release,
+    repair_status, begin_repair, verify, remove_member, leave_status, begin_leave, join_cluster, show_decisions,
+    force_decisions, trust_files, health, failed_jobs, retry_job;
 // query_commands.cpp
 command query_objects, drop_index, check_indexes;
 // transaction_commands.cpp

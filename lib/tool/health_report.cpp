@@ -1,6 +1,7 @@
 // Health report: the answer to `dunlin health`. It lists what is wrong with the node and its cluster, and what to do.
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
+#include "../archive/node_archive.hpp"
 #include "../call/awaited.hpp"
 #include "../decide/pause.hpp"
 #include "../leave/leave.hpp"
@@ -84,9 +85,24 @@ void add_link_problems(problem_list& out, membership const& members) {
                 "give each cluster its own key, or merge the two for good with `dunlin join`");
 }
 
+void add_archive_problems(problem_list& out, node_body const& node, archive_stats const& of) {
+    constexpr double usual_lag_max = 10;
+    auto const age = "the oldest change that it lacks is " + std::to_string(std::int64_t(of.lag_seconds)) + " s old";
+    if (!of.problem.empty())
+        out.add("cluster", "the archive fails" + (of.lag_seconds >= 1 ? ", and " + age : ""), of.problem);
+    else if (of.lag_seconds > usual_lag_max)
+        out.add("cluster", "the archive is behind: " + age,
+                of.base_time.count() ? "check the link to its store, and the disk of this node"
+                                     : "wait until its first base is complete");
+    for (auto const& n : node.archive->members_without())
+        out.add("cluster",
+                "member " + node.members.name_of(n) + " does not write to the archive, which may lack its spaces",
+                "give all nodes the same DUNLIN_ARCHIVE, and release 0.6 or later");
+}
+
 /// A disk that hangs must not hold up the report.
 awaitable<bool> are_jobs_paused(node_body& node) {
-    if (!node.file.cluster().value_or(0)) co_return false;
+    if (!node.file.may_be_restored()) co_return false;
     auto const limit = node.context.make_timer();
     auto const read = [&](auto done) {
         limit->expires_after(std::chrono::seconds(1), [done] { done(false); });
@@ -204,6 +220,7 @@ awaitable<std::string> health(request const& r) {
         auto const members = std::max<std::size_t>(node.members.links()->roster.members().size(), 1);
         for (auto const& one : s.sharded) add_shard_problems(found, one, members);
         add_catalog_problems(found, node);
+        if (s.archive) add_archive_problems(found, node, *s.archive);
         if (!s.one_loss_away.empty())
             found.add("cluster", "it may not survive the loss of another machine, because " + s.one_loss_away,
                       "keep three machines running, and stop none until this has passed");

@@ -2,6 +2,8 @@
 #include "../../crdt/json/json_text.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/address.hpp"
+#include "../archive/node_archive.hpp"
+#include "../backup/backup_source.hpp"
 #include "../call/awaited.hpp"
 #include "../decide/decisions_body.hpp"
 #include "../leave/leave.hpp"
@@ -63,7 +65,8 @@ awaitable<std::string> lend_file(request const& r) {
 awaitable<std::string> begin_backup(request const& r) {
     auto& server = r.server();
     return server.backup().begin([&server] { return server.node().shard_figures(); },
-                                 [&server, tool = r.from] { return server.is_linked(tool); });
+                                 [&server, tool = r.from] { return server.is_linked(tool); },
+                                 r.words.size() > 1 ? r.words[1] : "");
 }
 
 awaitable<std::string> read_backup(request const& r) { return r.server().backup().read(r.words[1], r.words[2]); }
@@ -78,6 +81,28 @@ awaitable<std::string> purge(request const& r) {
                                             {"cancelled", report.is_cancelled},
                                             {"waits_for", sentences_json(report.waits_for)},
                                             {"remains", sentences_json(report.remains)}});
+}
+
+awaitable<std::string> archive(request const& r) {
+    auto* const own = r.node().archive;
+    if (!own) co_return "null";
+    if (r.words[1] == "delete") own->begin_renewal(true);
+    auto const renewal = own->renewal();
+    boost::json::object answer{{"keep_seconds", r.node().context.settings.archive_keep().count()},
+                               {"renewing", !renewal},
+                               {"problem", json_name(renewal.value_or(""))}};
+    if (r.words[1] == "times") {
+        auto const earliest = co_await own->earliest_time();
+        answer["earliest"] = earliest ? boost::json::value(time_text(*earliest)) : nullptr;
+    }
+    co_return json_text(answer);
+}
+
+awaitable<std::string> find_away(request const& r) {
+    std::string ids;
+    auto const away = co_await find_away_members(r.node().parts);
+    for (auto const& n : away) ids += hex_of(n);
+    co_return ids;
 }
 
 awaitable<std::string> release(request const& r) {

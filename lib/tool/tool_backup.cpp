@@ -6,10 +6,14 @@
 
 namespace dunlin {
 
-awaitable<std::string> tool_backup::begin(shard_lister list_shards, std::function<bool()> is_linked) {
+awaitable<std::string> tool_backup::begin(shard_lister list_shards, std::function<bool()> is_linked,
+                                          std::string away_in_hex) {
     end_if_left();
     if (snapshot_) refuse_backup("another backup or export of this node is running; wait for it to finish");
-    auto from = co_await take_snapshot(node_, list_shards, is_linked);
+    std::set<node_id> away;
+    for (std::size_t at = 0; at < away_in_hex.size(); at += 2 * sizeof(node_id))
+        if (node_id n; read_hex(away_in_hex.substr(at, 2 * sizeof n), n)) away.insert(n);
+    auto from = co_await take_snapshot(node_, list_shards, is_linked, away);
     snapshot_ = std::move(from.snapshot);
     is_linked_ = std::move(is_linked);
     id_ = std::to_string(node_.context.seams.chance.next());

@@ -15,7 +15,8 @@ class tool_backup {
 public:
     explicit tool_backup(node_parts node) : node_(node) {}
     /// `is_linked` says whether the tool is still there.
-    awaitable<std::string> begin(shard_lister list_shards, std::function<bool()> is_linked);
+    awaitable<std::string> begin(shard_lister list_shards, std::function<bool()> is_linked,
+                                 std::string away_in_hex = {});
     awaitable<std::string> read(std::string id, std::string offset);
 
 private:

@@ -19,6 +19,9 @@ constexpr table_row command_table[] = {
     {"status", 1, quick_status}, // "quick"
     {"schema", 0, schema},
     {"backup", 0, begin_backup},
+    {"backup", 1, begin_backup}, // the answer to "away"
+    {"away", 0, find_away},
+    {"archive", 1, archive},    // "times", "delete" or "report"
     {"backup", 2, read_backup}, // id, offset
     {"lend", 0, lend_file},
     {"lend", 1, lend_file}, // id

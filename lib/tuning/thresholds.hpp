@@ -85,6 +85,12 @@ struct thresholds {
     // ---- members
     std::chrono::seconds probation{300}; // so long the cluster does not rely on a new disposable machine
 
+    // ---- the archive
+    std::size_t archive_file_bytes = 2 << 20;    // a base or a segment goes on in another file
+    std::size_t archive_base_bytes = 64 << 20;   // a shorter log is no reason for a new base
+    std::size_t archive_outbox_bytes = 32 << 20; // further entries wait in the log until the store answers again
+    std::size_t archive_log_bytes = 32 << 20;    // the data file keeps so much of its log while the archive keeps up
+
     // ---- limits that tests lower
     std::size_t cluster_nodes = 256;      // a further node is refused
     std::size_t backlog_bytes = 64 << 20; // of commits that wait for the holders of one space

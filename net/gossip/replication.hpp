@@ -524,6 +524,7 @@ private:
     void on(peer&, word::answer&, instant, actions&) {}
     void on(peer&, word::call&, instant, actions&) {}
     void on(peer&, word::reply&, instant, actions&) {}
+    void on(peer&, word::archive&, instant, actions&) {}
     void on(peer& p, word::hurry& w, instant now, actions& out);
     void on(peer& p, word::closed& w, instant now, actions& out);
     void send_closed(peer& p, actions& out, bool outdated = false);

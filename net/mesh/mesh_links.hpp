@@ -440,7 +440,8 @@ public:
         prefetch_all(c);
         // Never drop these: no pull would repair the loss. A space queues only one of the first two at a time.
         bool pulled = !std::holds_alternative<word::ephemerals>(content) &&
-                      !std::holds_alternative<word::closed>(content) && !std::holds_alternative<word::call>(content);
+                      !std::holds_alternative<word::closed>(content) && !std::holds_alternative<word::call>(content) &&
+                      !std::holds_alternative<word::archive>(content);
         if (pulled && c.over->queued_bytes() > options.queue_bytes) return; // the peer will pull what is dropped
         if (!c.write(space, content)) return;
         auto const* const push = gathers ? std::get_if<word::push>(&content) : nullptr;

@@ -308,6 +308,12 @@ struct reply {
     std::string bytes;
     bool operator==(reply const&) const = default;
 };
+/// A part of a message about the archive (lib/archive/archive_peers.hpp).
+struct archive {
+    bool has_more = false;
+    std::string bytes;
+    bool operator==(archive const&) const = default;
+};
 
 } // namespace word
 
@@ -315,7 +321,7 @@ using space_message =
     std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push, word::durable,
                  word::behind, word::state_pull, word::state_chunk, word::busy, word::ephemerals, word::closed,
                  word::progress, word::compare, word::compared, word::hurry, word::keep, word::kept, word::ask,
-                 word::answer, word::call, word::reply>;
+                 word::answer, word::call, word::reply, word::archive>;
 /// `space` is the name of the space. In a message that was read, it points into the session, and is valid until the
 /// next read.
 struct in_space {

@@ -14,6 +14,7 @@ class Counter(int):
 class Key(str):
     """It compares itself with anything but a string by its method `_equals`."""
 
+IN_ARCHIVE: int
 SECOND_MACHINE: int
 
 def encode(kind: str, value: object, /) -> bytes: ...

@@ -38,6 +38,8 @@ _RANGES = {  # the C++ node would name the times in milliseconds
     "save_delay": (0, 10, "seconds between 0 and 10"),
     "push_delay": (0, 0.1, "seconds between 0 and 0.1"),
     "stop_grace": (0, 86400, "seconds between 0 and 86400"),
+    "archive_keep": (1, 3e9, "seconds or a timedelta, from 1 second to 95 years"),
+    "archive_take_over": (0, 1e10, "the number of a generation"),
     "sync_deadline": (-math.inf, math.inf, "seconds or a timedelta"),
 }
 
@@ -71,6 +73,11 @@ class Node(Space, Decisions):
         push_delay: How long a busy node gathers changes before it sends them; 0.005 s, and at most 0.1 s.
         sync_deadline: How long after the start `open` waits for the cluster; by default 3 s.
         stop_grace: The time that `stop` gives to running jobs and shard calls; 1 s, and at most a day.
+        archive: "s3://bucket/prefix" or "file:///folder". It gets all changes, and a cluster without data restores it.
+        archive_key_file: The file with the key that encrypts the archive, from `dunlin key new FILE`.
+        archive_keep: For how long each past time can be restored; by default 7 days.
+        archive_read_only: Restore the archive, but never write to it, as a staging copy needs; off by default.
+        archive_take_over: Take the archive from the cluster that writes this generation. An error names the number.
     """
 
     def __init__(
@@ -98,16 +105,23 @@ class Node(Space, Decisions):
         push_delay: Duration | None = None,
         sync_deadline: Duration | None = None,
         stop_grace: Duration | None = None,
+        archive: str | None = None,
+        archive_key_file: str | os.PathLike[str] | None = None,
+        archive_keep: Duration | None = None,
+        archive_read_only: bool | None = None,
+        archive_take_over: int | None = None,
     ) -> None:
         addresses = {"listen": listen, "announce": announce, "join": join, "founders": founders}
         given = {"data": data, "key_file": key_file, "name": name, "zone": zone, "disk": disk, **addresses}
+        given |= {"archive": archive, "archive_key_file": archive_key_file}
         texts = {option: found for option, value in given.items() if (found := _text_of(option, value))}
         counts = {"memory": memory, "node_memory": node_memory, "log_budget": log_budget, "voters": voters}
         delays = {"save_delay": save_delay, "push_delay": push_delay}
         amounts = {**delays, "sync_deadline": sync_deadline, "stop_grace": stop_grace, "expect": expect, **counts}
+        amounts |= {"archive_keep": archive_keep, "archive_take_over": archive_take_over}
         numbers = {option: _number_of(option, value) for option, value in amounts.items() if value is not None}
         flags = {"trust_clean_stop": trust_clean_stop, "release_after_crash": release_after_crash}
-        for option, flag in {**flags, "disposable": disposable}.items():
+        for option, flag in {**flags, "disposable": disposable, "archive_read_only": archive_read_only}.items():
             if flag not in (None, False, True):
                 raise error("bad_option", f"{option}={shown(flag)}: pass True or False")
             if flag is not None:

@@ -90,11 +90,19 @@ class Receipt:
         """
         return self._on_disks(_native.SECOND_MACHINE, None if timeout is None else seconds(timeout))
 
+    def _archived(self, timeout: Duration | None = 10) -> Steps[None]:
+        """Waits until the archive has the changes, and all that they depend on. That takes about a second.
+
+        After `timeout` seconds it raises TimedOut, and the changes stay.
+        """
+        return self._on_disks(_native.IN_ARCHIVE, None if timeout is None else seconds(timeout))
+
     def _on_disks(self, count: int, timeout: float | None) -> Steps[None]:
         yield self._made().copies(count, timeout)
 
     copies, acopies = twins(_copies)
     replicated, areplicated = twins(_replicated)
+    archived, aarchived = twins(_archived)
 
 
 class ReceiptWithShards(Receipt):

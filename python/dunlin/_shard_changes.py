@@ -29,9 +29,9 @@ class _Change:
     settled_for_others: frozenset[int] = frozenset()  # the same, but perhaps the space keeps fewer
 
     def has(self, count: int, *, is_own: bool) -> bool:
-        """SECOND_MACHINE may mean one copy or two, so it covers no other count."""
+        """SECOND_MACHINE may mean one copy or two, so it covers no other count. Nor does IN_ARCHIVE."""
         counts = self.confirmed if is_own else self.settled_for_others
-        return not count or count in counts or any(count < other != _native.SECOND_MACHINE for other in counts)
+        return not count or count in counts or any(count < other < _native.IN_ARCHIVE for other in counts)
 
 
 class _Thread(threading.local):

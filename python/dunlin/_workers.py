@@ -262,6 +262,8 @@ class Folder:
         if slot is None:
             return own | {"data": ":memory:", "listen": "", "announce": ""}
         own["data"] = str(slot.file())
+        if self._is_private() and slot.original():
+            own["is_copy"] = "1"
         own["listen"] = _with_later_port(texts.get("listen", "127.0.0.1:0"), slot.number)
         own["announce"] = _with_later_port(texts.get("announce", ""), slot.number)
         if self._is_spare(slot) or (self._names_port() and not self._is_for_workers(slot)):  # not this program's port

@@ -75,6 +75,7 @@ NB_MODULE(_native, m) {
     m.def("refuse_other_tasks", [] { engine::current().refuse_other_tasks(); });
     m.def("process_start", &dunlin::platform::process_start);
     m.def("machine_id", &dunlin::platform::machine_id);
+    m.attr("IN_ARCHIVE") = dunlin::receipt::in_archive;
     m.attr("SECOND_MACHINE") = dunlin::receipt::second_machine;
     bind_sigterm(m);
     bind_values(m);

@@ -27,19 +27,22 @@ std::size_t count_of(std::string const& name, double number) {
 options options_of(std::map<std::string, std::string> const& texts, std::map<std::string, double> const& numbers) {
     auto o = options::from_env();
     std::map<std::string, options& (options::*)(std::string)> const of_text{
-        {"data", &options::data}, {"listen", &options::listen},     {"announce", &options::announce},
-        {"name", &options::name}, {"key_file", &options::key_file}, {"zone", &options::zone},
-        {"disk", &options::disk}, {"folder", &options::folder}};
-    std::map<std::string, options& (options::*)(std::size_t)> const of_count{{"memory", &options::memory},
-                                                                             {"node_memory", &options::node_memory},
-                                                                             {"log_budget", &options::log_budget},
-                                                                             {"expect", &options::expect},
-                                                                             {"voters", &options::voters}};
+        {"data", &options::data},         {"listen", &options::listen},
+        {"announce", &options::announce}, {"name", &options::name},
+        {"key_file", &options::key_file}, {"zone", &options::zone},
+        {"disk", &options::disk},         {"folder", &options::folder},
+        {"archive", &options::archive},   {"archive_key_file", &options::archive_key_file}};
+    std::map<std::string, options& (options::*)(std::size_t)> const of_count{
+        {"memory", &options::memory},         {"node_memory", &options::node_memory},
+        {"log_budget", &options::log_budget}, {"expect", &options::expect},
+        {"voters", &options::voters},         {"archive_take_over", &options::archive_take_over}};
     for (auto const& [name, text] : texts) {
         if (name == "join")
             o.join(text);
         else if (name == "founders")
             o.founders(text);
+        else if (name == "is_copy") // it must not mix its changes with those of the original
+            o.archive_read_only(true);
         else
             (o.*of_text.at(name))(text);
     }
@@ -56,6 +59,10 @@ options options_of(std::map<std::string, std::string> const& texts, std::map<std
             o.disposable(number != 0);
         else if (name == "release_after_crash")
             o.release_after_crash(number != 0);
+        else if (name == "archive_read_only")
+            o.archive_read_only(number != 0);
+        else if (name == "archive_keep")
+            o.archive_keep(std::chrono::ceil<std::chrono::seconds>(std::chrono::duration<double>(number)));
         else if (name == "sync_deadline")
             o.sync_deadline(in_ms(number));
         else if (name == "stop_grace")

@@ -106,6 +106,7 @@ std::vector<sample> samples() {
          main(word::answer{0x1122334455667788ull, 3, writer(1), 3, some_vector()})},
         {"call", "name_space, call", main(word::call{"abc"})},
         {"reply", "name_space, reply", main(word::reply{"abc"})},
+        {"archive", "name_space, archive", main(word::archive{true, "abc"})},
     };
 }
 

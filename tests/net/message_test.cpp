@@ -137,6 +137,8 @@ struct maker {
             return word::call{text(300)};
         case 22:
             return word::reply{text(300)};
+        case 23:
+            return word::archive{bool(below(2)), text(300)};
         default:
             return word::closed{any(), random(), random(), bool(below(2))};
         }

@@ -27,6 +27,13 @@ free_python() {
     echo "$folder/bin/python"
 }
 
+# SeaweedFS, for the tests of the archive.
+install_s3_server() {
+    if [ -x "$top/build/seaweedfs/bin/weed" ] || command -v weed >/dev/null; then return 0; fi
+    [ -z "${DUNLIN_NO_INSTALL:-}" ] && command -v micromamba >/dev/null || return 0 # its tests are then skipped
+    micromamba create -y -q -p "$top/build/seaweedfs" --override-channels -c conda-forge seaweedfs
+}
+
 install_hosts() {
     if command -v apt-get >/dev/null; then install_missing absent redis-tools; command -v go >/dev/null || install_missing absent golang-go; fi
     "$environment/bin/pip" install -q --disable-pip-version-check ${DUNLIN_NO_INSTALL:+--no-index} -r tests/python/hosts/requirements.txt

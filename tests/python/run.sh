@@ -13,5 +13,6 @@ if [ "$1" = hosts ]; then
     check 'a short routine' "${routine[@]}" --seconds 40 --seed 1 --only leave rolling_restart fewer_workers reload script
     return
 fi
+check 'SeaweedFS is installed' install_s3_server
 check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin python/_dunlin_command examples/python/pages.py examples/python/conduit/*.py
 run_pytest python tests/python --ignore tests/python/hosts --numprocesses $((jobs + jobs / 2)) --dist loadfile # many tests wait

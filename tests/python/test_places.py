@@ -396,7 +396,7 @@ MAY_ASK = {
     "lib/threaded_watch.cpp": (1, "the same"),
     "lib/service/calls/joins.cpp": (2, "a reference may lead to another place"),
     "lib/service/rules/write.cpp": (1, "the same"),
-    "lib/service/rules/references.cpp": (4, "so may a cascade"),
+    "lib/service/rules/references.cpp": (5, "so may a cascade"),
     "lib/service/rules/cleanup.cpp": (1, "the same"),
     "lib/service/rules/audit.cpp": (1, "only holders have a schema"),
     "python/dunlin/_changes.py": (4, "it warns if a class has changed its place"),

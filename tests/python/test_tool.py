@@ -330,7 +330,7 @@ def test_a_damaged_file_gives_no_backup(worker):
 
 def test_damaged_places_do_not_keep_a_stopped_file_from_being_read(worker):
     one = worker()
-    one.do("node.create_many(Page, {f'p{n}': {'visits': 1} for n in range(5000)})")
+    one.do("for n in range(5000): node.open(Page, f'p{n}').visits += 1")
     one.stop()
     with contextlib.closing(sqlite3.connect("state/0.db")) as file, file:
         assert file.execute("UPDATE place SET bytes = x'00' WHERE id = (SELECT max(id) FROM place)").rowcount == 1

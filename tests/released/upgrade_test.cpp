@@ -579,7 +579,8 @@ TEST_P(upgrade_with_rules, unique_values_cascades_and_indexes_hold_in_both_direc
         auto const node = [&](std::size_t k) -> member& { return members_[(round + k) % 3]; };
         auto const name = "r" + std::to_string(round);
         restart(node(0), round < 3 ? today_ : old_);
-        EXPECT_NE(run(built() / "dunlin", "indexes " + node(0).port.address()).find("tags,price"), std::string::npos);
+        auto const indexes = run(built() / "dunlin", "indexes " + node(0).port.address());
+        EXPECT_TRUE(round == 3 || indexes.find("tags,price") != std::string::npos); // else the first query builds it
         expect_at_all("sign late kept", "dunlin.node.taken");
 
         auto const key = race_for(name);

@@ -106,6 +106,8 @@ def check_plain(server):
     safe, exposed = (server.scrapes[-1] | series_of(f"dunlin_one_loss_away {value}") for value in (0, 1))
     expect_alerts("a rollout of eight minutes", [exposed] * 480 + [safe])
     expect_alerts("a cluster that stays one loss away", [exposed], ["DunlinOneLossAway"])
+    behind = server.scrapes[-1] | series_of("dunlin_archive_lag_seconds 90\ndunlin_archive_failing 1")
+    expect_alerts("an archive that fails", [behind], ["DunlinArchiveBehind", "DunlinArchiveFails"])
 
 
 def check_busy(server, **variables):

@@ -21,7 +21,11 @@ OUTAGE = JOB_DELAY + 2  # seconds; it outlasts all deadlines, so that its end ca
 DETECTION = 5  # seconds for which calls may still go to a holder that has failed
 MOST_CRASHES = 5  # of one fatal job; the crash of a node counts only once it is back
 # These get a cluster of their own.
-OF_DISPOSABLE = ("replacement", "blue_green", "scaling", "lost_machine", "failed_release", "rollback", "open_stream")
+OF_DISPOSABLE = (
+    *("replacement", "blue_green", "scaling", "lost_machine", "failed_release", "rollback", "open_stream"),
+    *("scale_to_zero", "lost_disks"),
+)
+ARCHIVE_LAG = 3  # seconds of changes that the loss of all disks may take
 
 OPERATIONS: dict[str, Callable[["Operations"], None]] = {}
 
@@ -144,6 +148,10 @@ class Operations:
     def found_disposable(self) -> None:
         self.site.begin("expected_founding")
         self.site.environment |= {"DUNLIN_DISPOSABLE": "1", "DUNLIN_EXPECT": "3", "ROUTINE_EXTRAS": "1"}
+        archive, key = self.site.folder / "archive", str(self.site.folder / "archive.key")
+        archive.mkdir()
+        self.site.command("key", "new", key)
+        self.site.environment |= {"DUNLIN_ARCHIVE": archive.as_uri(), "DUNLIN_ARCHIVE_KEY_FILE": key}
         self.site.start(*(self.site.new_machine(kind) for kind, count in FEWEST.items() for _ in range(count)))
         self._linger(3, 5)
 
@@ -195,6 +203,32 @@ class Operations:
         self._linger(0, 3)
         self._lose(*new)
         time.sleep(DETECTION)
+
+    @operation
+    def scale_to_zero(self) -> None:
+        old = self._shuffled()
+        with self.site.excused(("job",)):
+            self.site.dispose(*old)
+            self._start_like(old)
+        self._linger(3, 5)
+
+    @operation
+    def lost_disks(self) -> None:
+        """All machines are lost under load. No number may be repeated, not even one of the last seconds."""
+        self._linger(ARCHIVE_LAG, 6)
+        old, record, since = self._shuffled(), self.site.record, time.monotonic() - ARCHIVE_LAG
+        with self.site.excused(("job",)):
+            with self.site.excused(KINDS):
+                record.excuses[-1].begin = since
+                for machine in old:
+                    machine.kill()
+                self.site.dispose(*old)
+            record.answers[:] = [
+                call._replace(succeeded=False) if call.end > since and call.kind != "number" else call
+                for call in record.answers
+            ]
+            self._start_like(old)
+        self._linger(3, 5)
 
     def _call_extra(self, kind: str, key: str) -> Answer:
         answer = self.site.load.call(self.chance.choice(self.machines), kind, key)

@@ -14,6 +14,7 @@ inline std::string folder_of(std::string const& path) { return path.substr(0, pa
 inline bool may_point_up(std::string const& path, std::string const& target) {
     static std::set<std::pair<std::string, std::string>> const named{
         {"node_body.cpp", "tool_server.hpp"},         // each node with links answers tools
+        {"settings_check.cpp", "bucket.hpp"},         // to check the address of the archive
         {"data_file.cpp", "backup_file.hpp"},         // to say that a file is a backup
         {"name_collector.cpp", "pending_deltas.hpp"}, // deltas in rows name writers
         {"type_registry.cpp", "schema.hpp"},          // declaring a type makes its lines

@@ -46,7 +46,12 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_TRUST_CLEAN_STOP",
                                       "DUNLIN_VOTERS",
                                       "DUNLIN_ZONE",
-                                      "DUNLIN_DISK"};
+                                      "DUNLIN_DISK",
+                                      "DUNLIN_ARCHIVE",
+                                      "DUNLIN_ARCHIVE_KEY_FILE",
+                                      "DUNLIN_ARCHIVE_KEEP",
+                                      "DUNLIN_ARCHIVE_READ_ONLY",
+                                      "DUNLIN_ARCHIVE_TAKE_OVER"};
 /// The longest time that a variable can set: nearly 100 years. Clocks count nanoseconds in 64 bits, so a much longer
 /// time would overflow.
 constexpr std::size_t for_ever_ms = 3'000'000'000'000;
@@ -190,6 +195,13 @@ options options::from_env() {
     text("DUNLIN_VOTERS", [&](std::string const& v) { o.voters(number("DUNLIN_VOTERS", v, "voters, such as 3")); });
     text("DUNLIN_ZONE", [&](std::string const& v) { o.zone(v); });
     text("DUNLIN_DISK", [&](std::string const& v) { o.disk(v); });
+    text("DUNLIN_ARCHIVE", [&](std::string const& v) { o.archive(trimmed(v)); });
+    text("DUNLIN_ARCHIVE_KEY_FILE", [&](std::string const& v) { o.archive_key_file(v); });
+    time("DUNLIN_ARCHIVE_KEEP", "seconds, such as 604800", 1s, [&](auto t) { o.archive_keep(t); });
+    flag("DUNLIN_ARCHIVE_READ_ONLY", [&](bool on) { o.archive_read_only(on); });
+    text("DUNLIN_ARCHIVE_TAKE_OVER", [&](std::string const& v) {
+        o.archive_take_over(number("DUNLIN_ARCHIVE_TAKE_OVER", v, "a generation, such as 1"));
+    });
     was_read = true;
     return o;
 }

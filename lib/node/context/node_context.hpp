@@ -31,6 +31,12 @@ struct node_context {
     procedures tasks{executor, seams.clock};
     alarm_log alarms;
     std::function<std::shared_ptr<deciding::commit_feed>()> commits; // gives null unless the cluster has transactions
+    /// How an archive holds up the founding of a cluster (lib/archive/node_archive.hpp).
+    struct {
+        std::function<bool()> may_found = [] { return true; };
+        std::function<bool()> is_restoring = [] { return false; };
+        std::function<std::string()> obstacle = [] { return std::string(); };
+    } archive_gate;
 
     node_context(any_io_executor on, options o, std::optional<surroundings> simulated);
 
@@ -44,6 +50,10 @@ struct node_context {
     bool has_file() const { return !settings.data().empty(); }
     std::size_t expected_machines() const {
         return std::max<std::size_t>(settings.expect() ? settings.expect() : settings.founders().size(), 1);
+    }
+    /// True if a node without data serves nothing until it has found or founded its cluster.
+    bool waits_for_cluster() const {
+        return settings.expect() || (has_file() && !settings.archive().empty() && !settings.join().empty());
     }
     bool is_unlinked() const { return settings.listen().empty() && settings.join().empty(); }
 

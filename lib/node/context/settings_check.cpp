@@ -1,5 +1,6 @@
 #include "settings_check.hpp"
 #include "../../../net/system/address.hpp"
+#include "../../archive/bucket/bucket.hpp"
 #include "../../error.hpp"
 #include <filesystem>
 
@@ -39,6 +40,14 @@ void check_settings(options const& o) {
         refuse_start(node_errc::bad_option, expect + " needs the DNS name of the peers; set DUNLIN_JOIN");
     if (o.voters() > 9)
         refuse_start(node_errc::bad_option, setting_text("voters", std::to_string(o.voters())) + " is more than 9");
+    if (auto const kept = o.archive_keep(); kept < 1s || kept > std::chrono::years(100))
+        refuse_start(node_errc::bad_option, setting_text("archive_keep", std::to_string(kept.count())) +
+                                                " is not between 1 second and 100 years");
+    try {
+        if (!o.archive().empty()) archiving::bucket_address::read(o.archive());
+    } catch (boost::system::system_error const& e) {
+        refuse_start(node_errc::bad_option, setting_name("archive", o.archive()) + " " + subject_of(e));
+    }
 }
 
 std::string absolute_path(std::string const& path) {

@@ -279,8 +279,10 @@ awaitable<std::shared_ptr<file_content>> data_file::read() {
         auto found = std::make_shared<file_content>(true);
         auto o = file_options();
         // A node without links opens each file, because a person may want to read data that no other node has.
-        if (!node_.is_unlinked())
-            o.moves_as = [found = found.get(), order = order_]() -> char const* {
+        if (!node_.is_unlinked() || !node_.settings.archive().empty())
+            o.moves_as = [found = found.get(), order = order_, is_linked = !node_.is_unlinked()]() -> char const* {
+                if (found->is_half_restored) return "outdated";
+                if (!is_linked) return nullptr;
                 if (found->is_removed || found->is_outdated) return found->is_removed ? "removed" : "outdated";
                 return order && order->replaces(found->run) ? "before-repair" : nullptr;
             };
@@ -300,6 +302,12 @@ awaitable<std::shared_ptr<file_content>> data_file::read() {
 }
 
 void data_file::was_moved_aside(file_content const& old, std::string const& to) {
+    if (std::error_code ignored; old.is_half_restored) { // the archive has all of it
+        for (auto const& path : {to, to + "-wal"})
+            if (!is_simulated()) std::filesystem::remove(path, ignored);
+        return node_.alarm(
+            {"the restore of the archive was interrupted, so this node begins empty again", severity::note});
+    }
     if (old.is_removed) return identity_.replace(to);
     if (!old.is_outdated) return node_.alarm({"this node is being repaired: its old file was moved to " + to});
     // The node keeps its id, so its next run needs a greater number than the runs that the others have closed.

@@ -36,6 +36,7 @@ public:
     std::uint32_t highest_run() const { return std::max(writer_.run, run_noted_); }
     /// Empty until the file or a peer has named it. See cluster_id in net/link/link.hpp.
     std::optional<std::uint64_t> cluster() const { return cluster_; }
+    bool may_be_restored() const { return cluster_.value_or(0) || !node_.settings.archive().empty(); }
     /// The repair that this run completes.
     std::optional<repair_order> const& order() const { return order_; }
     /// Set if an earlier run has begun to remove this node.

@@ -100,11 +100,16 @@ void founding::look(bool is_lone) {
     bool const may_found = has_read_ && (is_lone || (is_newcomer() && is_declared_)) && !knows_of_cluster();
     if (was_paused || !may_found || !verdict().founds) return put_off();
     if (!complete_since_) complete_since_ = now;
-    if (now < *complete_since_ + dns_lag) return;
+    if (now < *complete_since_ + dns_lag || !node_.archive_gate.may_found()) return;
     is_founded_ = is_founder_ = true;
-    node_.alarm({alarm_kind::membership,
-                 "for a minute, no peer belonged to a cluster, so this node has created a new, empty cluster",
-                 severity::note});
+    if (node_.settings.archive().empty())
+        node_.alarm({alarm_kind::membership,
+                     "for a minute, no peer belonged to a cluster, so this node has created a new, empty cluster",
+                     severity::note});
+    stop_waiting();
+}
+
+void founding::stop_waiting() {
     for (auto const* const name : {"dunlin", "main"})
         boost::asio::post(node_.executor, [s = spaces_.at(name)] { s->gossip().await_only({}); });
 }
@@ -126,6 +131,7 @@ std::string founding::expected_obstacle() const {
 
 std::string founding::obstacle() const {
     if (is_founded_) return {};
+    if (auto of_archive = node_.archive_gate.obstacle(); !of_archive.empty()) return of_archive;
     if (file_.cluster().value_or(0)) return "this cluster was restored, and waits for the node that has the first file";
     if (auto const& former = file_.former_peers(); !former.empty())
         return "this node has left a cluster, and has not found it again at " +
@@ -147,7 +153,9 @@ std::string founding::obstacle() const {
 void founding::write(after_change const& next) {
     auto const key = hex_of(file_.id());
     bool const judges = is_newcomer() && is_declared_ && !knows_of_cluster() && !node_.settings.expect();
-    auto const now = judges ? verdict() : founding_verdict();
+    auto now = judges ? verdict() : founding_verdict();
+    now.founds = now.founds && node_.archive_gate.may_found();
+    if (now.founds && node_.waits_for_cluster()) stop_waiting();
     if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
         node_.alarm(
             {alarm_kind::membership,

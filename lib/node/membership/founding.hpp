@@ -50,6 +50,7 @@ private:
     std::optional<std::chrono::nanoseconds> complete_since_; // since when the rule of options::expect holds
     std::chrono::nanoseconds looked_at_{}, next_lookup_{};
 
+    void stop_waiting();
     seed_answers own_answers() const;
     founding_verdict verdict() const;
     seed_answers present_answers() const;

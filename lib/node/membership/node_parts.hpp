@@ -33,7 +33,7 @@ struct node_parts {
         auto const* const links = members.links();
         if (links && links->alarms.refusal() != is::ready && !links->health.reaches_cluster())
             return links->alarms.refusal();
-        if (context.settings.expect() && !members.is_founded()) return is::awaiting_cluster;
+        if (context.waits_for_cluster() && !members.is_founded()) return is::awaiting_cluster;
         bool const has_waited = context.now() - context.started_at >= context.sync_deadline();
         auto& main = *spaces.at("main");
         return (has_waited && !main.gossip().lacks_first_state()) || main.synced() ? is::ready : is::awaiting_cluster;

@@ -302,7 +302,9 @@ bool node_roster::all_registered() const {
 void node_roster::register_nodes() {
     std::set<node_id> all;
     for (auto& p : roster_) all.insert(p.node);
-    if (all == registered_) return;
+    // A node that may have to restore an archive does that in spaces without links.
+    bool const may_restore = node_.has_file() && !node_.settings.archive().empty() && !founding_.is_founded();
+    if (all == registered_ || may_restore || node_.archive_gate.is_restoring()) return;
     file_.when_written(while_alive(std::weak_ptr(alive_), [this, all](boost::system::error_code ec) {
         if (leaving_) return;
         if (ec) return refresh_soon(std::chrono::seconds(1));

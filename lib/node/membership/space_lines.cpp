@@ -281,7 +281,8 @@ void space_lines::tell_holders(std::string const& name) {
         if ((view.members.contains(n) || roster_.linked().contains(n)) && !is_doubtful) awaited.insert(n);
     }
     name_copies(name, view);
-    bool const may_sync = view.is_known && of_space->second.is_listed && (view.is_founded || !node_.settings.expect());
+    bool const may_sync =
+        view.is_known && of_space->second.is_listed && (view.is_founded || !node_.waits_for_cluster());
     of_space->second.side->tell(view, members, guests, may_sync ? std::optional(awaited) : std::nullopt);
     if (may_sync) await_filling(name, *of_space->second.side);
 }

@@ -118,7 +118,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     setup.alone = is_alone_in(name);
     setup.is_shard = is_shard(name);
     setup.has_own_members = name != "main" && name != "dunlin";
-    setup.expects_cluster = node_.settings.expect() != 0;
+    setup.expects_cluster = node_.waits_for_cluster();
     setup.has_folder = !node_.settings.folder().empty();
     setup.saves_at_members = node_.settings.save_at_members() && !node_.has_file();
     setup.presence_timeout = node_.settings.presence_timeout();
@@ -132,6 +132,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     route_to_node(setup);
     auto s = make_space_body(std::move(setup));
     if (!file_.store()) s->own(writer_for(name));
+    if (on_made) on_made(s);
     std::lock_guard lock(mutex_);
     open_[name] = s;
     return s;
@@ -159,7 +160,15 @@ void space_set::route_to_node(space_setup& setup) {
         setup.node_memory_setting = setting_text("node_memory", std::to_string(limit));
     }
     setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
-    setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.cluster().value_or(0) != 0; };
+    setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.may_be_restored(); };
+    if (when_archived)
+        setup.when_archived = [this, on_node, name, executor](std::chrono::nanoseconds patience,
+                                                              ending_answer const& done) {
+            auto const answer = [executor, done](error_code ec) {
+                boost::asio::post(executor, [done, ec = owned_error(ec)] { done(ec); });
+            };
+            on_node([this, name, patience, answer] { when_archived(name, patience, answer); });
+        };
     setup.needs_restart = [this, on_node] {
         on_node([this] {
             node_.state.worsen(node_health::needs_restart);
@@ -306,6 +315,10 @@ space_set::body space_set::open_while_running(std::string const& name, any_io_ex
     return s;
 }
 
+void space_set::close_for_node(std::string const& name) {
+    if (open_.contains(name) && !is_of_program(name)) end(open_.at(name), std::nullopt, [](error_code) {});
+}
+
 void space_set::take_up(std::string const& name) {
     if (ended_.completes_drop(name)) return;
     try {
@@ -420,18 +433,22 @@ void space_set::begin_ending(body const& s, space_ending::order what, bool is_cl
     };
     what.refused =
         what.late = [on_node, answer](boost::system::error_code ec) { on_node([answer, ec] { answer(ec); }); };
-    what.ended = [this, on_node, answer, drops = what.drops, weak = node_.body, &space = *s](stored_space held) {
+    bool const discards = what.drops && !what.witnesses && !what.terms.copies_left() && on_discarded;
+    what.ended = [this, on_node, answer, discards, drops = what.drops, weak = node_.body,
+                  &space = *s](stored_space held) {
         auto const last = space.known().of(space.context().writer()).number;
         bool const is_unsent =
             last && !space.gossip().contact().links() && !space.machine().copies(space.context().writer(), last);
-        on_node([this, answer, drops, is_unsent, weak, name = space.name(), run = space.context().writer().run,
-                 held = std::move(held)] {
+        if (encoder heads; discards) space.known().write_whole(heads), held.heads = heads.take();
+        on_node([this, answer, drops, discards, is_unsent, weak, name = space.name(),
+                 run = space.context().writer().run, held = std::move(held)] {
             auto const alive = weak.lock();
             if (!alive || node_.state.has_ended()) return answer(node_errc::stopped);
             unlink(name, run);
             if (is_unsent) closed_unsent_.insert(name);
             if (drops) closed_unsent_.erase(name);
             drops ? ended_.mark_dropped(name) : ended_.mark_closed(name, held);
+            if (discards) on_discarded(name, held.heads);
             node_.tasks.spawn(await_mark(drops), answer);
         });
     };

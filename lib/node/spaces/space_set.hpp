@@ -39,6 +39,12 @@ public:
 
     space_links* links = nullptr;
     std::function<void()> on_unique_field = [] {};
+    // ---- for the archive. They are empty without one
+    std::function<void(body const&)> on_made;
+    /// The node has dropped a space, with these heads, without waiting for a copy elsewhere.
+    std::function<void(std::string const&, bytes_view heads)> on_discarded;
+    std::function<void(std::string const&, std::chrono::nanoseconds patience, ending_answer)> when_archived;
+
     /// The executor of a shard, and nothing for other spaces. Empty if the node has no sharded space.
     std::function<std::optional<any_io_executor>(std::string const&)> shard_executor;
 
@@ -72,6 +78,9 @@ public:
     bool is_of_program(std::string const& name);
     /// The same, also for the spaces of dunlin itself. If the node opens no more, the result refuses all changes.
     body open(std::string const& name, any_io_executor executor);
+    /// Opens a space for work of the node, and closes it afterwards unless the program has named it.
+    void open_for_node(std::string const& name) { open(name, usual_executor(name)); }
+    void close_for_node(std::string const& name);
     /// Called if the directory lists this node for a space that it does not hold. Opens it, unless it was dropped.
     void take_up(std::string const& name);
     /// Closes the space, or drops it with these options.

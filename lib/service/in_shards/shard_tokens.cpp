@@ -1,8 +1,10 @@
 #include "shard_tokens.hpp"
 #include "../../../net/explain.hpp"
+#include "../../call/awaited.hpp"
 #include "../../call/change_token.hpp"
 #include "../../node/node_body.hpp"
 #include "../../shards/sharded_spaces.hpp"
+#include "../../space/features/space_waits.hpp"
 #include "shard_survey.hpp"
 
 namespace dunlin::sharding {
@@ -82,6 +84,11 @@ awaitable<std::string> answer_copies(space here, std::string arguments) {
     auto const end =
         context.now() + std::chrono::milliseconds(std::clamp<std::int64_t>(std::get<2>(asked), 0, INT32_MAX));
     co_await here.reach(std::get<0>(asked), end - context.now(), boost::asio::use_awaitable);
+    if (std::get<1>(asked) == receipt::in_archive) {
+        auto const wait = [&](auto done) { body.waits().for_archive(end - context.now(), done); };
+        co_await awaited(wait);
+        co_return std::string();
+    }
     auto const change = change_token::read(std::get<0>(asked), here.name());
     if (!change || body.known().closed().contains(change->writer)) co_return std::string(); // all holders have it
     auto const count = std::min(std::get<1>(asked), std::get<3>(asked) ? SIZE_MAX : context.setup.copies_max);

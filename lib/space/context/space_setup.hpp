@@ -30,10 +30,11 @@ struct space_setup {
     std::chrono::milliseconds presence_timeout{90'000};
     bool release_after_crash = false;
     bool trusts_clean_stop = false;                    // the option is set, and the run before has stopped cleanly
-    bool expects_cluster = false;                      // options::expect is set
+    bool expects_cluster = false;                      // see node_context::waits_for_cluster()
     bool has_folder = false, saves_at_members = false; // see options
-    bool is_shard = false;                             // it moves between nodes
-    std::size_t copies_max = SIZE_MAX;                 // no wait for more copies can end
+    bool is_being_restored = false;    // from an archive, which may have entries that the cluster has lost
+    bool is_shard = false;             // it moves between nodes
+    std::size_t copies_max = SIZE_MAX; // no wait for more copies can end
     /// False for the spaces that every node holds. The others may sleep, and their holders come and go.
     bool has_own_members = false;
     /// Tells the node whether this space needs the failure detector.
@@ -51,7 +52,10 @@ struct space_setup {
     std::function<void(peer_number, space_message&&)> send; // sends on a link; called on the space's executor
     /// Asks the node to call idle() when this link has nothing to send. If empty, the space calls idle() at once.
     std::function<void(peer_number)> when_idle;
-    /// True if the cluster comes from `dunlin restore --new-cluster`. Call it only on the node's executor.
+    /// Asks the node to call back when the archive has all entries so far. Empty without an archive.
+    std::function<void(std::chrono::nanoseconds patience, std::function<void(boost::system::error_code)>)>
+        when_archived;
+    /// True if the cluster may come from a restore. Call it only on the node's executor.
     std::function<bool()> is_restored = [] { return false; };
     std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator
     /// Sends the statistics of the space to its node. Empty if both share an executor: the node then reads them itself.

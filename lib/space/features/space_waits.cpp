@@ -35,7 +35,7 @@ void space_waits::for_saving(dot change, done_handler handler) {
 
 space_waits::error_code space_waits::refusal_of_copies(std::size_t copies) const {
     auto const most = context_.setup.copies_max;
-    if (copies <= most || copies == receipt::second_machine) return {};
+    if (copies <= most || copies == receipt::second_machine || copies == receipt::in_archive) return {};
     return reworded(node_errc::bad_call, "this sharded space keeps " + std::to_string(most) +
                                              " copies, so a wait for " + std::to_string(copies) +
                                              " cannot end; ask for fewer");
@@ -43,6 +43,8 @@ space_waits::error_code space_waits::refusal_of_copies(std::size_t copies) const
 
 void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler) {
     thread_check::scope inside(context_.threads());
+    if (copies == receipt::in_archive && (change || !context_.setup.when_archived))
+        return for_archive(deadline, std::move(handler));
     if (!change) return answer(std::move(handler), {});
     if (auto why = context_.ended()) return answer(std::move(handler), why);
     if (auto why = refusal_of_copies(copies)) return answer(std::move(handler), why);
@@ -55,6 +57,24 @@ void space_waits::for_copies(dot change, std::size_t copies, nanoseconds deadlin
     w.length = std::clamp<nanoseconds>(deadline, {}, std::chrono::years(100));
     w.ends = context_.now() + w.length;
     watch_copies_until(w.ends);
+}
+
+void space_waits::for_archive(nanoseconds deadline, done_handler handler) {
+    thread_check::scope inside(context_.threads());
+    if (auto why = context_.ended()) return answer(std::move(handler), why);
+    if (!context_.setup.when_archived)
+        return answer(std::move(handler),
+                      reworded(node_errc::bad_call, "archived() needs an archive; set DUNLIN_ARCHIVE"));
+    auto const late = reworded(node_errc::timed_out,
+                               "the change is not in the archive yet, but nothing was undone; see `dunlin health`");
+    auto const most = std::clamp<nanoseconds>(deadline, {}, std::chrono::years(100));
+    auto& added = add_with_deadline(for_entries_, most, late, std::move(handler));
+    added.is_over = [] { return false; };
+    log_.hurry();
+    context_.setup.when_archived(most,
+                                 context_.while_running([this, weak = std::weak_ptr(added.handler)](error_code ec) {
+                                     if (auto const one = weak.lock(); one && take(for_entries_, weak)) post(one, ec);
+                                 }));
 }
 
 /// Most of these waits end early. Cancelling a timer for each would wake the thread of the executor.

@@ -29,6 +29,8 @@ public:
     // ---- waits for programs and the node. If there is nothing to wait for, the handler is posted at once
     void for_saving(dot change, done_handler handler);
     void for_copies(dot change, std::size_t copies, nanoseconds deadline, done_handler handler);
+    /// Waits until the archive has all entries so far.
+    void for_archive(nanoseconds deadline, done_handler handler);
     /// An error if the space can never have so many.
     error_code refusal_of_copies(std::size_t copies) const;
     void for_sync(nanoseconds deadline, done_handler handler);

@@ -85,6 +85,11 @@ void catch_up::read_state(std::uint64_t request, std::uint64_t token, std::strin
     sender_.read(request, token, cursor, context_.now());
 }
 
+void catch_up::read_state(std::uint64_t token, std::string const& cursor, piece_handler answer) {
+    own_requests_[++last_own_request_] = std::move(answer);
+    read_state(last_own_request_, token, cursor);
+}
+
 bool catch_up::can_continue(version_vector const& have) const {
     return have.covers(log_.entries().last_dropped()) && context_.state.allows(activity::read_rows);
 }
@@ -98,6 +103,11 @@ void catch_up::read_objects(std::int64_t after, std::function<void(state_page&&)
 }
 
 void catch_up::state_is_read(std::uint64_t request, state_piece&& piece) {
+    if (auto const own = own_requests_.extract(request)) {
+        auto const have = sender_.entries_sent(piece.token);
+        if (piece.last) context_.post([this, token = piece.token] { sender_.drop(token); });
+        return own.mapped()(std::move(piece), have);
+    }
     context_.post([this, request, kept = std::make_shared<state_piece>(std::move(piece))] {
         gossip_.run([&](auto& m, auto& out) { m.state_read(request, std::move(*kept), context_.now(), out); });
     });

@@ -25,6 +25,12 @@ public:
     void read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor);
     void drop_state(std::uint64_t token) { sender_.drop(token); }
 
+    // ---- for the archive. The answer may come at once
+    void collect_log(id_vector const& have, std::size_t budget_bytes, std::function<void(log_range&&)> answer) override;
+    /// The vector has the entries that the pieces so far include.
+    using piece_handler = std::function<void(state_piece, version_vector const&)>;
+    void read_state(std::uint64_t token, std::string const& cursor, piece_handler answer);
+
 private:
     space_context& context_;
     space_file& file_;
@@ -37,6 +43,8 @@ private:
     log_reader reader_;
     state_sender sender_;
     state_size size_;
+    std::map<std::uint64_t, piece_handler> own_requests_;
+    std::uint64_t last_own_request_ = std::uint64_t(1) << 63; // above those of the replication
 
     bool can_send_state() const;
     void weigh_state(load_of_a_peer const& log, bool is_strict, std::function<void(bool is_less)> answer);
@@ -45,7 +53,6 @@ private:
     bool can_continue(version_vector const& have) const override;
     void read_objects(std::int64_t after, std::function<void(state_page&&)> then) override;
     std::string schema_state() override { return types_.codec.encode_for_peers(*types_.schema.get()); }
-    void collect_log(id_vector const& have, std::size_t budget_bytes, std::function<void(log_range&&)> answer) override;
 };
 
 } // namespace dunlin

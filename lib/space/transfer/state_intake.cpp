@@ -1,5 +1,6 @@
 #include "state_intake.hpp"
 #include "../../../net/system/rare_path.hpp"
+#include "../core/state/state_sender.hpp"
 
 namespace dunlin {
 
@@ -42,6 +43,34 @@ void state_intake::finish() {
     progress_.begin(receiver_->heads);
     log_.save_heads();
     joiner->join_rows();
+}
+
+/// The heads come alone, because the rows of an earlier transfer are erased after them.
+void state_intake::take_from_archive(std::vector<std::string> pieces, std::function<void(bool)> done) {
+    constexpr std::ptrdiff_t pieces_at_once = 8;
+    if (pieces.empty()) return done(true);
+    auto const end = pieces.begin() +
+                     std::min(pieces[0].starts_with(char(piece_kind::heads)) ? 1 : pieces_at_once, std::ssize(pieces));
+    std::vector const first(std::move_iterator(pieces.begin()), std::move_iterator(end));
+    pieces.erase(pieces.begin(), end);
+    struct staging {
+        std::size_t open;
+        std::vector<std::string> rest;
+        std::function<void(bool)> done;
+    };
+    receiver_.on_written =
+        [this, all = std::make_shared<staging>(staging{first.size(), std::move(pieces), std::move(done)})](bool ok) {
+            if (ok && --all->open) return;
+            receiver_.on_written = nullptr;
+            ok ? take_from_archive(std::move(all->rest), all->done) : all->done(false);
+        };
+    for (auto const& piece : first) receiver_.take(piece);
+    log_.hurry();
+}
+
+void state_intake::finish_from_archive(std::function<void(bool)> done) {
+    on_joined_ = std::move(done);
+    finish();
 }
 
 void state_intake::begin_joining() {
@@ -157,6 +186,7 @@ void state_intake::end(bool ok) {
 }
 
 void state_intake::answer_gossip(bool ok) {
+    if (on_joined_) return context_.post([tell = std::exchange(on_joined_, nullptr), ok] { tell(ok); });
     context_.post([this, ok] {
         gossip_.run([&](auto& m, auto& out) {
             m.state_finished(ok, context_.now(), out);

@@ -37,6 +37,10 @@ public:
     /// Gives up the transfer, because no more pieces will come. A join that has already begun continues.
     void abandon();
 
+    // ---- the same for a base of the archive, while the space has no links. `done` gets false if it is refused
+    void take_from_archive(std::vector<std::string> pieces, std::function<void(bool)> done);
+    void finish_from_archive(std::function<void(bool)> done);
+
     // ---- after a start, or when the file is open again
     /// Restores what the file records about the last transfer.
     void found(stored_space const& held);
@@ -64,6 +68,7 @@ private:
     state_receiver receiver_;
     std::shared_ptr<state_joiner> joiner_; // not null exactly in rows_stage::joining
     std::uint64_t joined_position_ = 0;
+    std::function<void(bool)> on_joined_; // of finish_from_archive()
 
     bool may_join() const;
     void begin_joining();

@@ -49,6 +49,7 @@ void state_receiver::write(bytes_view piece) {
 }
 
 void state_receiver::piece_is_written(bool ok) {
+    if (auto const tell = on_written) return tell(ok);
     gossip_.run([&](auto& m, auto& out) { m.state_staged(ok, context_.now(), out); });
 }
 

@@ -22,6 +22,8 @@ public:
 
     /// Takes the next piece. The replication is told when all rows of the piece are on disk, or that it was refused.
     void take(std::string piece);
+    /// If set, it is told instead.
+    std::function<void(bool is_written)> on_written;
     /// The state that is being received, or that is complete and being joined. Null: there is none.
     incoming_state* get() const { return state_.get(); }
     incoming_state* operator->() const { return state_.get(); }

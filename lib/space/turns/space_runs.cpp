@@ -7,7 +7,7 @@ namespace dunlin {
 /// True if this node has entries of runs that `then` closes, which the other nodes do not have. That is a conflict with
 /// them, unless a peer's state is going to replace the rows of this space anyway.
 bool space_runs::has_more_than(closed_runs const& then) const {
-    if (context_.state.progress.rows_mislead()) return false;
+    if (context_.state.progress.rows_mislead() || context_.setup.is_being_restored) return false;
     auto& known = log_.known();
     for (std::uint32_t s = 0; s < known.size(); ++s) {
         // A closing also closes the lower runs of a node that it does not list. Nobody else has entries of these.

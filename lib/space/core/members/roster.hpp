@@ -66,6 +66,10 @@ struct cluster_entry { // object key: "cluster"
     maximum<std::uint64_t> identity;
 };
 DUNLIN_OBJECT_AS("dunlin.cluster", cluster_entry, identity)
+/// When the identity was chosen, since 1970.
+inline std::chrono::seconds time_of_identity(std::uint64_t identity) {
+    return std::chrono::seconds(std::uint32_t(~identity >> 32));
+}
 
 /// Says that a node holds a space (lib/node/membership/space_directory.hpp).
 struct holder_entry {              // object key: the node id, and a hash of the space's name, both in hex

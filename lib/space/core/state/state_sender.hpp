@@ -64,6 +64,9 @@ public:
     /// Reads the next piece of the transfer `token`. If `token` is 0, begins a new transfer and reads its first piece.
     void read(std::uint64_t request, std::uint64_t token, std::string const& cursor, instant now);
     void drop(std::uint64_t token);
+    version_vector entries_sent(std::uint64_t token) const {
+        return find(token) ? find(token)->have : version_vector();
+    }
 
     static constexpr std::size_t piece_bytes = 256 << 10;
 

@@ -1,0 +1,137 @@
+#include "archive_source.hpp"
+#include "copy.hpp"
+#include <dunlin/lib/archive/restore.hpp>
+#include <dunlin/net/system.hpp>
+#include <iostream>
+#include <regex>
+
+namespace cli {
+
+namespace {
+namespace archiving = dunlin::archiving;
+using std::chrono::milliseconds;
+
+archive_findings findings;
+
+std::vector<dunlin::cluster_key> archive_keys(call const& c) {
+    auto const* const named = std::getenv("DUNLIN_ARCHIVE_KEY_FILE");
+    auto const file = c.option("--archive-key-file", named ? named : "");
+    if (file.empty())
+        throw wrong_arguments{
+            "an archive needs its key; name the file with --archive-key-file or DUNLIN_ARCHIVE_KEY_FILE"};
+    return dunlin::cluster_key::read_all(file);
+}
+
+archiving::bucket_address address_of(std::string const& url) {
+    try {
+        return archiving::bucket_address::read(url);
+    } catch (boost::system::system_error const& e) {
+        throw wrong_arguments{"the address of the archive " + dunlin::subject_of(e)};
+    }
+}
+
+class restored_archive {
+public:
+    private_folder const folder;
+    std::string file;
+    dunlin::backup_head head;
+
+    restored_archive(call const& c, std::string const& url) : address_(address_of(url)), keys_(archive_keys(c)) {
+        auto const now = dunlin::machine_clock().wall_now();
+        if (c.has("--at")) order_.at = read_time(c.option("--at"), now);
+        if (c.has("--at") && order_.at > now + std::chrono::minutes(1))
+            throw wrong_arguments{"--at '" + c.option("--at") + "' is in the future; it is now " +
+                                  dunlin::time_text(now)};
+        order_.skips_damage = c.has("--skip-damaged");
+        for (bool is_done = false; !is_done;) try {
+                restore(std::min(order_.at, now));
+                is_done = true;
+            } catch (archiving::failure const& e) {
+                auto const text = "the archive '" + url + "': " + e.what();
+                bool const is_damage = e.is != archiving::failure::cause::other;
+                if (!is_damage || !order_.skips_damage)
+                    throw std::runtime_error(text + (is_damage ? ". With --skip-damaged, the rest is restored" : ""));
+                report_warnings({text + ", so an older base is used"}, nullptr);
+                findings.warnings.push_back(text);
+                order_.below_mark = base_mark_;
+            }
+    }
+
+private:
+    archiving::bucket_address const address_;
+    std::vector<dunlin::cluster_key> const keys_;
+    archiving::restore_order order_;
+    std::uint64_t base_mark_ = 0;
+
+    /// The clock of the node stands still, so that nothing expires.
+    void restore(milliseconds moment) {
+        file = folder.file(std::to_string(order_.below_mark).c_str());
+        lone_node node(file, moment);
+        auto& context = node->body()->context;
+        dunlin::machine_clock const time;
+        archiving::archive_files files(context.tasks, context.seams.chance, archiving::open_bucket(address_, time),
+                                       [this] { return keys_; });
+        order_.on_progress = [&](std::string const& what, double done) { node.show(what, done); };
+        order_.on_base = [this](archiving::manifest_name const& base) { base_mark_ = base.mark; };
+        auto const report = node.finish(archiving::restore(node->body()->parts, context.tasks, files, order_));
+        if (!report) throw archiving::failure("it has no base, so there is nothing to restore; check the address");
+        node.require_sound();
+        for (auto const& name : report->closed) node.await([&](auto done) { node->space(name).close(done); });
+        node.await([&](auto done) { node->stop(done); });
+        if (std::filesystem::exists(file + "-wal"))
+            throw std::runtime_error("the restored file cannot be closed; make room in TMPDIR");
+        head = {std::filesystem::file_size(file), order_.at == milliseconds::max() ? report->last_change : moment,
+                report->sharded};
+        report_warnings(report->warnings, nullptr);
+        findings.earliest = report->earliest;
+        std::ranges::copy(report->warnings, std::back_inserter(findings.warnings));
+        if (report->left_out)
+            std::cerr << "dunlin: " << report->left_out
+                      << " changes were left out, because they follow changes that the archive lacks at that time\n";
+    }
+};
+} // namespace
+
+bool is_archive(std::string const& word) { return archiving::bucket_address::is_url(word); }
+
+archive_findings const& found_in_archive() { return findings; }
+
+void require_archive_for_its_options(call const& c, std::string const& source) {
+    for (auto const* const option : {"--at", "--skip-damaged"})
+        if (c.has(option) && !is_archive(source))
+            throw wrong_arguments{std::string(option) +
+                                  " needs an archive, such as s3://bucket/prefix or file:///folder"};
+}
+
+part_reader parts_of_source(call const& c, std::string const& source, std::string only) {
+    require_archive_for_its_options(c, source);
+    if (!is_archive(source)) return parts_of_backup(source, std::move(only));
+    static restored_archive const restored(c, source);
+    return [](piece_taker const& take, part_ender const& ended) {
+        read_in_pieces(restored.file, [&](dunlin::bytes_view piece) { take(piece, restored.head); });
+        ended(restored.head);
+    };
+}
+
+/// A time without an offset is refused, because a wrong guess would restore the wrong hour.
+milliseconds read_time(std::string const& text, milliseconds now) {
+    using namespace std::chrono;
+    std::smatch m;
+    auto const number = [&](std::size_t k) { return m[k].matched ? std::stoi(m[k]) : 0; };
+    if (std::regex_match(text, m, std::regex(R"((\d{1,6}) ?([smhd])( ago)?)")))
+        return now - number(1) * (m[2] == "s" ? 1s : m[2] == "m" ? 60s : m[2] == "h" ? 3600s : 86400s);
+    std::regex const form(
+        R"((\d{4})-(\d\d)-(\d\d)[T ](\d\d):(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)? ?(?:Z|UTC|([+-])(\d\d)(?::?(\d\d))?))");
+    bool const has_form = std::regex_match(text, m, form);
+    auto const date = has_form ? year(number(1)) / number(2) / number(3) : year_month_day();
+    if (!has_form || !date.ok() || number(4) > 23 || number(5) > 59 || number(6) > 59 || number(9) > 23 ||
+        number(10) > 59)
+        throw wrong_arguments{"--at takes a time with its zone, such as 2027-01-05T14:30:00Z or "
+                              "2027-01-05T15:30+01:00, or an age such as 15m, and got '" +
+                              text + "'"};
+    auto const offset = (hours(number(9)) + minutes(number(10))) * (m[8] == "-" ? -1 : 1);
+    return sys_days(date).time_since_epoch() + hours(number(4)) + minutes(number(5)) + seconds(number(6)) +
+           milliseconds(std::stoi((m[7].str() + "000").substr(0, 3))) - offset;
+}
+
+} // namespace cli

@@ -1,0 +1,43 @@
+// Restore plan: takes the segments that follow a base, and decides which entries each space gets. It only computes.
+//
+// A space gets its entries up to the chosen time. The entries of transactions come from the decisions instead, which
+// have each commit whole. If some space cannot apply its part of a commit, because a cause of it is not archived, the
+// plan cuts all spaces and the decisions before that commit.
+#pragma once
+#include "replay_order.hpp"
+
+namespace dunlin::archiving {
+
+class restore_plan {
+public:
+    struct space {
+        std::optional<space_base> base{};
+        std::uint32_t shards = 0;
+        spooled_entries entries{};
+        std::vector<extent> dropped{};
+        /// For each common writer: the position of each commit, and its last entry.
+        std::map<writer_id, std::map<std::uint64_t, std::uint64_t>> commits{};
+    };
+
+    restore_plan(manifest const& base, milliseconds at, std::shared_ptr<spool> to);
+
+    void add(portion const& part);
+    /// Call it after the last add(). Returns false if the base has a part of a commit whose rest is missing.
+    bool settle();
+
+    std::map<std::string, space> const& spaces() const { return spaces_; }
+    replay_order replay_of(std::string const& name) const;
+
+private:
+    milliseconds const at_;
+    std::shared_ptr<spool> const spool_;
+    std::map<std::string, space> spaces_;
+    std::map<std::string, std::map<writer_id, std::uint32_t>> shard_counts_;
+    std::uint64_t cut_ = UINT64_MAX; // the position of the first commit that is left out
+
+    void forget_dropped();
+    extent rehearse(std::string const& name, std::function<void(entry_body const&)> const& each = {}) const;
+    std::uint64_t gather_commits();
+};
+
+} // namespace dunlin::archiving

@@ -1,0 +1,311 @@
+"""The archive with real processes, a folder and an S3 server (docs/operating/archive.md)."""
+
+import datetime
+import http.server
+import json
+import os
+import shutil
+import subprocess
+import threading
+import time
+from pathlib import Path
+
+import dunlin
+import pytest
+from conftest import PROGRAMS, TOP, eventually, free_port, listens
+from test_tool import Worker, answer, kill_all, refusal, run, visits
+
+KEY_ID, SECRET = "AKIDOFTHETEST", "secret-of-the-test"
+
+
+class Page(dunlin.Object):
+    visits: dunlin.Counter
+    body: str
+
+
+@pytest.fixture(autouse=True)
+def _key(_alone, monkeypatch, tmp_path):
+    for name in [name for name in os.environ if name.startswith("AWS_") or name.lower().endswith("_proxy")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("AWS_ENDPOINT_URL", f"http://127.0.0.1:{free_port()}")
+    run("key", "new", "archive.key")
+    monkeypatch.setenv("DUNLIN_ARCHIVE_KEY_FILE", str(tmp_path / "archive.key"))
+
+
+@pytest.fixture
+def archive(monkeypatch, tmp_path):
+    monkeypatch.setenv("DUNLIN_ARCHIVE", f"file://{tmp_path}/archive")
+    Path("archive").mkdir()
+    return os.environ["DUNLIN_ARCHIVE"]
+
+
+@pytest.fixture
+def worker():
+    started = []
+    yield lambda **options: started.append(Worker(**options)) or started[-1]
+    kill_all(*started)
+
+
+def now():
+    """A time that is later than all changes so far, and earlier than the next."""
+    time.sleep(0.01)
+    moment = datetime.datetime.now(datetime.UTC).isoformat()
+    time.sleep(0.01)
+    return moment
+
+
+def write(node, key, body=None, count=1):
+    page = node.open(Page, key)
+    page.visits += count
+    if body:
+        page.body = body
+    node.receipt().archived(60)
+
+
+def test_workers_come_back_after_the_loss_of_their_folder(archive, worker):
+    first, second = worker(sharded=True), worker(sharded=True)
+    first.visit("home")
+    second.visit("home", "tenant")
+    second.do("for n in range(20): visit(f'p{n}')")
+    for one in first, second:
+        one.do("node.receipt().archived(60); node.space('tenant').receipt().archived(60)")
+    eventually(lambda: len(visits(archive)) == 22)
+    before = visits(archive)
+    kill_all(first, second)
+    shutil.rmtree("state")
+    first, second = worker(sharded=True), worker(sharded=True)
+    second.do("visit('p3')")
+    assert visits("state") == before | {("wide", "p3"): 2}
+    second.stop()
+    first.stop()
+    assert visits(archive) == before | {("wide", "p3"): 2}
+
+
+def test_a_time_is_restored_and_objects_are_reverted(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "a", "right", 5)
+        write(node, "b", "kept")
+        write(node, "c", "other")
+        good = now()
+        dunlin.erase(node.open(Page, "b"))
+        write(node, "a", "wrong", 100)
+        write(node, "c", "later")
+        write(node, "new")
+
+        run("restore", archive, "then/", "--at", good)
+        assert visits("then") == {("main", "a"): 5, ("main", "b"): 1, ("main", "c"): 1}
+        assert answer("verify", archive)["objects"] == 3
+        assert "earliest time" in refusal("verify", archive, "--at", "2020-01-01T00:00Z")
+        assert "with its zone" in refusal("verify", archive, "--at", "2027-01-05 14:30", status=2)
+
+        revert = ["revert", "state", archive, "Page", "--at", good]
+        preview = run(*revert, status=3, given=b"").stderr.decode()
+        assert "create 1 objects, replace 2, and erase 0" in preview
+        assert b"wrong" in run(*revert, "a", status=3, given=b"").stderr
+        assert node.get(Page, "a").body == "wrong"
+        run(*revert, "a", "b", "--yes")
+        found = {page.key: (page.body, page.visits) for page in node.all(Page)}
+        assert found == {"a": ("right", 5), "b": ("kept", 1), "c": ("later", 2), "new": ("", 1)}
+        run(*revert, "--prune", "--yes")
+        assert visits("state") == visits("then")
+
+
+def test_an_erased_object_comes_back_from_a_backup():
+    with dunlin.Node(data="state") as node:
+        node.open(Page, "a").visits += 3
+        node.receipt().saved()
+        run("backup", "state", "backup")
+        dunlin.erase(node.get(Page, "a"))
+        run("revert", "state", "backup", "Page", "a", "--yes")
+        assert node.get(Page, "a").visits == 3
+
+
+def test_a_purge_deletes_from_the_archive_only_on_request(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "a", "personal")
+        write(node, "b")
+        before = now()
+        dunlin.erase(node.get(Page, "a"))
+        assert b"The archive keeps the data until" in run("purge", "state").stderr
+        assert b"can be restored afterwards" in run("purge", "state", "--archive", status=3, given=b"").stderr
+        assert ("main", "a") in visits(archive, "--at", before)
+        older = {file for folder in ("log", "bases", "manifests") for file in Path("archive", folder).rglob("*") if file.is_file()}
+        run("purge", "state", "--archive", "--yes")
+        assert not any(file.exists() for file in older)
+        assert "earliest time" in refusal("verify", archive, "--at", before)
+        assert visits(archive) == {("main", "b"): 1}
+
+
+def test_the_files_are_encrypted_and_damage_is_named(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "first", "a text that nobody may read")
+        write(node, "second")
+    files = sorted(file for file in Path("archive").rglob("*") if file.is_file())
+    assert not any(b"nobody" in file.read_bytes() or b"Page" in file.read_bytes() for file in files)
+    last = max(Path("archive/log").iterdir())
+    last.write_bytes(last.read_bytes()[:-1])
+    assert last.name in refusal("verify", archive)
+    with pytest.raises(dunlin.Error, match=last.name), dunlin.Node(data="new"):
+        pass
+    assert visits(archive, "--skip-damaged") == {("main", "first"): 1}
+
+
+@pytest.mark.parametrize("key", ["", "missing.key", "other.key"])
+def test_without_the_right_key_only_a_node_with_data_starts(archive, monkeypatch, key):
+    with dunlin.Node(data="state") as node:
+        write(node, "a")
+    run("key", "new", "other.key")
+    monkeypatch.setenv("DUNLIN_ARCHIVE_KEY_FILE", key)
+    with pytest.raises(dunlin.Error, match="(?i)archive_key_file"), dunlin.Node(data="new"):
+        pass
+    with dunlin.Node(data="state") as node:
+        node.open(Page, "a").visits += 1
+        node.receipt().saved()
+        with pytest.raises(dunlin.TimedOut):
+            node.receipt().archived(0.1)
+        eventually(lambda: "archive" in subprocess.run(
+            [PROGRAMS / "dunlin", "health", "state"], capture_output=True, text=True, check=False).stdout)
+
+
+def test_a_staging_copy_writes_nothing(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "a")
+        files = sorted(Path("archive").rglob("*"))
+        with dunlin.Node(data="staging", archive_read_only=True) as staging:
+            assert staging.get(Page, "a").visits == 1
+            with pytest.raises(dunlin.Error, match="only reads"):
+                write(staging, "b")
+        assert sorted(Path("archive").rglob("*")) == files
+        write(node, "a")
+
+
+def test_a_copy_of_a_folder_writes_nothing(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "a")
+    shutil.copytree("state", "experiment", ignore=shutil.ignore_patterns("*.socket"))
+    with dunlin.Node(data="experiment") as node, pytest.raises(dunlin.Error, match="only reads"):
+        write(node, "a")
+    assert visits(archive) == {("main", "a"): 1}
+
+
+def test_archived_needs_an_archive():
+    with dunlin.Node(data="state") as node, pytest.raises(dunlin.Error, match="DUNLIN_ARCHIVE"):
+        write(node, "a")
+
+
+@pytest.mark.parametrize("address", ["ftp://host/x", "s3://", "backups/shop", "s3://user:hunter2@bucket/x"])
+def test_a_wrong_address_is_refused(address):
+    with pytest.raises(dunlin.Error, match="archive") as refused, dunlin.Node(data="state", archive=address):
+        pass
+    assert "hunter2" not in str(refused.value)
+
+
+# ---- S3
+
+
+@pytest.fixture(scope="module")
+def s3_server(tmp_path_factory):
+    weed = shutil.which("weed", path=f"{TOP}/build/seaweedfs/bin:{os.environ['PATH']}")
+    if not weed:
+        (pytest.fail if os.environ.get("CI") else pytest.skip)("SeaweedFS is not installed")
+    folder = tmp_path_factory.mktemp("s3")
+    owner = {"name": "test", "credentials": [{"accessKey": KEY_ID, "secretKey": SECRET}], "actions": ["Admin", "Read", "Write", "List"]}
+    (folder / "users.json").write_text(json.dumps({"identities": [owner]}))
+    ports = {f"{part}.port{kind}": free_port() for part in ("master", "volume", "filer", "s3") for kind in ("", ".grpc")}
+    command = [weed, "server", "-s3", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false", "-dir=.", "-s3.port.iceberg=0"]
+    command += ["-s3.config=users.json", "-master.volumeSizeLimitMB=64", "-volume.max=100", "-volume.preStopSeconds=0"]
+    command += ["-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock", *(f"-{name}={port}" for name, port in ports.items())]
+    with (folder / "log").open("w") as log, subprocess.Popen(command, cwd=folder, stdout=log, stderr=log) as server:
+        try:
+            eventually(lambda: listens(ports["s3.port"]))
+            make_bucket = [weed, "shell", f"-master=127.0.0.1:{ports['master.port']}.{ports['master.port.grpc']}"]
+            subprocess.run(make_bucket, input=b"s3.bucket.create -name shop\n", cwd=folder, stdout=log, stderr=log, timeout=60, check=True)
+            yield f"http://127.0.0.1:{ports['s3.port']}"
+        finally:
+            server.kill()
+
+
+@pytest.fixture
+def s3(s3_server, monkeypatch, tmp_path):
+    monkeypatch.setenv("AWS_ENDPOINT_URL", s3_server)
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", KEY_ID)
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", SECRET)
+    monkeypatch.setenv("DUNLIN_ARCHIVE", f"s3://shop/tests/{tmp_path.name}")
+    return os.environ["DUNLIN_ARCHIVE"]
+
+
+def test_s3_restores_fences_and_deletes(s3):
+    with dunlin.Node(data="old") as old:
+        write(old, "a", os.urandom(500_000).hex())
+        with dunlin.Node(data="new") as new:
+            assert new.get(Page, "a").body == old.get(Page, "a").body
+            with pytest.raises(dunlin.Error, match="another cluster has taken it over"):
+                write(old, "a", count=10)
+            write(new, "a")
+            before = now()
+            run("purge", "new", "--archive", "--yes")
+    assert visits(s3) == {("main", "a"): 2}
+    assert "earliest time" in refusal("verify", s3, "--at", before)
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "said"),
+    [
+        ("AWS_SECRET_ACCESS_KEY", "wrong-" + SECRET, "check the credentials"),
+        ("AWS_ACCESS_KEY_ID", "", "there are no credentials"),
+        ("AWS_ENDPOINT_URL", None, "(?i)connect"),
+    ],
+)
+def test_nobody_founds_without_s3(s3, monkeypatch, name, value, said):
+    monkeypatch.setenv(name, f"http://127.0.0.1:{free_port()}" if value is None else value)
+    with pytest.raises(dunlin.Error, match=said) as refused, dunlin.Node(data="state"):
+        pass
+    assert SECRET not in str(refused.value)
+    assert KEY_ID not in str(refused.value)
+
+
+class Roles(http.server.BaseHTTPRequestHandler):
+    """The agent of a container, STS and the metadata service. Each wants the token `proof`."""
+
+    def answer(self, is_allowed, text):
+        self.send_response(200 if is_allowed else 403)
+        self.end_headers()
+        self.wfile.write(text.encode() if is_allowed else b"")
+
+    def do_GET(self):
+        found = json.dumps({"AccessKeyId": KEY_ID, "SecretAccessKey": SECRET, "Expiration": "2100-01-01T00:00:00Z"})
+        token = self.headers["Authorization" if self.path == "/role" else "X-aws-ec2-metadata-token"]
+        self.answer(token == "proof", "shop-role" if self.path.endswith("credentials/") else found)
+
+    def do_PUT(self):
+        self.answer(self.path == "/latest/api/token", "proof")
+
+    def do_POST(self):
+        form = self.rfile.read(int(self.headers["Content-Length"]))
+        found = f"<AccessKeyId>{KEY_ID}</AccessKeyId><SecretAccessKey>{SECRET}</SecretAccessKey>"
+        self.answer(b"WebIdentityToken=proof" in form, f"<Credentials>{found}<Expiration>2100-01-01T00:00:00Z</Expiration></Credentials>")
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"AWS_CONTAINER_CREDENTIALS_FULL_URI": "{}/role", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": "token"},
+        {"AWS_WEB_IDENTITY_TOKEN_FILE": "token", "AWS_ROLE_ARN": "arn:aws:iam::1:role/shop", "AWS_ENDPOINT_URL_STS": "{}"},
+        {"AWS_EC2_METADATA_SERVICE_ENDPOINT": "{}"},
+    ],
+)
+def test_a_role_gives_the_credentials(s3, monkeypatch, settings):
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID")
+    monkeypatch.delenv("AWS_SECRET_ACCESS_KEY")
+    Path("token").write_text("proof\n")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Roles) as roles:
+        threading.Thread(target=roles.serve_forever, daemon=True).start()
+        for name, value in settings.items():
+            monkeypatch.setenv(name, value.format(f"http://127.0.0.1:{roles.server_port}"))
+        with dunlin.Node(data="state") as node:
+            write(node, "a")
+        assert visits(s3) == {("main", "a"): 1}
+        roles.shutdown()
