@@ -84,6 +84,7 @@ private:
                 report->sharded};
         report_warnings(report->warnings, nullptr);
         findings.earliest = report->earliest;
+        findings.generation = report->newest_generation;
         std::ranges::copy(report->warnings, std::back_inserter(findings.warnings));
         if (report->left_out)
             std::cerr << "dunlin: " << report->left_out

@@ -21,6 +21,8 @@ dunlin::struct_shapes ask_fields(connection& node, std::string const& space, std
             if (auto const* const key = f.as_object().if_contains("key")) of_struct.back().key = key->as_string();
             of_struct.back().has_times = f.as_object().contains("times");
             of_struct.back().is_unique = f.as_object().contains("unique");
+            if (auto const* const parent = f.as_object().if_contains("parent"))
+                of_struct.back().parent = parent->as_string();
             if (auto const* const was = f.as_object().if_contains("was")) of_struct.back().was = was->as_string();
             if (auto const* const to = f.as_object().if_contains("to"))
                 of_struct.back().converts_to = to->as_string().at(0);

@@ -155,6 +155,9 @@ int restore(call const& c) {
     if (is_new_cluster)
         std::cerr << "Then let the other nodes join, with empty folders.\n"
                      "Jobs are paused until `dunlin jobs start`.\n";
+    if (is_archive(c.words[0]))
+        std::cerr << "If the new cluster replaces the old one, and continues its archive, set DUNLIN_ARCHIVE_TAKE_OVER="
+                  << found_in_archive().generation << ".\n";
     if (!c.wants_json) return 0;
     return print_json(boost::json::object{{"file", json_name(target)},
                                           {"files", targets},

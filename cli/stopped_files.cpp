@@ -95,6 +95,7 @@ private:
         for (auto const& [number, name] : found.names)
             (std::ranges::count(found.never_synced, number) ? unfilled : filled).insert(name);
         if (std::filesystem::exists(path + ".repair")) retired = "is being repaired";
+        if (found.is_half_restored) retired = "has only a part of the archive, because its restore was interrupted";
         if (found.is_outdated) retired = "is an outdated copy";
         if (found.is_removed) retired = "is the file of a removed member";
     }

@@ -68,6 +68,7 @@ class transferrer {
                       {},
                       true},
                      [&](stored_object& o) {
+                         if (order_.sees_target) order_.sees_target(o);
                          if (keeps(o) && (!count || !is_in_wrong_shard(o.space, o.key, order_.to, count)))
                              target_[{o.type, o.key}] = {hash_of_values(o), o.has_lives, false, shown_value(o)};
                      });
@@ -82,6 +83,7 @@ class transferrer {
 
     void compare(stored_object& o, std::ostream& rows, std::ostream& changed) {
         object_name const name{o.type, o.key};
+        if (order_.spares && order_.spares(o)) return void(target_.erase(name));
         auto const hash = hash_of_values(o);
         auto const [it, is_missing] = target_.try_emplace(name, known_object{hash});
         auto& known = it->second;
@@ -134,7 +136,7 @@ class transferrer {
     }
 
     /// Then each unique value of the source can be made free.
-    bool mirrors() const { return order_.replaces && order_.prunes; }
+    bool mirrors() const { return order_.swaps_values ? order_.swaps_values() : order_.replaces && order_.prunes; }
 
     void check() {
         if (changes_in_place_ && node_.ask({"rules"}).failed)

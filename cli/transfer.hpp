@@ -26,6 +26,9 @@ struct transfer_order {
     std::set<std::string> keys{};  // not empty: all other objects of both sides are left alone
     /// If set, it may refuse the plan, and each object is replaced in one step.
     std::function<bool(std::vector<planned_change> const&)> approves{};
+    std::function<void(stored_object const&)> sees_target{}; // each object of the type, also with `keys`
+    std::function<bool(stored_object const&)> spares{};      // this object of the source stays as the target has it
+    std::function<bool()> swaps_values{};                    // some objects need unique values of others in the plan
 };
 
 struct transfer_result {

@@ -52,12 +52,6 @@ awaitable<std::optional<std::string>> archive_files::read(std::string name) {
     co_return opened(name, std::move(answer.bytes));
 }
 
-awaitable<bool> archive_files::exists(std::string name) {
-    bucket_request const request{verb::read, name};
-    auto const answer = co_await perform(request);
-    co_return answer.is != outcome::missing;
-}
-
 awaitable<bool> archive_files::create(std::string name, std::string content) {
     bucket_request request{verb::create, name, sealed(keys().front(), name, content, chance_)};
     auto const answer = co_await perform(std::move(request));
@@ -85,17 +79,24 @@ awaitable<void> archive_files::erase(std::vector<std::string> names) {
     }
 }
 
-awaitable<std::optional<mark>> archive_files::newest_mark() {
-    keys(); // without a key, even an empty archive cannot be used
+awaitable<std::uint64_t> archive_files::newest_mark_number() {
     bucket_request request{.does = verb::list, .name = "marks/", .limit = 1};
     for (;;) { // some tools add files of their own, such as one for each folder
         auto const page = co_await perform(request);
-        if (page.names.empty()) break;
-        auto const name = request.after = page.names.front();
-        if (!mark::number_in(name)) continue;
+        if (page.names.empty()) co_return 0;
+        request.after = page.names.front();
+        if (auto const number = mark::number_in(request.after)) co_return number;
+    }
+}
+
+awaitable<std::optional<mark>> archive_files::newest_mark() {
+    keys(); // without a key, even an empty archive cannot be used
+    auto const number = co_await newest_mark_number();
+    if (number) {
+        auto const name = mark::name_of(number);
         auto const bytes = co_await read(name);
         auto found = bytes ? mark::read(*bytes) : std::nullopt;
-        if (!found || found->number != mark::number_in(name)) throw damage_of(name);
+        if (!found || found->number != number) throw damage_of(name);
         co_return found;
     }
     auto const bases = co_await manifests();

@@ -26,13 +26,14 @@ public:
     awaitable<std::optional<std::string>> read(std::string name);
     /// Returns false if the name exists. That may be the work of an earlier attempt of this call.
     awaitable<bool> create(std::string name, std::string content);
-    awaitable<bool> exists(std::string name);
     /// The names between `after` and `before`, of which both are optional.
     awaitable<std::vector<std::string>> list(std::string prefix, std::string after = {}, std::string before = {});
     awaitable<void> erase(std::vector<std::string> names);
 
     /// Nothing if the archive is empty.
     awaitable<std::optional<mark>> newest_mark();
+    /// Needs only one request. 0 if there is none.
+    awaitable<std::uint64_t> newest_mark_number();
     /// Returns false if another node was first.
     awaitable<bool> create_mark(mark next);
     /// The oldest comes first.

@@ -106,8 +106,13 @@ bool base_maker::is_whole(std::string const& space) const {
         !node.context.state.is(repair_stage::none))
         return false;
     if (!node.members.links()) return true;
-    if (auto const shard = read_shard_name(space); parts_.shard_count(space))
-        return node.members.catalog().of(shard->first).of(node.file.id()).shards.contains(shard->second);
+    if (auto const shard = read_shard_name(space); parts_.shard_count(space)) {
+        // After a restore, no program may have named the space yet.
+        auto const& records = node.members.catalog().of(shard->first);
+        auto const has_it = [&](auto const& one) { return one.second.shards.contains(shard->second); };
+        return records.of(node.file.id()).shards.contains(shard->second) ||
+               (records.common.shards.contains(shard->second) && std::ranges::none_of(records.of_nodes, has_it));
+    }
     if (space == deciding::space_name) return node.spaces.at(space)->synced();
     return !node.spaces.first_syncs().is_awaited(space);
 }
@@ -232,6 +237,10 @@ awaitable<bool> base_maker::make(bool renews_all) {
     draft work{{{*mark, generation_.newest()->generation}}};
     if (auto const* const before = generation_.base()) work.previous = *before;
     work.made.follows_gap = shipper_.needs_base();
+    if (work.previous) {
+        bool const is_complete = co_await has_all_files(*work.previous);
+        if (!is_complete) work.previous->spaces.clear();
+    }
     std::set<std::string> done;
     for (int surveys = 1;; ++surveys) {
         co_await ask_members(work);
@@ -269,6 +278,57 @@ awaitable<bool> base_maker::make_first(backup_contents sharded, std::set<std::st
         base.is_closed = closed.contains(space);
     }
     co_return co_await finish(std::move(made));
+}
+
+// ---- checks
+
+awaitable<bool> base_maker::has_all_files(manifest base) {
+    auto const names = co_await parts_.files.list("bases/");
+    for (auto const& [space, one] : base.spaces)
+        for (std::uint64_t k = 0; k < one.files; ++k)
+            if (!std::ranges::binary_search(names, one.file(k))) co_return false;
+    co_return true;
+}
+
+bool base_maker::has_lost(std::string const& space, extent const& archived) const {
+    auto const* const held = shipper_.held(space);
+    if (!held && (read_shard_name(space) || parts_.node.spaces.holds(space))) return false; // moved, or starting
+    return std::ranges::any_of(archived.numbers, [&](auto const& one) {
+        return one.first.node == parts_.node.file.id() && one.second && !(held && held->has(one.first, one.second));
+    });
+}
+
+/// A node uploads only what is on its disk. So its last segment stands for all of them.
+awaitable<bool> base_maker::is_base_usable() {
+    auto const base = *generation_.base();
+    bool const is_complete = co_await has_all_files(base);
+    if (!is_complete) co_return false;
+    for (auto const& [space, one] : base.spaces)
+        if (shipper_.held(space) && has_lost(space, one.has)) co_return false;
+    auto const [prefix, after] = segment_name::range(base.name.generation, base.name.mark);
+    auto const names = co_await parts_.files.list(prefix, after);
+    std::optional<segment_name> last;
+    for (auto const& name : names)
+        if (auto const one = segment_name::read(name);
+            one && one->uploader == segment_name::tag_of(parts_.node.file.id()))
+            if (!last || one->earliest > last->earliest) last = one;
+    if (!last) co_return true;
+    std::optional<std::string> bytes;
+    try {
+        bytes = co_await parts_.files.read(last->text());
+    } catch (failure const& e) {
+        if (e.is == failure::cause::other) throw;
+    }
+    auto const content = bytes ? segment::read(*bytes) : std::nullopt;
+    if (!content) co_return false;
+    for (auto const& part : content->portions) {
+        extent archived;
+        for (auto const& one : part.entries) archived.raise(one.writer, one.last());
+        auto const* const held = shipper_.held(part.space);
+        if (has_lost(part.space, archived) || (part.dropped && held && held->shares_history_with(*part.dropped)))
+            co_return false;
+    }
+    co_return true;
 }
 
 awaitable<void> base_maker::check(manifest base) {

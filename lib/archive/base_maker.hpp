@@ -24,6 +24,9 @@ public:
     awaitable<bool> make(bool renews_all);
     /// For a node that founds a cluster, and has all spaces.
     awaitable<bool> make_first(backup_contents sharded, std::set<std::string> closed);
+    /// False if the newest base lacks a file, or if it and the log would restore changes of this node that the node no
+    /// longer has. That happens if its file was replaced by an older copy.
+    awaitable<bool> is_base_usable();
     /// Reads all files of the base, and throws if one is missing or damaged.
     awaitable<void> check(manifest base);
 
@@ -58,6 +61,8 @@ private:
     space_visitor spaces_;
 
     bool is_whole(std::string const& space) const;
+    awaitable<bool> has_all_files(manifest base);
+    bool has_lost(std::string const& space, extent const& archived) const;
     awaitable<void> ask_members(draft& work);
     awaitable<std::optional<space_base>> ask_holder(draft const& work, std::string space, extent wanted);
     awaitable<void> add_space(draft& work, std::string space, bool renews);

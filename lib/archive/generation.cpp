@@ -89,18 +89,26 @@ bool generation::is_asked_to_take(mark const& other) const {
     return parts_.node.context.settings.archive_take_over() == other.generation;
 }
 
-/// A cluster that `dunlin restore` has made is meant to replace the old one, but only once.
-bool generation::may_begin(std::optional<mark> const& newest, claims const& own) const {
+bool generation::may_begin(std::optional<mark> const& newest) const {
     auto const& node = parts_.node;
-    if (!node.context.state.is(node_health::sound) || !node.members.view().is_known || !node.members.is_founded())
-        return false;
-    bool const is_restored = node.file.cluster().value_or(0) && !own.has_succeeded;
-    return !newest || is_asked_to_take(*newest) ||
-           (is_restored && is_same_service(described({}).service, newest->service));
+    return node.context.state.is(node_health::sound) && node.members.view().is_known && node.members.is_founded() &&
+           (!newest || is_asked_to_take(*newest));
+}
+
+/// If the archive was emptied, late segments must not pass for those of the new generation.
+awaitable<std::uint64_t> generation::greatest_used_mark() {
+    auto greatest = last_mark_;
+    for (auto const& peer : parts_.peers.all()) greatest = std::max(greatest, peer.second.mark);
+    auto const names = co_await parts_.files.list("log/");
+    for (auto const& name : names)
+        if (auto const found = segment_name::read(name)) greatest = std::max(greatest, found->mark);
+    co_return greatest;
 }
 
 awaitable<std::optional<mark>> generation::claim(std::optional<mark> newest) {
-    auto const number = newest ? newest->number + 1 : 1;
+    auto number = newest ? newest->number : 0;
+    if (!newest) number = co_await greatest_used_mark();
+    ++number;
     auto const next = described({number, number, parts_.node.context.seams.chance.next() | 1});
     co_await save_claim(next.id, false);
     bool const is_first = co_await parts_.files.create_mark(next);
@@ -133,8 +141,8 @@ awaitable<void> generation::refresh() {
     bool const is_ours = newest && (own.ids.contains(newest->id) || std::ranges::any_of(parts_.peers.all(), has_it));
     if (!is_ours) {
         if (reading > last_applied_) own_.reset();
-        if (!may_begin(newest, own)) {
-            if (!newest) throw failure("this node does not know its cluster yet");
+        if (!may_begin(newest)) {
+            if (!newest || is_asked_to_take(*newest)) throw failure("this node does not know its cluster yet");
             refusal_ = own.has_succeeded ? "another cluster has taken it over, so nothing more is archived; stop one "
                                            "of the two. To take it back, "
                                          : "it belongs to another cluster, " + service_text(newest->service) +
@@ -156,19 +164,22 @@ awaitable<void> generation::refresh() {
     if (reading < std::exchange(last_applied_, std::max(last_applied_, reading))) co_return;
     if (may_have_new_base) base_ = std::move(base);
     id_ = newest->id;
+    last_mark_ = newest->number;
     own_ = std::move(newest);
     refusal_.clear();
     listed_at_ = parts_.now();
     on_change();
 }
 
-/// A read costs a tenth of a listing. But only a listing shows that somebody has emptied the bucket.
+/// Only a listing shows that somebody has emptied the bucket. And only the content of the mark shows that another
+/// cluster has filled it again.
 awaitable<bool> generation::is_newest(std::uint64_t number) {
     auto const id = id_;
-    bool must_list = parts_.now() >= listed_at_ + std::chrono::minutes(1);
-    if (!must_list) must_list = co_await parts_.files.exists(mark::name_of(number + 1));
-    if (must_list) co_await refresh();
-    co_return own_ && own_->number == number&& id_ == id;
+    std::uint64_t newest = 0;
+    if (parts_.now() < listed_at_ + std::chrono::minutes(1)) newest = co_await parts_.files.newest_mark_number();
+    if (newest != number) co_await refresh();
+    bool const is_same = own_ && own_->number == number && id_ == id;
+    co_return is_same;
 }
 
 awaitable<std::optional<std::uint64_t>> generation::begin_base() {
@@ -178,7 +189,8 @@ awaitable<std::optional<std::uint64_t>> generation::begin_base() {
     ++next.number;
     bool const is_first = co_await parts_.files.create_mark(next);
     co_await refresh(); // no base before this mark can be completed any more
-    co_return is_first&& own_ && own_->number == next.number ? std::optional(next.number) : std::nullopt;
+    bool const is_ours = is_first && own_ && own_->number == next.number;
+    co_return is_ours ? std::optional(next.number) : std::nullopt;
 }
 
 void generation::take_base(manifest made) {
@@ -186,6 +198,18 @@ void generation::take_base(manifest made) {
     last_applied_ = ++last_reading_;
     base_ = std::move(made);
     on_change();
+}
+
+awaitable<void> generation::require_manifest(std::optional<mark> newest) {
+    auto const manifests = co_await parts_.files.manifests();
+    for (auto const* const folder : {"bases/", "log/"}) {
+        if (!manifests.empty()) co_return;
+        auto const names = co_await parts_.files.list(folder);
+        if (std::ranges::none_of(names, [](auto const& one) { return one.find('-') != one.npos; })) continue;
+        throw failure("it has data, but no complete base; if it is a copy, copy its folder 'manifests' too. To begin "
+                      "without that data, " +
+                      (newest ? advice_to_take(*newest) : "delete it"));
+    }
 }
 
 awaitable<std::optional<bool>> generation::begin_for_founding(bool is_alone) {
@@ -204,6 +228,7 @@ awaitable<std::optional<bool>> generation::begin_for_founding(bool is_alone) {
                 "are gone, " +
                 advice_to_take(*newest));
     }
+    if (!newest || !is_asked_to_take(*newest)) co_await require_manifest(newest);
     if (!is_alone && parts_.node.members.is_founded()) co_return std::nullopt;
     auto const claimed = co_await claim(newest);
     co_return claimed ? std::optional(is_other) : std::nullopt;

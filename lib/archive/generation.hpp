@@ -69,7 +69,7 @@ private:
         bool has_succeeded = false;
     };
     archive_parts const parts_;
-    std::uint64_t id_ = 0, last_reading_ = 0, last_applied_ = 0;
+    std::uint64_t id_ = 0, last_mark_ = 0, last_reading_ = 0, last_applied_ = 0;
     std::optional<mark> own_;
     std::optional<manifest> base_;
     std::string refusal_;
@@ -77,7 +77,9 @@ private:
 
     mark described(mark m) const;
     bool is_asked_to_take(mark const& other) const;
-    bool may_begin(std::optional<mark> const& newest, claims const& own) const;
+    bool may_begin(std::optional<mark> const& newest) const;
+    awaitable<std::uint64_t> greatest_used_mark();
+    awaitable<void> require_manifest(std::optional<mark> newest);
     awaitable<claims> read_claims();
     awaitable<void> save_claim(std::uint64_t id, bool has_succeeded);
     awaitable<std::optional<mark>> claim(std::optional<mark> newest);

@@ -85,12 +85,18 @@ std::string node_archive::problem() const {
            "'; start its holders, with DUNLIN_ARCHIVE";
 }
 
+/// A new member may only lack the roster, which says that the archive is its cluster's.
+bool node_archive::is_refused() const {
+    return !generation_.refusal().empty() && (generation_.id() || node_.members.view().members.size() <= 1);
+}
+
 /// A node without a file knows the archive only from its peers.
 bool node_archive::has_base() const {
     auto const has = [this](auto const& peer) {
         return peer.second.base_mark && peer.second.generation_id == generation_.id();
     };
-    return parts_.uploads() ? generation_.base() != nullptr : std::ranges::any_of(peers_->all(), has);
+    return parts_.uploads() ? generation_.base() && base_check_ == base_check::passed
+                            : std::ranges::any_of(peers_->all(), has);
 }
 
 archive_stats node_archive::figures() const {
@@ -118,7 +124,7 @@ void node_archive::announce() {
         own.base_mark = generation_.base() ? generation_.base()->name.mark : 0;
         own.weight = weight_;
         own.uploads = parts_.uploads();
-        own.takes_uploads = own.base_mark && !is_stopping_ && outbox_.problem().empty();
+        own.takes_uploads = has_base() && own.uploads && !is_stopping_ && outbox_.problem().empty();
         own.makes_base = is_making_base_;
     });
 }
@@ -130,8 +136,7 @@ void node_archive::generation_changed() {
         next_deletion_ = std::min(next_deletion_, base->name.time + node_.context.settings.archive_keep());
     }
     shipper_.generation_changed();
-    if (!generation_.refusal().empty() && generation_.id())
-        waits_.fail_all(reworded(node_errc::archive_failed, about(generation_.refusal())));
+    if (is_refused()) waits_.fail_all(reworded(node_errc::archive_failed, about(generation_.refusal())));
     announce();
     wake_.set();
 }
@@ -186,8 +191,7 @@ void node_archive::wait(std::string const& space, nanoseconds patience, archive_
     if (node_.context.settings.archive_read_only())
         return done(
             reworded(node_errc::archive_failed, about("this node only reads it, because of DUNLIN_ARCHIVE_READ_ONLY")));
-    if (!generation_.refusal().empty() && generation_.id())
-        return done(reworded(node_errc::archive_failed, about(generation_.refusal())));
+    if (is_refused()) return done(reworded(node_errc::archive_failed, about(generation_.refusal())));
     auto const* const links = node_.members.links();
     bool const has_decisions =
         node_.spaces.holds(deciding::space_name) || (links && links->lines.has_other_holders(deciding::space_name));
@@ -211,7 +215,7 @@ bool node_archive::is_base_due() const {
         !node_.members.view().is_known || std::ranges::any_of(peers_->all(), makes_one))
         return false;
     auto const* const base = generation_.base();
-    if (base && shipper_.needs_base() && outbox_.problem().empty()) return true;
+    if (base && (shipper_.needs_base() || base_check_ == base_check::failed) && outbox_.problem().empty()) return true;
     if (!base) return is_first_uploader() || is_stopping_;
     if (is_stopping_ || !is_first_uploader()) return false;
     auto const age = parts_.wall_now() - base->name.time;
@@ -229,7 +233,9 @@ awaitable<bool> node_archive::make_base(bool renews_all) {
     node_.file.store()->keep_log(UINT64_MAX);
     announce();
     try {
-        co_return co_await bases_.make(renews_all);
+        bool const is_made = co_await bases_.make(renews_all || base_check_ == base_check::failed);
+        if (is_made) base_check_ = base_check::passed, outbox_.open();
+        co_return is_made;
     } catch (failure const& e) { throw failure(std::string("no new base can be made, because ") + e.what()); }
 }
 
@@ -290,17 +296,33 @@ awaitable<std::optional<milliseconds>> node_archive::earliest_time() {
 
 // ---- work
 
+/// If the base is unusable, the one that another node makes meanwhile is checked too.
+awaitable<void> node_archive::check_base() {
+    for (int k = 0; k < 25 && base_check_ == base_check::due && !shipper_.has_seen_all(); ++k)
+        co_await tasks_.sleep(20ms);
+    auto const* const base = generation_.base();
+    if (!base || base_check_ == base_check::passed || base->name.mark == unusable_base_) co_return;
+    auto const mark = base->name.mark;
+    bool const is_usable = co_await bases_.is_base_usable();
+    base_check_ = is_usable ? base_check::passed : base_check::failed;
+    if (!is_usable) unusable_base_ = mark;
+    outbox_.open();
+    waits_.look(has_base());
+}
+
 awaitable<void> node_archive::take_step() {
     if (node_.context.has_file() && (!node_.members.is_founded() || restore_ == restore_stage::partial))
         co_return co_await restore_as_founder();
     if (!parts_.uploads() || !node_.context.state.has_started()) co_return;
     if (std::exchange(must_refresh_, false) || !generation_.newest()) co_await generation_.refresh();
+    co_await check_base();
     if (is_base_due()) {
         co_await make_base(false);
         next_try_ = parts_.now() + milliseconds(is_stopping_ ? 0 : 1000 + node_.context.seams.chance.below(2000));
     }
     auto const now = parts_.wall_now();
-    if (!generation_.base() || is_stopping_ || now < next_deletion_ || !is_first_uploader()) co_return;
+    waits_.look(has_base());
+    if (!has_base() || is_stopping_ || now < next_deletion_ || !is_first_uploader()) co_return;
     milliseconds const kept_time = node_.context.settings.archive_keep();
     co_await generation_.refresh(); // another cluster may keep more
     auto const next = co_await delete_old_files(files_, now, kept_time);

@@ -61,11 +61,15 @@ private:
     std::uint64_t saved_version_ = 0;
     nanoseconds next_try_{}, next_save_{}, founding_wanted_at_ = nanoseconds::min();
     std::chrono::milliseconds next_deletion_{};
+    /// At each start, the node checks that the base fits its file. Nothing counts as archived before that.
+    enum class base_check : std::uint8_t { due, failed, passed } base_check_ = base_check::due;
+    std::uint64_t unusable_base_ = 0; // its mark
     bool must_refresh_ = true, is_making_base_ = false, is_stopping_ = false;
     enum class restore_stage : std::uint8_t { none, partial, done } restore_ = restore_stage::none;
 
     std::string about(std::string const& problem) const;
     std::string problem() const;
+    bool is_refused() const;
     bool has_base() const;
     bool is_first_uploader() const;
     bool is_base_due() const;
@@ -81,6 +85,7 @@ private:
     awaitable<void> work();
     awaitable<void> watch();
     awaitable<void> take_step();
+    awaitable<void> check_base();
     awaitable<bool> make_base(bool renews_all);
     awaitable<void> make_new_base(bool deletes_older);
     awaitable<void> renew(bool deletes_older);

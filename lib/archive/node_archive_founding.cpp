@@ -94,6 +94,8 @@ awaitable<void> node_archive::restore_or_begin(bool is_alone) {
     auto const unsaved = co_await node_.file.written();
     if (unsaved) throw failure("the restored data cannot be saved: " + unsaved.message());
     restore_ = restore_stage::done;
+    base_check_ = base_check::passed;
+    outbox_.open();
     for (auto const& text : report.warnings) node_.context.alarm({alarm_kind::membership, about(text)});
     if (found)
         node_.context.alarm({alarm_kind::membership,

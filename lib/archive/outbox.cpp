@@ -84,6 +84,7 @@ awaitable<void> outbox::upload(parcels some) {
     auto const under = *generation_.newest();
     segment_name name{under.generation, under.number, milliseconds::max(), segment_name::tag_of(parts_.node.file.id()),
                       parts_.node.context.seams.chance.next()};
+    if (std::exchange(generation_of_previous_, under.id) != under.id) previous_.clear();
     std::string portions;
     for (auto const& one : some) {
         portions += one->portions;
@@ -102,7 +103,7 @@ awaitable<void> outbox::run() {
     for (nanoseconds pause = 1s;;) {
         std::size_t bytes = 0;
         auto some = waiting(bytes);
-        if (some.empty() || !generation_.base()) {
+        if (some.empty() || !generation_.base() || !is_open_) {
             co_await wake_.wait();
             continue;
         }

@@ -1,6 +1,6 @@
 // Outbox: keeps the portions that a node has collected until the archive has them.
 //
-// It writes at most one segment a second, unless they are large. Then it checks that no mark follows the one in the
+// It writes at most one segment a second, unless they are large. Then it checks that the newest mark is the one in the
 // name of the segment. Otherwise a base or a restore may have overlooked it, so it is written again or not at all.
 // The nodes of one disk give their portions to the one with the least id.
 // Threads  Used only on the executor of the node.
@@ -34,6 +34,8 @@ public:
     /// From now on, it neither waits for more nor relies on a sibling.
     void hurry();
     void wake() { wake_.set(); }
+    /// It uploads nothing before this call.
+    void open() { is_open_ = true, wake_.set(); }
     awaitable<void> run();
 
     bool is_full() const { return bytes_ >= parts_.limits().archive_outbox_bytes; }
@@ -52,8 +54,9 @@ private:
     std::deque<std::shared_ptr<kept_parcel>> all_;
     std::size_t bytes_ = 0;
     std::string previous_, problem_;
+    std::uint64_t generation_of_previous_ = 0;
     nanoseconds next_segment_{}, alone_until_{};
-    bool is_hurried_ = false;
+    bool is_open_ = false, is_hurried_ = false;
 
     parcels waiting(std::size_t& bytes) const;
     std::optional<node_id> uploading_sibling() const;

@@ -69,6 +69,7 @@ public:
         auto bases = co_await files_.manifests();
         if (bases.empty()) co_return std::nullopt;
         report_.earliest = std::ranges::min(bases, {}, &manifest_name::time).time;
+        report_.newest_generation = bases.back().generation;
         auto const all = bases;
         std::erase_if(bases, [&](auto const& one) { return one.time > order_.at; });
         if (bases.empty())

@@ -22,6 +22,7 @@ struct restore_order {
 struct restore_report {
     milliseconds earliest{};    // that the archive can restore
     milliseconds last_change{}; // or the time of the base, if that is later
+    std::uint64_t newest_generation = 0;
     std::uint64_t left_out = 0; // entries whose causes are not archived
     backup_contents sharded{};
     std::set<std::string> closed{}; // these spaces were closed, and are open now

@@ -170,6 +170,16 @@ std::map<std::string, extent> shipper::held() const {
     return found;
 }
 
+extent const* shipper::held(std::string const& space) const {
+    auto const it = all_.find(space);
+    return it == all_.end() || !it->second.ledger.was_seen() ? nullptr : &it->second.ledger.held();
+}
+
+bool shipper::has_seen_all() const {
+    return std::ranges::all_of(
+        all_, [this](auto const& one) { return one.second.ledger.was_seen() || !parts_.node.spaces.holds(one.first); });
+}
+
 // ---- peers
 
 bool shipper::is_holder(node_id const& n, std::string const& space) const {

@@ -43,6 +43,10 @@ public:
     bool needs_base() const;
     /// All that this node may have uploaded, also of spaces that it has just dropped.
     std::map<std::string, extent> held() const;
+    /// Null if this node does not have the space, or has not looked at it yet.
+    extent const* held(std::string const& space) const;
+    /// False until held() knows each space.
+    bool has_seen_all() const;
     /// Rises when write() would give other bytes.
     std::uint64_t version() const { return version_; }
     void write(encoder& out) const;

@@ -11,6 +11,7 @@ void space_ledger::note_change(std::uint64_t ticket, instant now) {
 
 void space_ledger::saw(extent has) {
     held_ = std::move(has);
+    was_seen_ = true;
     if (!debts_.empty() && !debts_.back().until) debts_.back().until = held_;
     settle();
 }

@@ -24,6 +24,7 @@ public:
     /// For a space that this node no longer has.
     void forgive() { debts_.clear(); }
 
+    bool was_seen() const { return was_seen_; }
     extent const& held() const { return held_; }
     extent const& archived() const { return archived_; }
     /// All that need not be uploaded again.
@@ -45,6 +46,7 @@ private:
     };
     extent held_, archived_, taken_;
     std::deque<debt> debts_;
+    bool was_seen_ = false;
 
     void settle();
 };

@@ -1,4 +1,5 @@
 #include "bucket.hpp"
+#include "../archive/bucket/bucket.hpp"
 #include "node_clock.hpp"
 
 namespace dunlin::sim {

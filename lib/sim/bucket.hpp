@@ -1,12 +1,18 @@
 // Simulated bucket: the store of an archive, in virtual time. It answers late, lists few names at a time, and can fail
 // before or after a request has taken effect.
 #pragma once
-#include "../archive/bucket/bucket.hpp"
 #include "random.hpp"
 #include "world.hpp"
 #include <list>
 #include <map>
+#include <memory>
 #include <set>
+
+namespace dunlin::archiving {
+class bucket;
+struct bucket_request;
+struct bucket_answer;
+} // namespace dunlin::archiving
 
 namespace dunlin::sim {
 

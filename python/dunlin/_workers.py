@@ -100,7 +100,10 @@ class Folder:
             raise error("bad_option", f"data='{self._path}' is a file; name a folder, in which each worker gets a file")
         self._path.mkdir(parents=True, exist_ok=True)
         self._starting = open_private(self._path / "folder")
-        if try_lock(self._starting):
+        if not try_lock(self._starting):
+            if self._texts.get("archive") or os.environ.get("DUNLIN_ARCHIVE"):  # a sibling may be restoring it
+                self._copy_seen = steady_time()
+        else:
             self._disk = text_made_once(self._starting, secrets.token_hex(8))
             free, held = self.survey()
             if not held and not self._is_private():

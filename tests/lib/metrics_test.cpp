@@ -50,6 +50,7 @@ std::string const& text_of_a_node() {
         auto figures = a.stats();
         figures.decisions.emplace().queues.emplace_back().name = "mails";
         figures.sharded.emplace_back().name = "devices";
+        figures.archive.emplace();
         auto shown = dunlin::metrics_text(figures);
         stop(b);
         stop(a);

@@ -54,6 +54,11 @@ def now():
     return moment
 
 
+def said(*words):
+    done = subprocess.run([PROGRAMS / "dunlin", *words], input="", capture_output=True, text=True, timeout=120, check=False)
+    return done.stdout + done.stderr
+
+
 def write(node, key, body=None, count=1):
     page = node.open(Page, key)
     page.visits += count
@@ -104,10 +109,83 @@ def test_a_time_is_restored_and_objects_are_reverted(archive):
         assert b"wrong" in run(*revert, "a", status=3, given=b"").stderr
         assert node.get(Page, "a").body == "wrong"
         run(*revert, "a", "b", "--yes")
-        found = {page.key: (page.body, page.visits) for page in node.all(Page)}
+        found = {dunlin.key(page): (page.body, page.visits) for page in node.all(Page).objects()}
         assert found == {"a": ("right", 5), "b": ("kept", 1), "c": ("later", 2), "new": ("", 1)}
         run(*revert, "--prune", "--yes")
         assert visits("state") == visits("then")
+
+
+class Author(dunlin.Object):
+    email: dunlin.Unique[str]
+
+
+class Comment(dunlin.Object):
+    author: dunlin.Ref[Author] = dunlin.field(cascade=True)
+
+
+class Session(dunlin.Object):
+    value: str
+    ends: dunlin.Expiry
+
+
+def test_a_revert_minds_unique_values_references_and_deadlines(archive):
+    def revert(*words, status=0):
+        return run("revert", "state", archive, *words, "--at", good, "--yes", status=status).stderr.decode()
+
+    with dunlin.Node(data="state") as node:
+        ada, bob, eve = (node.create(Author, name, email=name) for name in ("ada", "bob", "eve"))
+        node.create(Comment, "first", author=eve)
+        session = node.open(Session, "s")
+        session.ends.after(2)
+        session.value = "old"
+        node.receipt().archived(60)
+        good = now()
+        session.ends.after(1000)
+        for author, email in (ada, "free"), (bob, "ada"), (ada, "bob"):
+            node.update(author, email=email)
+        node.erase(eve)
+        node.create(Author, "new", email="new")
+        write(node, "wrongly imported")
+        eventually(lambda: not node.all(Comment).count())
+
+        assert "'bob' now has the unique email that 'ada' had" in revert("Author", "ada", status=1)
+        revert("Author", "ada", "bob")
+        assert (ada.email, bob.email) == ("ada", "bob")
+        assert "refers to Author 'eve'" in revert("Comment", status=3)
+        assert "Comment.author" in revert("Author", "--prune")
+        assert sorted(node.all(Author).keys()) == ["ada", "bob", "eve"]
+        revert("Page", "--prune")
+        assert not node.all(Page).count()
+        eventually(lambda: "deadlines have passed" in said("revert", "state", archive, "Session", "--at", good))
+        revert("Session", "--prune")
+        assert dunlin.exists(session)
+
+
+def test_a_restored_cluster_takes_the_archive_only_on_request(archive, worker):
+    old = worker(sharded=True)
+    old.do("visit('a'); node.receipt().archived(60)")
+    eventually(lambda: visits(archive))
+    assert b"DUNLIN_ARCHIVE_TAKE_OVER=1" in run("restore", archive, "new/").stderr
+    with dunlin.Node(data="new") as node, pytest.raises(dunlin.Error, match="TAKE_OVER=1"):
+        write(node, "b")
+    old.do("node.receipt().archived(60)")
+    with dunlin.Node(data="new", archive_take_over=1) as node:  # its program lacks the sharded space
+        write(node, "b")
+    assert visits(archive) == {("wide", "a"): 1, ("main", "b"): 2}
+
+
+def test_a_folder_that_is_not_mounted_is_no_empty_archive(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "a")
+        Path("archive").rename("away")
+        node.open(Page, "a").visits += 1
+        with pytest.raises(dunlin.TimedOut):
+            node.receipt().archived(1.5)
+        with pytest.raises(dunlin.Error, match="mount it"), dunlin.Node(data="new"):
+            pass
+        Path("away").rename("archive")
+        write(node, "a")
+    assert visits(archive) == {("main", "a"): 3}
 
 
 def test_an_erased_object_comes_back_from_a_backup():
@@ -163,8 +241,7 @@ def test_without_the_right_key_only_a_node_with_data_starts(archive, monkeypatch
         node.receipt().saved()
         with pytest.raises(dunlin.TimedOut):
             node.receipt().archived(0.1)
-        eventually(lambda: "archive" in subprocess.run(
-            [PROGRAMS / "dunlin", "health", "state"], capture_output=True, text=True, check=False).stdout)
+        eventually(lambda: "archive" in said("health", "state"))
 
 
 def test_a_staging_copy_writes_nothing(archive):

@@ -26,14 +26,16 @@ struct descriptor {
     }
 };
 
-void require_parent(std::string const& folder) {
-    auto const parent = std::filesystem::path(folder).parent_path().parent_path().string();
-    if (struct stat found{}; ::stat(parent.c_str(), &found) != 0) fail_at_path(parent);
+/// A file system that is not mounted must not look like an empty archive.
+void require_folder(std::string const& folder) {
+    if (struct stat found{}; ::stat(folder.c_str(), &found) == 0) return;
+    if (errno != ENOENT) fail_at_path(folder);
+    throw std::runtime_error("the folder '" + printable(folder) + "' does not exist; mount it, or create it");
 }
 
 bucket_answer read_in_folder(std::string const& folder, std::string const& path) {
     descriptor const file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (file.number < 0 && errno == ENOENT) return require_parent(folder), bucket_answer{outcome_in_folder::missing};
+    if (file.number < 0 && errno == ENOENT) return require_folder(folder), bucket_answer{outcome_in_folder::missing};
     if (file.number < 0) fail_at_path(path);
     bucket_answer found;
     for (std::string piece(1 << 16, '\0');;) {
@@ -52,7 +54,8 @@ void make_folder(std::string const& path) {
 /// link() fails if the name exists, also on NFS.
 bucket_answer create_in_folder(std::string const& folder, std::string const& path, bytes_view bytes) {
     auto const subfolder = path.substr(0, path.rfind('/') + 1);
-    for (auto const& one : {folder, subfolder}) make_folder(one);
+    require_folder(folder);
+    make_folder(subfolder);
     auto partial = subfolder + ".partial-XXXXXX";
     descriptor const file(::mkostemp(partial.data(), O_CLOEXEC));
     if (file.number < 0) fail_at_path(subfolder);
@@ -82,7 +85,7 @@ bucket_answer list_in_folder(std::string const& folder, bucket_request const& re
             found.names.push_back(std::move(name));
     }
     if (failed && failed != std::errc::no_such_file_or_directory) fail_at_path(folder + subfolder, failed.value());
-    if (failed) require_parent(folder);
+    if (failed) require_folder(folder);
     std::ranges::sort(found.names);
     found.has_more = request.limit == 1 && found.names.size() > 1;
     if (found.has_more) found.names.resize(1);

@@ -176,6 +176,51 @@ TEST(an_archive, can_be_added_to_a_running_cluster) {
     EXPECT_EQ(matches::points(c, copy, "old"), 3);
 }
 
+TEST(an_archive, that_has_lost_files_is_filled_again_before_anything_is_confirmed) {
+    cluster c(3, seed(17), with_archive);
+    c.advance(30s);
+    for (long k = 1; k <= 3; ++k) {
+        EXPECT_FALSE(archive_points(c, 0, 1));
+        c.bucket().files.clear();
+        EXPECT_FALSE(archive_points(c, std::size_t(k % 3), 1, 1min));
+        EXPECT_EQ(score(c, restored(c), "p"), 2 * k);
+    }
+    std::erase_if(c.bucket().files, [](auto const& one) { return one.first.starts_with("bases/"); });
+    c.stop(1);
+    c.restart(1);
+    EXPECT_FALSE(archive_points(c, 1, 1, 1min));
+    EXPECT_EQ(score(c, restored(c), "p"), 7);
+}
+
+TEST(an_archive, without_manifests_lets_nobody_found) {
+    cluster c(1, seed(18), lone_with_archive);
+    EXPECT_FALSE(archive_points(c, 0, 1));
+    c.stop(0);
+    std::erase_if(c.bucket().files, [](auto const& one) { return one.first.starts_with("manifests/"); });
+    for (int k = 0; k < 2; ++k) EXPECT_CONTAINS(failure_of([&] { start_another(c); }), "no complete base");
+}
+
+TEST(an_archive, follows_a_file_that_was_put_back_from_a_copy) {
+    cluster c(1, seed(19), lone_with_archive);
+    EXPECT_FALSE(archive_points(c, 0, 1));
+    c.stop(0);
+    auto const copy = c.disk(0).contents();
+    c.restart(0);
+    EXPECT_FALSE(archive_points(c, 0, 100));
+    c.stop(0);
+    c.disk(0).load(copy);
+    c.advance(5s);
+    c.restart(0);
+    EXPECT_FALSE(archive_points(c, 0, 1));
+    EXPECT_EQ(score(c, restored(c), "p"), 2);
+
+    auto const bases = files_in(c, "manifests/");
+    c.crash(0);
+    c.restart(0);
+    EXPECT_FALSE(archive_points(c, 0, 1));
+    EXPECT_EQ(files_in(c, "manifests/"), bases) << "an ordinary restart needs no base";
+}
+
 TEST(an_archive, keeps_each_time_within_its_limit_and_deletes_the_rest) {
     cluster c(1, seed(13), [](std::size_t i, dunlin::options& o) { lone_with_archive(i, o.archive_keep(10min)); });
     std::vector<milliseconds> times;

@@ -55,6 +55,7 @@ void describe_values(field_description const* said, type_ops const& type, field_
 void describe_rules(struct_ops::member const& m, field_shape& shape) {
     if (!m.rules) return;
     shape.is_unique = m.rules->is_unique && m.rules->partners.empty();
+    shape.parent = m.rules->cascade_from;
     for (auto const& was : m.rules->earlier) shape.was += was.kind;
     if (shape.was.empty() || !std::ranges::all_of(m.rules->earlier, &earlier_type::is_usual)) return;
     auto const& kind = m.type->kind();
@@ -133,6 +134,7 @@ std::string shapes_json(struct_shapes const& all) {
             if (f.inner) list.back().get_object()["inner"] = std::string(1, f.inner);
             if (f.has_times) list.back().get_object()["times"] = true;
             if (f.is_unique) list.back().get_object()["unique"] = true;
+            if (!f.parent.empty()) list.back().get_object()["parent"] = json_name(f.parent);
             if (!f.was.empty()) list.back().get_object()["was"] = f.was;
             if (f.converts_to) list.back().get_object()["to"] = std::string(1, f.converts_to);
             if (f.described) list.back().get_object()["description"] = f.described->text();

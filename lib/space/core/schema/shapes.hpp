@@ -15,6 +15,7 @@ struct field_shape {
     char converts_to = 0; // the kind that a usual_conversion() makes of them; 0: only the program can convert
     std::shared_ptr<field_description const> described{}; // null if the members above say all
     std::string key{};                                    // the logical type of the keys of its objects; empty: any
+    std::string parent{};                                 // the type whose erases reach this reference
 };
 /// By the name of the struct. The fields that the program declares come first, in its order. An earlier field that only
 /// the program can convert is always listed, so that an import can fill it.
