@@ -44,6 +44,7 @@ public:
     std::function<void(node_id const&, topic, std::string const&, answerer)> on_message;
 
     std::map<node_id, peer_status> const& all() const { return statuses_; }
+    peer_status const& own() const { return own_; }
     /// Changes the status of this node.
     void announce(std::function<void(peer_status&)> const& change);
     void tell(node_id const& to, topic what, bytes_view bytes);

@@ -64,11 +64,7 @@ void node_archive::connect_parts() {
     node_.spaces.when_archived = std::bind_front(&node_archive::wait, this);
     if (!node_.context.has_file()) return;
     node_.context.archive_gate = {[this] { return may_found(); }, [this] { return restore_ == restore_stage::partial; },
-                                  [this] {
-                                      return !problem_.empty()                    ? about(problem_)
-                                             : restore_ == restore_stage::partial ? "this node is restoring the archive"
-                                                                                  : "";
-                                  }};
+                                  [this] { return founding_obstacle(); }};
 }
 
 // ---- state
@@ -83,6 +79,14 @@ std::string node_archive::problem() const {
     if (!problem_.empty() || !generation_.base() || generation_.base()->lacking.empty()) return problem_;
     return "it lacks the space '" + printable(*generation_.base()->lacking.begin()) +
            "'; start its holders, with DUNLIN_ARCHIVE";
+}
+
+std::string node_archive::founding_obstacle() const {
+    auto const restores = [](auto const& peer) { return peer.second.founding == founding_stage::restores; };
+    if (!problem_.empty()) return about(problem_);
+    if (restore_ == restore_stage::partial || peers_->own().founding == founding_stage::restores)
+        return "this node is restoring the archive";
+    return std::ranges::any_of(peers_->all(), restores) ? "another node is restoring the archive" : "";
 }
 
 /// A new member may only lack the roster, which says that the archive is its cluster's.

@@ -69,6 +69,7 @@ private:
 
     std::string about(std::string const& problem) const;
     std::string problem() const;
+    std::string founding_obstacle() const;
     bool is_refused() const;
     bool has_base() const;
     bool is_first_uploader() const;

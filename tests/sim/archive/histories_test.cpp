@@ -124,7 +124,10 @@ public:
             c_.crash(copy);
         }
         SCOPED_TRACE("the new cluster");
-        auto const fresh = c_.start(3);
+        auto const fresh = c_.boot(3);
+        for (c_.advance(65s); health_says(c_, fresh.back(), "is restoring the archive") && now() < ended + 20min;)
+            c_.advance(5s); // the store may be slow, and list two names at a time
+        c_.await_ready(fresh);
         if (testing::Test::HasFailure()) return;
         check(fresh.back(), milliseconds::max(), is_orderly, true);
         for (auto const& [key, sum] : points_) {
