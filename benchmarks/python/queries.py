@@ -110,7 +110,9 @@ class Dunlin:
         return self.node.open(self.cls, key).name
 
     def write(self, key: str, points: int) -> None:
-        self.node.open(self.cls, key).score += points
+        player = self.node.open(self.cls, key)
+        score = player.score + points
+        player.score = score
 
     def save(self) -> None:
         self.node.receipt().saved()
