@@ -35,15 +35,12 @@ std::chrono::milliseconds sponsor_pause(node_id const& self, node_id const& peer
 class roster_changes final : public space_observer {
     object_type const& directory_;
     std::function<void(bool remote)> f_;
-    std::function<void(node_id const&)> on_guest_; // it has written or erased a guest_entry
 
 public:
-    roster_changes(object_type const& directory, std::function<void(bool remote)> f,
-                   std::function<void(node_id const&)> on_guest)
-        : directory_(directory), f_(std::move(f)), on_guest_(std::move(on_guest)) {}
+    roster_changes(object_type const& directory, std::function<void(bool remote)> f)
+        : directory_(directory), f_(std::move(f)) {}
 
-    void delta_arrived(object_type& type, std::string_view key, bytes_view, entry const& e) override {
-        if (type.ops == &struct_of<guest_entry>() && key == hex_of(e.writer.node)) on_guest_(e.writer.node);
+    void delta_arrived(object_type& type, std::string_view, bytes_view, entry const&) override {
         if (&type != &directory_) f_(true);
     }
     void object_changed(object& o, object_change const& change) override {
@@ -70,11 +67,8 @@ node_roster::node_roster(link_part const& base, departures& removals) : link_par
 
 void node_roster::start() {
     auto changed = [this](bool is_remote) { refresh_soon(roster_pause(!all_registered(), is_remote)); };
-    auto note_guest = [this](node_id const& n) {
-        if (linked_.contains(n)) guest_heard_[n] = node_.now();
-    };
     roster_observer_ =
-        std::make_shared<roster_changes>(roster_space_->type_of(struct_of<holder_entry>(), true), changed, note_guest);
+        std::make_shared<roster_changes>(roster_space_->type_of(struct_of<holder_entry>(), true), changed);
     roster_space_->features().attach(roster_observer_);
     refresh_soon(std::chrono::milliseconds(0));
 }
@@ -82,7 +76,7 @@ void node_roster::start() {
 void node_roster::peer_is(known_peer const& p, bool up) {
     linked_.erase(p.node);
     sponsor_at_.erase(p.node);
-    guest_heard_.erase(p.node);
+    missed_since_.erase(p.node);
     if (up) linked_[p.node] = p;
     departures_.linked(p.node, up);
     tell_cluster();
@@ -320,6 +314,14 @@ bool node_roster::founds_the_roster() const {
            (roster_.empty() && !linked_.empty() && file_.id() < linked_.begin()->first);
 }
 
+/// Whether the roster's space has an entry of this node, however it has arrived.
+bool node_roster::has_written(node_id const& n) const {
+    auto const& known = roster_space_->known();
+    bool has = false;
+    known.table().each_run(n, [&](std::uint32_t slot) { has = has || known[slot].number; });
+    return has;
+}
+
 /// Adds linked nodes that are not yet in the roster, and keeps this node's own roster_entry up to date.
 void node_roster::sponsor() {
     // Do nothing until the roster is synced, or until this node has all entries of its linked peers. The second case is
@@ -367,8 +369,9 @@ void node_roster::sponsor() {
                                 (!it->addresses.empty() && is_everywhere(it->addresses.front()));
         if (!lacks_data) continue;
         // It has probably erased itself, and ends its links soon. Added again, it would count as a member for a day.
-        bool const may_stop = it == roster_.end() && guest_heard_.contains(n);
-        auto const turn = may_stop ? guest_heard_[n] + std::chrono::seconds(3) : sponsor_at_[n];
+        bool const may_stop = it == roster_.end() && has_written(n);
+        auto const turn =
+            may_stop ? missed_since_.try_emplace(n, now).first->second + std::chrono::seconds(3) : sponsor_at_[n];
         auto const left = std::chrono::ceil<std::chrono::milliseconds>(turn - now);
         left > left.zero() ? refresh_soon(left) : write(p, false);
     }

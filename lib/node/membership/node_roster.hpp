@@ -72,8 +72,8 @@ private:
     std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
     std::map<node_id, known_peer> linked_;
-    std::map<node_id, std::chrono::nanoseconds> sponsor_at_;  // when it is this node's turn to add each linked peer
-    std::map<node_id, std::chrono::nanoseconds> guest_heard_; // when a linked peer has last changed its guest_entry
+    std::map<node_id, std::chrono::nanoseconds> sponsor_at_;   // when it is this node's turn to add each linked peer
+    std::map<node_id, std::chrono::nanoseconds> missed_since_; // linked peers that have left the roster
     std::map<node_id, std::string> disks_, zones_;
     cluster_view view_;
     std::unique_ptr<timer> refresh_ = node_.make_timer();
@@ -94,6 +94,7 @@ private:
     void name_nodes(cluster_view& view) const;
     void name_standings(cluster_view& view) const;
     void name_older_nodes(cluster_view& view) const;
+    bool has_written(node_id const& n) const;
     void sponsor();
     void choose_identity();
     bool founds_the_roster() const;
