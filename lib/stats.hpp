@@ -72,6 +72,9 @@ struct space_stats {
     /// Rights of bounded counters in the pockets of this node's earlier runs. Nobody can spend them. The stranded ones
     /// become free when their run is closed, the withheld ones when an operator releases them.
     std::uint64_t rights_stranded = 0, rights_withheld = 0;
+    /// For how long the space has asked this peer for changes that it lacks, without getting further.
+    double stalled_seconds = 0;
+    node_id stalled_peer{};
 };
 
 struct peer_stats {

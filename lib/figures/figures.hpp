@@ -13,6 +13,7 @@
 #include "recent_alarms.hpp"
 #include <deque>
 #include <memory>
+#include <optional>
 
 namespace dunlin {
 
@@ -48,6 +49,7 @@ struct space_figures {
         std::uint64_t oldest_stamp = 0;
     };
     space_stats shown;
+    std::optional<std::chrono::nanoseconds> stalled_since;
     std::map<node_id, lag> lags; // how far each peer is behind; only peers that were linked in this run
     lag lag_of_others;           // assumed for all other peers: they lack every change that this run made
     std::map<node_id, std::uint64_t> differing; // how many objects differ from those of each peer

@@ -56,6 +56,8 @@ node_stats stats_of(node_body& node) {
     for (auto& [name, s] : node.spaces.all()) {
         auto f = node.spaces.figures_of(*s);
         f.shown.name = name; // a space on another executor may not have sent figures yet
+        if (f.stalled_since)
+            f.shown.stalled_seconds = std::chrono::duration<double>(node.context.now() - *f.stalled_since).count();
         for (auto& [n, lag] : f.lags) were_linked.insert(n);
         for (auto& p : out.peers)
             if (auto it = f.differing.find(p.node); it != f.differing.end()) p.differing_objects += it->second;

@@ -48,6 +48,10 @@ space_figures space_body::figures() {
     f.differing = compared.differing();
     f.lag_of_others = {counts.made, counts.first_stamp};
     if (!gossip_.has_machine()) return f;
+    if (auto const& stall = machine().stalled()) {
+        f.stalled_since = stall->since;
+        s.stalled_peer = stall->peer;
+    }
     for (auto& [node, peer] : machine().confirmed().peers()) {
         bool const is_listed = !context_.setup.has_own_members || context_.cluster.members.contains(node);
         if (context_.cluster.is_known && !is_listed && !machine().is_linked(node)) continue; // it has dropped the space

@@ -73,6 +73,22 @@ void add_replaced_members(problem_list& out, node_body& node) {
                 "the members that are gone");
 }
 
+void add_stalled_transfers(problem_list& out, node_stats const& s, membership const& members) {
+    constexpr double patience = 60;
+    auto const is_stalled = [&](space_stats const& one) {
+        return one.stalled_seconds > patience && members.is_member(one.stalled_peer);
+    };
+    auto const first = std::ranges::find_if(s.spaces, is_stalled);
+    if (first == s.spaces.end()) return;
+    auto const others = std::ranges::count_if(s.spaces, is_stalled) - 1;
+    out.add("node",
+            "the transfer of the space '" + printable(first->name) + "' from node " +
+                members.name_of(first->stalled_peer) + " has made no progress for " +
+                std::to_string(std::int64_t(first->stalled_seconds)) + " s" +
+                (others ? ", like those of " + std::to_string(others) + " other spaces" : ""),
+            "check the link to that node, and its disk");
+}
+
 void add_link_problems(problem_list& out, membership const& members) {
     for (auto const& l : members.links()->mesh.links())
         if (auto const ahead = std::chrono::round<std::chrono::seconds>(l.clock_ahead).count(); std::abs(ahead) >= 30)
@@ -209,6 +225,7 @@ awaitable<std::string> health(request const& r) {
     bool const belongs = !node.context.state.is(node_health::removed);
     if (belongs) add_peer_problems(found, s, node.members);
     if (belongs) add_replaced_members(found, node);
+    if (belongs) add_stalled_transfers(found, s, node.members);
     add_link_problems(found, node.members);
     if (is_paused)
         found.add("cluster", "jobs and periodic work are paused since the restore",

@@ -1,6 +1,7 @@
 #include "replication.hpp"
 #include "../../crdt/error.hpp"
 #include "../system/prefetch.hpp"
+#include "../system/rare_path.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -67,6 +68,9 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
     auto& p = peers_.emplace_back();
     p.number = n;
     p.node = node;
+    p.linked_at = now;
+    auto const known_pace = cut_paces_.extract(node);
+    p.pace = known_pace ? known_pace.mapped() : pull_pace(bounds_.first_pull_bytes);
     // The peer must learn how many entries of its own runs are on our disk. committed() sends that for the owed slots.
     space_.known().table().each_run(node, [&](std::uint32_t slot) { owe(p, slot); });
     if (space_.known().closed().closing()) send_closed(p, out);
@@ -75,11 +79,25 @@ void replication::peer_up(peer_number n, node_id const& node, bool counted, inst
 }
 
 void replication::peer_down(peer_number n, instant now, actions&) {
+    constexpr std::size_t paces_max = 16;
     wake(now);
-    std::erase_if(peers_, [&](auto& p) { return p.number == n; });
+    auto* const p = find(n);
+    if (!p) return;
+    bool const was_pulled = pull_.ticket && pull_.from == n, gave_state = in_.active && !in_.is_paused && in_.from == n;
+    if (was_pulled || gave_state || p->pace.is_poor()) {
+        if (cut_paces_.size() == paces_max) cut_paces_.erase(cut_paces_.begin());
+        p->pace.cut();
+        cut_paces_.insert_or_assign(p->node, p->pace);
+    }
+    if (gave_state) in_.wanted = p->known;
+    std::erase_if(peers_, [&](auto& one) { return one.number == n; });
     std::erase_if(serving_, [&](auto& t) { return t.to == n && (end_transfer(t), true); });
-    if (pull_.ticket && pull_.from == n) pull_.ticket = 0;
-    if (in_.active && in_.from == n) abandon(now);
+    if (was_pulled) pull_.ticket = 0;
+    if (!gave_state) return;
+    if (!can_resume()) return abandon(now);
+    in_.is_paused = true;
+    in_.asked = 0;
+    if (!in_.last) in_.deadline = now + (in_.is_first ? bounds_.first_state_kept : bounds_.state_kept);
 }
 
 void replication::count(node_id const& node, bool counted, actions& out) {
@@ -182,20 +200,71 @@ replication::peer& replication::best_to_pull_from(peer& p) {
 
 void replication::pull_from(peer& asked, instant now, actions& out) {
     if (!takes_entries()) return;
-    bool alone = in_.active && now < in_.begun + bounds_.state_alone;
-    if (pull_.ticket || alone || now < asked.not_before || space_.full()) return;
+    // A space that only wants a state for a damaged row can still use entries.
+    bool const is_alone = in_.active && !drags(asked) && !(wanted_ && in_.spent >= bounds_.state_alone);
+    if (pull_.ticket || is_alone || now < asked.not_before || space_.full()) return;
     auto& p = best_to_pull_from(asked);
     pull_ = {p.number, ++last_request_, now + bounds_.pull_deadline};
-    send(p, word::pull{pull_.ticket, have(p), bounds_.range_bytes * (p.is_far ? 2 : 1)}, out);
+    note_request(p);
+    // The budget also tells the peer when to prefer its state (docs/internals/wire.md).
+    auto budget = std::min(p.pace.bytes(), bounds_.range_bytes);
+    if (budget < bounds_.range_bytes)
+        budget = budget / 2 * 2 + p.pace.is_poor();
+    else if (p.is_far)
+        budget *= 2;
+    if (!sliced_.bytes.empty()) send(p, word::slice{0, sliced_.hash, sliced_.size, sliced_.bytes.size(), {}}, out);
+    send(p, word::pull{pull_.ticket, have(p), budget}, out);
+}
+
+void replication::note_request(peer const& p) {
+    stall_ = stall{p.node, stall_ ? stall_->since : now_, in_.active || lacks(p)};
+}
+
+void replication::on(peer& p, word::slice& w, instant now, actions& out) {
+    if (!w.ticket) {
+        p.sliced_hash = w.hash;
+        p.sliced_bytes = w.offset;
+        return;
+    }
+    if (!w.offset && w.hash != sliced_.hash) sliced_ = {0, w.hash, w.size, 0, {}};
+    bool const fits = w.hash == sliced_.hash && w.size == sliced_.size && w.size <= bounds_.sliced_bytes_max &&
+                      w.offset == sliced_.bytes.size() && !w.bytes.empty() && w.offset + w.bytes.size() <= w.size;
+    bool const asked = pull_.ticket == w.ticket && pull_.from == p.number;
+    if (asked) {
+        pull_.ticket = 0;
+        p.pace.answered(now - (pull_.deadline - bounds_.pull_deadline), fits);
+    }
+    if (!rare_path<"slow: an entry comes in slices">(fits)) return void(p.fruitless += asked);
+    sliced_.bytes += w.bytes;
+    pulled_bytes_ += w.bytes.size();
+    p.pace.received(w.bytes.size());
+    p.not_before = {};
+    stall_.reset();
+    if (sliced_.bytes.size() < sliced_.size) return pull_from(p, now, out);
+    auto const whole = std::exchange(sliced_, {});
+    decoder in(whole.bytes);
+    series one;
+    if (hash64(whole.bytes) != whole.hash || !one.read(in) || !take(&p, one, now, out).applied) {
+        ++p.fruitless;
+        return;
+    }
+    p.fruitless = 0;
+    pull_from(p, now, out); // only a range tells that nothing more is missing
 }
 
 void replication::on(peer& p, word::range& w, instant now, actions& out) {
     bool asked = pull_.ticket && pull_.from == p.number && pull_.ticket == w.ticket;
     if (asked) pull_.ticket = 0;
-    for (auto const& s : w.list) pulled_bytes_ += s.size();
+    bool const was_full_range = p.pace.bytes() >= bounds_.range_bytes;
+    for (auto const& s : w.list) {
+        pulled_bytes_ += s.size();
+        p.pace.received(s.size());
+    }
+    auto const took = now - (pull_.deadline - bounds_.pull_deadline);
+    if (asked) p.pace.answered(took, w.more);
     // Each range costs a round trip, but a state does not. A space that is still empty takes a state most cheaply.
-    bool const is_slow = asked && w.more && now - (pull_.deadline - bounds_.pull_deadline) >= bounds_.far_pull;
-    if (is_slow && !std::exchange(p.is_far, true) && w.basis.empty()) return pull_from(p, now, out);
+    bool const is_far = asked && w.more && took >= bounds_.far_pull && p.pace.bytes() >= bounds_.range_bytes;
+    if (is_far && !std::exchange(p.is_far, true) && w.basis.empty() && was_full_range) return pull_from(p, now, out);
     auto& known = space_.known();
     for (auto& x : w.basis)
         // `basis` is the vector at which the range begins. Ignore the range if we lack some of these entries.
@@ -204,7 +273,12 @@ void replication::on(peer& p, word::range& w, instant now, actions& out) {
     std::size_t progress = 0;
     for (auto& s : w.list) progress += take(&p, s, now, out).applied;
     auto again = find(number);
-    if (!again || !asked) return;
+    if (progress || (asked && !w.more)) stall_.reset();
+    if (asked && !w.more) sliced_ = {};
+    if (progress && in_.active && in_.is_paused && !in_.last && !wanted_ && known.applied().covers(in_.wanted))
+        abandon(now);
+    if (!again || (!asked && !progress)) return;
+    if (rare_path<"slow: a range comes after its deadline">(!asked)) again->not_before = {};
     again->fruitless = progress ? 0 : again->fruitless + 1;
     bool const was_unsure = !w.more && !space_.full() && std::exchange(again->unknown_more, false);
     check_synced(*again, out);
@@ -266,6 +340,9 @@ void replication::ask(instant now, chance& random, actions& out) {
     next_pull_ = now + pause * 4 / 5 + instant(random.below(std::uint64_t(pause.count()) * 2 / 5 + 1));
     if (is_whole_) next_pull_ = next_beat(next_pull_);
     bool const has_work = !synced_ || wanted_ || source_ || holding() || !waiting_.empty() || !is_level();
+    if (in_.is_paused && in_.is_first && synced_ && !in_.last) abandon(now);
+    bool const is_cut_off = stall_ && stall_->is_owed && std::ranges::count(peers_, stall_->peer, &peer::node) == 0;
+    if (!in_.active && !pull_.ticket && !wanted_ && is_level() && !is_cut_off) stall_.reset();
     quiet_rounds_ = has_work ? 0 : std::min(quiet_rounds_ + 1, quiet_after + doublings_max);
     // If all nodes start together, no peer says that it is synced. Then this node is synced once it has all entries of
     // its peers.
@@ -293,10 +370,14 @@ void replication::ask(instant now, chance& random, actions& out) {
 
 void replication::expire(instant now, actions& out) {
     if (pull_.ticket && now >= pull_.deadline) {
-        if (auto p = find(pull_.from)) ++p->fruitless;
+        if (auto p = find(pull_.from)) { // the answer may still be on its way, and another would queue behind it
+            ++p->fruitless;
+            p->not_before = now + p->pace.patience(bounds_.pull_deadline) - bounds_.pull_deadline;
+            p->pace.timed_out();
+        }
         pull_.ticket = 0;
     }
-    if (in_.active && now >= in_.deadline) abandon(now);
+    if (in_.active && now >= in_.deadline) state_is_late(out);
     std::erase_if(serving_, [&](auto& t) { return now >= t.deadline && (end_transfer(t), true); });
     for (auto& p : peers_)
         if (p.catching_until != instant{} && now >= p.catching_until) {
@@ -352,7 +433,7 @@ void replication::check_invariants() const {
 
     auto is_up = [&](peer_number n) { return std::ranges::any_of(peers_, [&](auto& p) { return p.number == n; }); };
     require(!pull_.ticket || is_up(pull_.from), "replication: a pull outlives its link");
-    require(!in_.active || is_up(in_.from), "replication: an incoming state outlives its link");
+    require(!in_.active || in_.is_paused || is_up(in_.from), "replication: an incoming state outlives its link");
     for (auto& t : serving_) require(is_up(t.to), "replication: an outgoing state outlives its link");
 
     require(in_.active || (!in_.asked && !in_.staging), "replication: pieces are under way without a transfer");

@@ -24,6 +24,9 @@
 // So entries spread to nodes that have no link to their author, at a cost that does not grow with the cluster. An entry
 // whose author is linked is probably on its way, so it is pulled only after 20 ms.
 //
+// Links may be slow, and may be cut (pull_pace.hpp). So a large entry comes in slices, a state goes on where its link
+// has ended, and a late answer counts. A large entry is pushed only to a peer that has shown a fast link.
+//
 // A space is quiet after ten digests without any news. Its digests may then become rarer, see `pull_quiet`.
 //
 // If an entry has the same writer and number as one of ours but another hash, it is not applied, and an alarm is
@@ -45,6 +48,7 @@
 #include "confirmed.hpp"
 #include "durable_copies.hpp"
 #include "fork_detector.hpp"
+#include "pull_pace.hpp"
 #include "push_pace.hpp"
 #include "reorder_buffer.hpp"
 #include <list>
@@ -65,6 +69,18 @@ struct log_range {
 
 /// A token with this bit lets the receiver ask for pieces in advance: an empty cursor stands for the next piece.
 constexpr std::uint64_t token_allows_window = std::uint64_t(1) << 40;
+
+/// With this bit, the sender also takes a paced_request as the cursor, and keeps the transfer when the link ends.
+constexpr std::uint64_t token_allows_resuming = std::uint64_t(1) << 41;
+
+///   0xFF | u size of a slice, or 0 at the end of the transfer | [u ticket, cursor at which it goes on]
+struct paced_request {
+    std::uint64_t slice_bytes = 0, ticket = 0; // without a ticket, it asks for the next piece
+    std::string cursor{};
+
+    std::string bytes() const;
+    static std::optional<paced_request> read(word::state_pull const& of);
+};
 
 struct state_piece {
     std::uint64_t token = 0; // names this transfer; chosen by the space at the first piece; never 0
@@ -98,7 +114,8 @@ public:
 
     /// Reads the log entries above `have`. The space answers with log_read().
     virtual void read_log(std::uint64_t request, id_vector const& have, std::size_t budget_bytes) = 0;
-    /// Reads one piece of the state, for a peer. The space answers with state_read().
+    /// Reads one piece of the state, for a peer. A slice size may follow the cursor, as a number.
+    /// The space answers with state_read().
     virtual void read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) = 0;
     /// The transfer has ended: the space may forget it.
     virtual void drop_state(std::uint64_t) {}
@@ -184,11 +201,14 @@ struct replication_bounds {
     std::size_t gathered_bytes = 64 << 10; // a batch of entries is pushed when it has this size
     std::chrono::milliseconds pull_deadline{5000};
     std::chrono::milliseconds state_deadline{10000}; // how long to wait for one piece of a state
-    // After an incoming state transfer has begun, no entries are pulled for this long.
+    // A state transfer that has lost its link is awaited for as long as it has run, but at most for this long.
     std::chrono::milliseconds state_alone{30'000};
+    // If no other peer can help. A first state is given up sooner, because its space cannot evict meanwhile.
+    std::chrono::hours state_kept{24}, first_state_kept{1};
     std::chrono::milliseconds withdrawal_patience{30'000}; // see await_withdrawal()
-    std::size_t state_bytes_s = 4096;                      // bytes per second; a slower state transfer may be given up
-    std::size_t range_bytes = 256 << 10;
+    std::size_t state_bytes_s = 128;                       // bytes per second; a slower state transfer may be given up
+    std::size_t first_pull_bytes = 16 << 10, range_bytes = 256 << 10;
+    std::size_t large_push_bytes = 128 << 10, sliced_bytes_max = 5 << 20;
     std::size_t window_bytes = 8 << 20;     // of the pieces of a state that are requested, and not yet being written
     std::chrono::milliseconds far_pull{50}; // a peer whose full range takes so long is asked for its state instead
     std::size_t buffer_entries = 1024;
@@ -207,6 +227,13 @@ struct replication_bounds {
     std::uint64_t few_entries = 10'000;
 };
 
+/// Since when a space has asked for what it lacks, without getting further.
+struct stall {
+    node_id peer{};
+    instant since{};
+    bool is_owed = false; // the peer is known to have something for this node, so losing the link does not end the wait
+};
+
 class replication {
     struct peer {
         peer_number number = 0;
@@ -214,6 +241,7 @@ class replication {
         bool counted = false, congested = false, synced = false;
         bool is_whole = false;     // its heads have said so, see become_whole()
         bool is_far = false;       // see far_pull
+        bool is_fast = false;      // its last pull has asked for a full range
         bool heard = false;        // we know all heads of the peer
         bool unknown_more = false; // the peer has entries of a writer that has no slot here
         /// Set if the peer has entries that this node refuses (replica::most_of()). We then do not take its state.
@@ -246,6 +274,9 @@ class replication {
         bool has_answered = false;           // the peer has sent heads since this round of hand_over() began
         // The entry of our last `hurry` to the peer, and that of its `hurry` to us while we lack that entry.
         writer_number hurried, awaits;
+        pull_pace pace;
+        instant linked_at{};
+        std::uint64_t sliced_hash = 0, sliced_bytes = 0; // what it has of a large entry
     };
     struct pull_under_way {
         peer_number from = 0;
@@ -254,14 +285,20 @@ class replication {
     };
     struct transfer_in {
         bool active = false, last = false;
-        std::size_t asked = 0, window = 1; // pieces that are requested now, and that may be
-        std::size_t largest = 1;           // bytes of a piece
-        std::list<std::string> arrived;    // they wait until earlier ones are on disk
-        unsigned staging = 0, staged = 0;  // number of pieces: being written to disk, and already on disk
+        bool is_first = false;
+        bool is_paused = false;           // its link has ended
+        std::size_t asked = 0;            // pieces that are requested now
+        std::size_t timed = 0;            // so many of them end the round that began at `timed_since`
+        std::size_t largest = 1;          // bytes of a piece
+        std::list<std::string> arrived;   // they wait until earlier ones are on disk
+        unsigned staging = 0, staged = 0; // number of pieces: being written to disk, and already on disk
         peer_number from = 0;
         std::uint64_t token = 0;
-        std::string next;
-        instant deadline{}, begun{};
+        node_id node{};
+        std::string next, expected; // the cursor of the next piece, and the one that it will name
+        instant deadline{}, timed_since{};
+        instant heard{}, spent{}; // the time of the last piece, and how long it has run until then
+        version_vector wanted;    // what the peer had when the link ended
         std::uint64_t bytes = 0;
     };
     struct transfer_out {
@@ -270,7 +307,8 @@ class replication {
         std::uint64_t token = 0;   // names the transfer; chosen by the space
         std::string cursor;        // of the piece that is being read, or else of the next one
         instant deadline{};
-        std::size_t owed = 0; // pieces that the peer has requested in advance
+        std::size_t owed = 0;          // pieces that the peer has requested in advance
+        std::uint64_t slice_bytes = 0; // 0: the peer cannot resume
     };
     struct handover_round {
         version_vector wanted;
@@ -290,7 +328,10 @@ class replication {
     dunlin::confirmed confirmed_{bounds_.holders};
     pull_under_way pull_;
     transfer_in in_;
-    std::uint64_t pulled_bytes_ = 0;
+    word::slice sliced_; // the beginning of a large entry
+    std::map<node_id, pull_pace> cut_paces_;
+    std::uint64_t pulled_bytes_ = 0, furthest_state_bytes_ = 0;
+    std::optional<stall> stall_;
     std::vector<transfer_out> serving_;
     reorder_buffer waiting_;
     std::vector<series> held_; // own entries that are sent when they are durable
@@ -440,6 +481,8 @@ public:
     /// Of all ranges and states that this node has pulled.
     std::uint64_t pulled_bytes() const { return pulled_bytes_; }
 
+    std::optional<stall> const& stalled() const { return stall_; }
+
     std::size_t waiting_entries() const { return waiting_.entries(); }
     std::size_t waiting_bytes() const { return waiting_.bytes(); }
     /// For tests: aborts if the state of the machine or the heads of the space are inconsistent. Call it between two
@@ -466,7 +509,8 @@ private:
     bool is_refused_in_state(peer const& p, writer_id const& w, std::uint64_t number) const;
     void await_withdrawal(peer& p, word::heads const& all, instant now, actions& out);
     peer& best_to_pull_from(peer& p);
-    bool drags() const;
+    bool drags(peer const& other) const;
+    void note_request(peer const& p);
 
     /// Gathered entries go first, because the message may name them.
     void send(peer const& p, space_message content, actions& out) {
@@ -489,6 +533,11 @@ private:
     void pull_from(peer& p, instant now, actions& out);
     void take_state_from(peer& p, instant now, actions& out);
     void ask_for_pieces(peer& p, actions& out);
+    void resume_state(peer& p, actions& out);
+    void state_is_late(actions& out);
+    bool can_resume() const { return in_.token & token_allows_resuming; }
+    void fit_to_budget(peer& p, log_range& read, word::slice& part) const;
+    void read_piece(transfer_out& t, std::uint64_t token, std::string cursor);
     void stage_next();
     void read_owed_piece(peer const& p);
     bool can_vouch(peer const& p) const {
@@ -508,6 +557,7 @@ private:
     void on(peer& p, word::heads& w, instant now, actions& out);
     void on(peer& p, word::pull& w, instant now, actions& out);
     void on(peer& p, word::range& w, instant now, actions& out);
+    void on(peer& p, word::slice& w, instant now, actions& out);
     void on(peer& p, word::push& w, instant now, actions& out);
     void on(peer& p, word::durable& w, instant now, actions& out);
     void on(peer& p, word::behind& w, instant now, actions& out);

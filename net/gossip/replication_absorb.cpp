@@ -1,5 +1,6 @@
 // Handles the series of entries and the whole states that peers send. Each entry is applied, buffered or refused.
 #include "../../crdt/error.hpp"
+#include "../system/rare_path.hpp"
 #include "replication.hpp"
 #include <algorithm>
 
@@ -9,6 +10,9 @@ namespace {
 // The most writers that are ignored on one link because the peer sent wrong entries of theirs.
 constexpr std::size_t suspects_max = 64;
 constexpr unsigned pieces_max = 4; // state pieces being written to disk at a time; they share one fsync
+constexpr std::size_t slices_at_once = 4, whole_pieces_bytes = 128 << 10;
+
+std::size_t slice_bytes(pull_pace const& pace) { return std::max<std::size_t>(pace.bytes() / slices_at_once, 1024); }
 } // namespace
 
 replication::absorbed replication::take(peer* from, series const& s, instant now, actions& out) {
@@ -154,32 +158,63 @@ void replication::on(peer& p, word::behind& w, instant now, actions& out) {
 
 void replication::take_state_from(peer& p, instant now, actions& out) {
     if (is_sealed_off() || (source_ && (p.node != *source_ || !p.synced))) return;
-    if (p.has_refused || (in_.active && (in_.from == p.number || !drags()))) return;
+    if (p.has_refused || (in_.active && (in_.node == p.node || !drags(p)))) return;
     if (in_.active) abandon(now);
     in_ = {};
     in_.active = true;
     in_.from = p.number;
-    in_.deadline = now + bounds_.state_deadline;
-    in_.begun = now;
+    in_.node = p.node;
+    in_.is_first = is_new_copy_ && !synced_;
+    in_.deadline = now + p.pace.patience(bounds_.state_deadline);
+    in_.heard = now;
+    note_request(p);
     // Send a unique cursor, which the peer repeats in the first piece. So a late first piece of an abandoned transfer
     // does not match, and is ignored.
     encoder which;
     which.u(++last_request_);
-    in_.next = which.take();
+    in_.expected = in_.next = which.take();
     ask_for_pieces(p, out);
 }
 
 void replication::ask_for_pieces(peer& p, actions& out) {
     constexpr std::size_t window_max = 512;
     require(in_.active && in_.from == p.number, "replication: a piece is requested outside its transfer");
-    if (in_.last) return;
+    if (in_.last || in_.expected != in_.next) return;
     if (!(in_.token & token_allows_window)) {
         if (in_.asked || in_.staging >= pieces_max) return;
         in_.asked = 1;
         return send(p, word::state_pull{in_.token, in_.next}, out);
     }
-    in_.window = std::min({in_.window, window_max, bounds_.window_bytes / in_.largest + 1});
-    for (; in_.asked + in_.arrived.size() < in_.window; ++in_.asked) send(p, word::state_pull{in_.token, {}}, out);
+    // Small slices fill their size. Beyond that, the sizes of the pieces count.
+    auto const bytes = p.pace.bytes(), slice = slice_bytes(p.pace);
+    auto const wanted = can_resume() && slice < whole_pieces_bytes ? slices_at_once : bytes / in_.largest + 1;
+    auto const window = std::min({wanted, window_max, bounds_.window_bytes / in_.largest + 1});
+    auto const cursor = can_resume() ? paced_request{slice}.bytes() : std::string();
+    auto const before = in_.asked;
+    for (; in_.asked + in_.arrived.size() < window; ++in_.asked) send(p, word::state_pull{in_.token, cursor}, out);
+    if (in_.timed || in_.asked == before) return;
+    in_.timed = in_.asked;
+    in_.timed_since = now_;
+}
+
+/// Pieces that are still on their way are ignored, because the next one must repeat the ticket.
+void replication::resume_state(peer& p, actions& out) {
+    if (in_.last) return;
+    rare_path<"slow: a state goes on after a cut">(in_.is_paused);
+    if (std::exchange(in_.is_paused, false)) in_.heard = now_;
+    in_.from = p.number;
+    in_.asked = 1;
+    in_.timed = 0;
+    in_.deadline = now_ + p.pace.patience(bounds_.state_deadline);
+    in_.expected = paced_request{slice_bytes(p.pace), ++last_request_, in_.next}.bytes();
+    note_request(p);
+    send(p, word::state_pull{in_.token, in_.expected}, out);
+}
+
+void replication::state_is_late(actions& out) {
+    auto* const p = in_.is_paused || !in_.asked ? nullptr : find(in_.from);
+    if (p) p->pace.timed_out();
+    p&& can_resume() ? resume_state(*p, out) : abandon(now_);
 }
 
 void replication::stage_next() {
@@ -193,13 +228,20 @@ void replication::stage_next() {
 /// Once the first piece is on disk, further pieces are requested while earlier ones are still being written.
 void replication::on(peer& p, word::state_chunk& w, instant now, actions& out) {
     if (!in_.active || !in_.asked || in_.from != p.number || !w.token) return;
-    if ((in_.token && in_.token != w.token) || in_.next != w.cursor) return;
+    if ((in_.token && in_.token != w.token) || in_.expected != w.cursor) return;
     in_.asked = w.last ? 0 : in_.asked - 1;
     in_.token = w.token;
-    in_.next = std::move(w.next);
+    in_.expected = in_.next = std::move(w.next);
     in_.last = w.last;
-    in_.deadline = now + bounds_.state_deadline;
+    if (in_.timed && !--in_.timed) p.pace.answered(now - in_.timed_since, true);
+    in_.deadline = now + p.pace.patience(bounds_.state_deadline);
+    in_.spent += now - std::exchange(in_.heard, now);
     in_.bytes += w.bytes.size();
+    p.pace.received(w.bytes.size());
+    if (in_.bytes > furthest_state_bytes_ || in_.last) stall_.reset();
+    furthest_state_bytes_ = std::max(furthest_state_bytes_, in_.bytes);
+    if (!in_.last) note_request(p);
+    if (in_.last && can_resume()) send(p, word::state_pull{in_.token, paced_request().bytes()}, out);
     pulled_bytes_ += w.bytes.size();
     in_.largest = std::max(in_.largest, w.bytes.size());
     in_.arrived.push_back(std::move(w.bytes));
@@ -207,24 +249,27 @@ void replication::on(peer& p, word::state_chunk& w, instant now, actions& out) {
     if (in_.staged) ask_for_pieces(p, out);
 }
 
-/// Whether the incoming state transfer is so slow that we may give it up and ask another peer.
-bool replication::drags() const {
-    auto took = now_ - in_.begun;
-    return !in_.last && took > bounds_.state_alone &&
-           in_.bytes <
-               std::uint64_t(std::chrono::duration_cast<std::chrono::seconds>(took).count()) * bounds_.state_bytes_s;
+/// Whether the incoming state may be given up for this peer. One cut may end all links, so only the time counts in
+/// which that peer was linked.
+bool replication::drags(peer const& other) const {
+    if (in_.last) return false;
+    auto const silence = now_ - std::max(in_.heard, other.linked_at);
+    auto const patience = std::min<instant>(in_.spent, bounds_.state_alone);
+    auto const seconds = std::uint64_t(std::chrono::duration_cast<std::chrono::seconds>(in_.spent).count());
+    return silence >= (in_.is_paused ? patience : patience + bounds_.state_deadline) ||
+           (in_.spent > bounds_.state_alone && in_.bytes < seconds * bounds_.state_bytes_s);
 }
 
 void replication::state_staged(bool ok, instant now, actions& out) {
     if (!in_.active || !in_.staging) return;
     if (!ok) return abandon(now);
-    in_.deadline = now + bounds_.state_deadline;
+    in_.deadline = std::max<instant>(in_.deadline, now + bounds_.state_deadline);
     --in_.staging;
     ++in_.staged;
     stage_next();
     if (in_.last && !in_.staging) return space_.finish_state();
-    if (!in_.staging) in_.window *= 4; // the disk waits for the network
-    if (auto p = find(in_.from); p && in_.active) ask_for_pieces(*p, out);
+    now_ = now;
+    if (auto p = find(in_.from); p && in_.active && !in_.is_paused) ask_for_pieces(*p, out);
 }
 
 void replication::state_finished(bool ok, instant now, actions& out) {
@@ -236,6 +281,8 @@ void replication::state_finished(bool ok, instant now, actions& out) {
         return;
     }
     source_.reset();
+    furthest_state_bytes_ = 0;
+    sliced_ = {};
     wanted_ = false;
     drain(now, out);
     for (auto& p : peers_) {
@@ -265,7 +312,10 @@ void replication::on(peer& p, word::busy& w, instant now, actions&) {
     bool state = !w.ticket && in_.active && in_.asked && in_.from == p.number;
     if (!pull && !state) return;
     if (pull) pull_.ticket = 0;
-    if (state) abandon(now);
+    if (state && can_resume() && w.retry_after >= std::chrono::seconds(1)) // it serves too many others
+        in_.deadline = std::min<instant>(in_.deadline, now + w.retry_after);
+    else if (state)
+        abandon(now);
     p.not_before = now + std::min<instant>(w.retry_after, std::chrono::seconds(30));
 }
 

@@ -79,6 +79,7 @@ void replication::on(peer& p, word::heads& w, instant now, actions& out) {
     if (copies_.raise(p.node, w.durable, w.complete)) out.emplace_back(event::copies_changed{});
     if (w.reply) send_heads(p, false, false, out, true);
     check_synced(p, out);
+    if (in_.active && in_.is_paused && in_.node == p.node) resume_state(p, out);
     refill(now, out);
     if (w.complete) await_withdrawal(p, w, now, out);
     if (lacks(p)) w.complete ? pull_from(p, now, out) : pull_unless_pushed(p, is_pushed, now, out);

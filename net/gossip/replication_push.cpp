@@ -46,6 +46,9 @@ void replication::push(series const& s, actions& out) {
     shown_own_ = s.last();
     auto slot = own_slot();
     for (auto& p : peers_) {
+        // The peer is then told of the entry at the next tick, and pulls it at its own pace.
+        if (s.size() > bounds_.large_push_bytes && !p.is_fast && p.catching_until == instant{})
+            p.catching_until = now_ + instant(1);
         if (p.congested || p.catching_until != instant{}) continue;
         out.emplace_back(event::send{p.number, word::push{s}});
         p.known.raise(slot, s.last());

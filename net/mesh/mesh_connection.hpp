@@ -19,9 +19,10 @@ struct mesh::connection {
     std::string buffer;
     std::unique_ptr<timer> watch;
     failure_detector detector;
-    std::uint64_t bytes_heard = 0; // the received bytes that the detector was told of
-    std::chrono::nanoseconds heard{}, since{};
-    std::chrono::nanoseconds answered{}; // a tool asks its next question only after this
+    std::uint64_t bytes_heard = 0;                        // the received bytes that the detector was told of
+    std::uint64_t bytes_watched = 0;                      // the received bytes at `carried`
+    std::chrono::nanoseconds heard{}, carried{}, since{}; // `heard`: its last whole message
+    std::chrono::nanoseconds answered{};                  // a tool asks its next question only after this
     std::uint64_t messages_in = 0, messages_out = 0;
     std::size_t questions = 0; // a tool's questions that are not answered yet
     std::optional<std::vector<node_id>> remote_links;
@@ -33,14 +34,21 @@ struct mesh::connection {
         : number(n), over(std::move(made)),
           spaces(open, n, over->remote_node(), registered.contains(over->remote_node())) {}
 
+    static bool is_bulk(message const&) { return false; }
+    static bool is_bulk(std::string_view, space_message const& content) {
+        return std::holds_alternative<word::range>(content) || std::holds_alternative<word::state_chunk>(content) ||
+               std::holds_alternative<word::slice>(content);
+    }
     /// Encodes a message and adds it to the queue of the link. If the queue has no room, ends the link and returns
     /// false.
     template <class... M> bool write(M const&... said_now) {
         frame.clear();
         names.write(said_now..., frame);
         ++messages_out;
-        // A tool takes one answer from each frame.
-        if (remote.tool ? over->queue(frame.view()) : over->queue_part(frame.view())) return true;
+        // A tool takes one answer from each frame. And on a slow link, large messages must not wait for each other.
+        constexpr std::size_t large_bytes = 512;
+        bool const is_alone = remote.tool || (is_bulk(said_now...) && frame.size() >= large_bytes);
+        if (is_alone ? over->queue(frame.view()) : over->queue_part(frame.view())) return true;
         // The lost frame may have assigned numbers to names. The peer could not read later frames that use them.
         over->drop();
         return false;

@@ -293,14 +293,17 @@ public:
         return whom.learn(p);
     }
 
-    /// A link that is silent for ask_after gets a ping; after close_after it is closed.
+    /// A link without a message for ask_after gets a ping. One without a byte for close_after is closed.
     void watch(connected const& c) {
         auto every = nanoseconds(options.ask_after) / 3;
         c->watch->expires_after(every, [this, w = std::weak_ptr<connection>(c)] {
             auto l = w.lock();
             if (!l || l->ended) return;
             auto silent = now() - l->heard;
-            if (silent >= options.close_after) {
+            auto const bytes = l->over->received_bytes();
+            if (std::exchange(l->bytes_watched, bytes) != bytes && silent > nanoseconds(options.ask_after) / 3)
+                l->carried = now();
+            if (now() - std::max(l->heard, l->carried) >= options.close_after) {
                 fault(l->address, net_error::timed_out, "silent");
                 return l->over->drop();
             }

@@ -314,6 +314,15 @@ struct archive {
     std::string bytes;
     bool operator==(archive const&) const = default;
 };
+/// Answers a pull with a part of an entry that is much larger than its budget. Without a ticket and bytes, it precedes
+/// a pull, and says how much of that entry the sender has.
+struct slice {
+    std::uint64_t ticket = 0;
+    std::uint64_t hash = 0; // of the whole, which is a series with this one entry
+    std::uint64_t size = 0, offset = 0;
+    std::string bytes;
+    bool operator==(slice const&) const = default;
+};
 
 } // namespace word
 
@@ -321,7 +330,7 @@ using space_message =
     std::variant<word::digest, word::same, word::heads, word::pull, word::range, word::push, word::durable,
                  word::behind, word::state_pull, word::state_chunk, word::busy, word::ephemerals, word::closed,
                  word::progress, word::compare, word::compared, word::hurry, word::keep, word::kept, word::ask,
-                 word::answer, word::call, word::reply, word::archive>;
+                 word::answer, word::call, word::reply, word::archive, word::slice>;
 /// `space` is the name of the space. In a message that was read, it points into the session, and is valid until the
 /// next read.
 struct in_space {

@@ -30,16 +30,17 @@ enum : std::uint8_t {
     answer = may_ignore | 36,
     call = may_ignore | 37,
     reply = may_ignore | 38,
-    archive = may_ignore | 39
+    archive = may_ignore | 39,
+    slice = may_ignore | 40
 };
-static_assert((archive & ~may_ignore) - space_first + 1 == std::variant_size_v<space_message>);
+static_assert((slice & ~may_ignore) - space_first + 1 == std::variant_size_v<space_message>);
 
 inline std::uint8_t of(space_message const& content) {
     auto k = std::uint8_t(space_first + content.index());
     return k > space_last ? std::uint8_t(k | may_ignore) : k;
 }
 inline bool is_in_space(std::uint8_t k) {
-    return (k >= space_first && k <= space_last) || (k >= ephemerals && k <= archive);
+    return (k >= space_first && k <= space_last) || (k >= ephemerals && k <= slice);
 }
 /// The index of the alternative of space_message that has the kind `k`.
 inline std::size_t index_of(std::uint8_t k) { return std::size_t((k & ~may_ignore) - space_first); }

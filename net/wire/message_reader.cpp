@@ -232,6 +232,7 @@ struct message_reader::fields {
     void get(word::call& w) { w.bytes = text_of(in, wire_bounds::chunk_max); }
     void get(word::reply& w) { w.bytes = text_of(in, wire_bounds::chunk_max); }
     void get(word::archive& w) { w = {flag_of(in), text_of(in, wire_bounds::chunk_max)}; }
+    void get(word::slice& w) { w = {in.u(), in.u64(), in.u(), in.u(), text_of(in, wire_bounds::chunk_max)}; }
     void get(word::ping& w) { w.token = in.u(); }
     void get(word::pong& w) { w.token = in.u(); }
     void get(word::close& w) {

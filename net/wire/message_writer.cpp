@@ -191,6 +191,13 @@ struct message_writer::fields {
     void operator()(word::call const& w) { out.bytes(w.bytes); }
     void operator()(word::reply const& w) { out.bytes(w.bytes); }
     void operator()(word::archive const& w) { out.u8(w.has_more), out.bytes(w.bytes); }
+    void operator()(word::slice const& w) {
+        out.u(w.ticket);
+        out.u64(w.hash);
+        out.u(w.size);
+        out.u(w.offset);
+        out.bytes(w.bytes);
+    }
 
     void operator()(in_space const& w) { in(w.space, w.content); }
     void operator()(word::ping const& w) {

@@ -58,10 +58,7 @@ std::vector<std::string> fuzz_samples() {
     dunlin::encoder portions;
     portion{"main", 0, {entries}}.write(portions);
     portion{"tenant", 0, {}, has, milliseconds(5)}.write(portions);
-    return {'\0' + mark{2, 1, 3, 4, true, {"peers:1"}}.bytes(),
-            '\1' + base.bytes(),
-            '\2' + segment::bytes("log/1", portions.view()),
-            '\3' + segment_name{1, 2, milliseconds(3), 4, 5}.text(),
-            '\3' + manifest_name{2, 1, milliseconds(3)}.text(),
-            "\4<Code>SlowDown</Code><Key>a</Key><Key>b</Key>"};
+    return {'\0' + mark{2, 1, 3, 4, true, {"peers:1"}}.bytes(), '\1' + base.bytes(),
+            '\2' + segment::bytes("log/1", portions.view()),    '\3' + segment_name{1, 2, milliseconds(3), 4, 5}.text(),
+            '\3' + manifest_name{2, 1, milliseconds(3)}.text(), "\4<Code>SlowDown</Code><Key>a</Key><Key>b</Key>"};
 }

@@ -248,7 +248,8 @@ void add_vector_samples(std::vector<std::string>& out) {
     add_frame(out, in_main(word::compare{2, false, true, 5, 9, 3, vector}));
     add_frame(out, in_main(word::hurry{vector.front()}), in_main(word::keep{7, 0, vector}), in_main(word::kept{7}));
     add_frame(out, in_main(word::ask{7, 1, 0, vector}), in_main(word::answer{7, 3, vector.front().writer, 0, vector}),
-              in_main(word::call{"c"}), in_main(word::reply{"r"}), in_main(word::archive{true, "a"}));
+              in_main(word::call{"c"}), in_main(word::reply{"r"}), in_main(word::archive{true, "a"}),
+              in_main(word::slice{1, 2, 4, 3, "s"}));
 }
 
 word::ephemerals sample_ephemerals() {

@@ -107,6 +107,7 @@ std::vector<sample> samples() {
         {"call", "name_space, call", main(word::call{"abc"})},
         {"reply", "name_space, reply", main(word::reply{"abc"})},
         {"archive", "name_space, archive", main(word::archive{true, "abc"})},
+        {"slice", "name_space, slice", main(word::slice{7, 0x1122334455667788, 300, 200, "abc"})},
     };
 }
 

@@ -153,7 +153,7 @@ struct space {
         body->receive(peer, std::move(c));
         poll();
         for (auto& m : sent)
-            if (auto p = std::get_if<word::state_pull>(&m)) return *p;
+            if (auto p = std::get_if<word::state_pull>(&m); p && !last) return *p;
         if (last) // a space sends its heads as soon as it has joined a state
             finished_ =
                 std::any_of(sent.begin(), sent.end(), [](auto& m) { return std::holds_alternative<word::heads>(m); });

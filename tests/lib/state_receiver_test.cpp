@@ -85,7 +85,7 @@ TEST_F(staged_rows, of_a_transfer_that_was_given_up_are_not_reported) {
     space.hold_disk();
     space.give(chunks[1]);
     space.settle(); // the row is queued now
-    space.part();
+    space.body->receive(space.peer, word::busy{});
     space.take_state({chunks[0]});
     space.world.release(space.host->storage);
     space.wait([&] { return !space.take_sent<word::state_pull>().empty(); });

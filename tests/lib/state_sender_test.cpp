@@ -82,7 +82,8 @@ TEST(state_sender, gives_up_what_cannot_go_on) {
     s.sender.drop(first.token);
     EXPECT_TRUE(s.read(first).gone);
     first = s.read({});
-    EXPECT_TRUE(s.read(first, std::chrono::minutes(2)).gone) << "nobody has asked for it for a minute";
+    EXPECT_FALSE(s.read(first, std::chrono::hours(23)).gone);
+    EXPECT_TRUE(s.read(first, std::chrono::hours(48)).gone) << "nobody has asked for it for a day";
 }
 
 TEST(state_sender, keeps_eight_transfers) {

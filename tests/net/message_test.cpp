@@ -139,6 +139,8 @@ struct maker {
             return word::reply{text(300)};
         case 23:
             return word::archive{bool(below(2)), text(300)};
+        case 24:
+            return word::slice{any(), random(), any(), any(), text(300)};
         default:
             return word::closed{any(), random(), random(), bool(below(2))};
         }

@@ -168,7 +168,7 @@ TEST_F(bound, a_range_for_another_state_or_that_nobody_asked_for_does_no_harm) {
     EXPECT_EQ(t.known_.of(w).number, 1u) << "it connects";
     hear(1, word::range{78, {}, {first}, true});
     sort_out();
-    EXPECT_EQ(pulls, 0u);
+    EXPECT_EQ(pulls, 1u) << "a late range goes on like a timely one, but only if it has brought something";
     EXPECT_EQ(violations(), std::set<std::string>());
 }
 

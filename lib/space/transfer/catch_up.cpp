@@ -37,8 +37,10 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
         if (known.is_closed(s)) all.push_back({table.id(s), dot::number_max});
     // A new holder takes many shards, so what it gets needlessly adds up, even if each log is short.
     // And the log of the roster would pass from each replaced machine to the next.
-    bool const is_strict = (context_.setup.is_shard || context_.setup.name.starts_with("dunlin")) && lacking > half;
-    collect_log(all, budget_bytes, [this, request, lacking, half, is_strict](log_range&& range) {
+    // An odd budget tells of a poor link, on which only bytes count.
+    bool const is_strict =
+        budget_bytes % 2 || ((context_.setup.is_shard || context_.setup.name.starts_with("dunlin")) && lacking > half);
+    collect_log(all, budget_bytes, [=, this](log_range&& range) {
         auto shared = std::make_shared<log_range>(std::move(range));
         auto answer = [this, request, shared](bool state_is_less) {
             shared->state_is_less = state_is_less;
@@ -51,7 +53,8 @@ void catch_up::read_log(std::uint64_t request, id_vector const& have, std::size_
             read.count += double(s.count);
             read.bytes += double(s.size());
         }
-        if (!shared->more || !read.count) return answer(false);
+        bool const is_split = read.count > 1 && read.bytes > 2 * double(budget_bytes); // the log gives whole rows
+        if (!(shared->more || (is_strict && is_split)) || !read.count) return answer(false);
         constexpr double many_ranges = 8;
         shared->is_long = lacking > half && double(lacking) > many_ranges * read.count && can_send_state();
         weigh_state({double(lacking), read.bytes / read.count * double(lacking)}, is_strict, answer);
@@ -70,19 +73,26 @@ void catch_up::weigh_state(load_of_a_peer const& log, bool is_strict, std::funct
         return is_strict ? size_.is_less_than(log) : size_.is_much_less_than(log);
     };
     if (size_.is_known(context_.now())) return answer(is_less());
-    read_objects(-1, [this, is_less, answer = std::move(answer)](state_page&& first) {
-        load_of_a_peer sum{double(first.objects.size()), 0};
-        for (auto& o : first.objects) sum.bytes += double(o.type.size() + o.key.size() + o.state.size());
-        if (first.whole) size_.measure(sum, first.last, first.end, context_.now());
-        answer(first.whole && is_less());
+    measure_state(-1, {}, [is_less, answer = std::move(answer)](bool is_known) { answer(is_known && is_less()); });
+}
+
+/// Adds the objects after this hash to `sum`. A page of a few large objects says little, so more are read then.
+void catch_up::measure_state(std::int64_t after, load_of_a_peer sum, std::function<void(bool is_known)> done) {
+    read_objects(after, [this, sum, done = std::move(done)](state_page&& page) mutable {
+        constexpr double enough_objects = 8;
+        if (!page.whole) return done(false);
+        sum.count += double(page.objects.size());
+        for (auto& o : page.objects) sum.bytes += double(o.type.size() + o.key.size() + o.state.size());
+        if (!page.end && !page.objects.empty() && sum.count < enough_objects)
+            return measure_state(page.last, sum, std::move(done));
+        size_.measure(sum, page.last, page.end, context_.now());
+        done(true);
     });
 }
 
-// ---- the state
-
 void catch_up::read_state(std::uint64_t request, std::uint64_t token, std::string const& cursor) {
     if (token == 0) turns_.seal();
-    sender_.read(request, token, cursor, context_.now());
+    sender_.read(request, token, cursor, std::chrono::milliseconds(context_.now_ms()));
 }
 
 void catch_up::read_state(std::uint64_t token, std::string const& cursor, piece_handler answer) {

@@ -48,6 +48,7 @@ private:
 
     bool can_send_state() const;
     void weigh_state(load_of_a_peer const& log, bool is_strict, std::function<void(bool is_less)> answer);
+    void measure_state(std::int64_t after, load_of_a_peer sum, std::function<void(bool is_known)> done);
     void state_is_read(std::uint64_t request, state_piece&& piece);
 
     bool can_continue(version_vector const& have) const override;

@@ -11,12 +11,13 @@
 //   3  part      u more | bytes part
 //
 // A series holds consecutive entries of one writer (net/wire/entry.hpp). `schema` is the state of the schema object,
-// which names the fields in this piece. A piece that is too large for a message is sent as several parts.
+// which names the fields in this piece. A piece that is too large for a message, or for the peer's link, is sent as
+// several parts.
 //
 // The space keeps changing while its objects are read. So each piece with objects begins with the version vector at
 // which it was read. The receiver joins a later entry with an object only if this vector lacks the entry. In the end,
 // all objects of the receiver are at the same version vector.
-// Bounds   At most 8 transfers run at a time. A transfer is given up if the peer does not continue it for a minute.
+// Bounds   At most 8 transfers run at a time. After a cut, the peer may go on at any of its last cursors, for a day.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/space/core/state/: the whole state of a space, for a peer that lacks too much. Read next:
@@ -61,6 +62,7 @@ public:
                  std::function<void(std::uint64_t request, state_piece piece)> answer)
         : known_(known), source_(source), answer_(std::move(answer)) {}
 
+    /// `now` is of the wall clock, so that a later run uses other tokens.
     /// Reads the next piece of the transfer `token`. If `token` is 0, begins a new transfer and reads its first piece.
     void read(std::uint64_t request, std::uint64_t token, std::string const& cursor, instant now);
     void drop(std::uint64_t token);
@@ -76,11 +78,13 @@ private:
         /// The number of the latest closing when the transfer began. A new closing ends the transfer, because it
         /// changes which runs a counter keeps in one sum.
         std::uint64_t closing = 0;
-        version_vector have; // the entries that the pieces sent so far include
+        version_vector first, have; // the entries at its beginning, and those that the pieces so far include
         instant used{};
-        state_piece whole; // a large piece that is sent in parts
-        std::size_t given = 0;
-        std::int64_t counted = 0; // makes each cursor unique, so that the peer notices a lost piece
+        std::size_t slice_bytes = 0;
+        // By the numbers in their cursors:
+        std::map<std::int64_t, version_vector> tails; // the entries before each piece of entries
+        std::map<std::int64_t, state_piece> large;    // the last pieces that were sent in parts
+        std::int64_t counted = 0;
     };
     heads const& known_;
     state_source& source_;
@@ -92,9 +96,9 @@ private:
     void begin(std::uint64_t request, instant now);
     void give_up(std::uint64_t request);
     void give_objects(std::uint64_t request, std::uint64_t token, state_page const& page);
-    void give_tail(std::uint64_t request, std::uint64_t token, log_range const& range);
+    void give_tail(std::uint64_t request, std::uint64_t token, version_vector have, log_range const& range);
     void give(std::uint64_t request, transfer& t, state_piece piece);
-    void give_part(std::uint64_t request, transfer& t);
+    void give_part(std::uint64_t request, transfer& t, std::int64_t position);
 };
 
 } // namespace dunlin
