@@ -98,6 +98,7 @@ nav:
       - Browsers and scripts:
           - docs/guides/serve.md
           - docs/guides/javascript.md
+          - docs/guides/collaboration.md
       - Recipes:
           - docs/guides/recipes/README.md
           - docs/guides/recipes/web_service.md

@@ -86,7 +86,6 @@ public:
     }
 };
 
-/// Applies "set" or "reset". Works like ephemeral_body::say() and say_nothing().
 void ephemeral_ops::apply(applying& a) const {
     bool resets = a.choose("an ephemeral", {"set", "reset"});
     std::string value;
@@ -95,15 +94,19 @@ void ephemeral_ops::apply(applying& a) const {
     else
         value = a.value(access_.kind, hint_of(access_));
     if (value.size() > ephemeral_bytes_max) throw_out_of_bound("an ephemeral value is at most 16 KiB");
-    auto v = a.reach();
+    say(a.reach(), resets ? std::nullopt : std::optional<bytes_view>(value));
+}
+
+void ephemeral_ops::say(void* v, std::optional<bytes_view> value) const {
+    if (value && value->size() > ephemeral_bytes_max) throw_out_of_bound("an ephemeral value is at most 16 KiB");
     auto& x = at(v);
-    if (resets && x.empty()) return;
+    if (!value && x.empty()) return;
     if (x.is_attached() && !x.is_dirty()) x.check_place();
     if (x.touch())
         if (auto log = x.undo()) log->push_back(std::make_unique<old_value>(*this, v));
-    resets ? access_.clear(v) : void(access_.get(v, value));
+    value ? void(access_.get(v, *value)) : access_.clear(v);
     x.change_ = ephemeral_body::change::said;
-    x.held_ = !resets;
+    x.held_ = value.has_value();
 }
 
 } // namespace dunlin

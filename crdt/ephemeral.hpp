@@ -153,6 +153,10 @@ public:
         return value.size() <= ephemeral_bytes_max && check_value(access_.kind, value);
     }
 
+    /// Like an assignment, or without a value like reset().
+    void say(void* v, std::optional<bytes_view> value) const;
+    void put(void const* v, encoder& out) const { access_.put(v, out); }
+
     void make(void* v) const override { access_.make(v); }
     void destroy(void* v) const override { access_.destroy(v); }
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }

@@ -1,9 +1,11 @@
 #include "list.hpp"
 #include "list_elements.hpp"
+#include "sequence/difference.hpp"
 #include "type/applying.hpp"
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
 #include <charconv>
+#include <map>
 #include <set>
 
 namespace dunlin {
@@ -60,6 +62,69 @@ void list_body::insert_cells(std::size_t at, std::span<sequence::cell const> cel
     touch_sequence();
     if (!elements_) elements_ = new elements(*this, kind, child);
     elements_->changing().insert(at, cells);
+}
+
+namespace {
+/// Which places of a row are taken, and how many before each (a Fenwick tree).
+class taken_places {
+    std::vector<std::ptrdiff_t> sums_;
+
+public:
+    explicit taken_places(std::size_t size) : sums_(size + 1) {}
+    void add(std::size_t place, std::ptrdiff_t count) {
+        for (++place; place < sums_.size(); place += place & -place) sums_[place] += count;
+    }
+    std::size_t before(std::size_t place) const {
+        std::ptrdiff_t sum = 0;
+        for (; place; place &= place - 1) sum += sums_[place];
+        return std::size_t(sum);
+    }
+};
+} // namespace
+
+/// A value that leaves one place and appears at another is moved. Inserted anew, it would double if two nodes sort.
+void list_body::replace_values(std::size_t at, std::size_t count, std::span<std::string const> values, char kind) {
+    check_position(at, count);
+    std::vector<std::string_view> before;
+    for (std::size_t k = 0; k < count; ++k) before.push_back(bytes(at + k));
+    std::vector<std::string_view> const after(values.begin(), values.end());
+    auto const changes = sequence::difference(before, after);
+
+    // Each old element has a place. The new values of a change have theirs behind its old elements.
+    taken_places taken(count + after.size());
+    std::multimap<std::string, std::size_t, std::less<>> leaving;
+    std::size_t old = 0, added = 0;
+    for (auto const& one : changes) {
+        for (; old < one.to; ++old) {
+            taken.add(old + added, 1);
+            if (old >= one.from) leaving.emplace(before[old], old + added);
+        }
+        added += one.new_to - one.new_from;
+    }
+    added = 0;
+    for (auto const& one : changes) {
+        for (auto k = one.new_from; k < one.new_to;) {
+            auto const place = one.to + added;
+            std::vector<sequence::cell> cells;
+            for (; k < one.new_to && !leaving.contains(after[k]); ++k) cells.emplace_back(after[k]);
+            insert_cells(at + taken.before(place), cells, kind, nullptr);
+            if (cells.empty()) {
+                auto const source = leaving.extract(leaving.lower_bound(after[k++])).mapped();
+                taken.add(source, -1);
+                move(at + taken.before(source), at + taken.before(place));
+            }
+            auto const filled = std::max<std::size_t>(cells.size(), 1);
+            taken.add(place, std::ptrdiff_t(filled));
+            added += filled;
+        }
+    }
+    std::vector<std::size_t> gone;
+    for (auto const& one : leaving) gone.push_back(taken.before(one.second));
+    std::ranges::sort(gone);
+    for (auto end = gone.size(), first = end; end; end = first) {
+        for (first = end - 1; first && gone[first - 1] + 1 == gone[first];) --first;
+        erase(at + gone[first], end - first);
+    }
 }
 
 void list_body::set_bytes(std::size_t at, bytes_view value) {
@@ -280,6 +345,7 @@ public:
         if (in(v) && child_) at(v).elements_->fold(d);
     }
     void sweep(void* v, tombstone_walk& w) const override {
+        if (in(v) && w.frees_erased_elements) at(v).elements_->free_erased(w);
         if (in(v) && child_) at(v).elements_->sweep(w);
     }
 

@@ -11,8 +11,8 @@
 // the changes that keep it alive. An erase names the changes that it has seen; the element is erased when no change is
 // left. A move inserts a new unit for the element and erases the unit where the element was shown before.
 //
-// An erased value is freed at once. A field that was erased, and a value that had been set or moved, stay for ever,
-// because a node that has not seen the erase may still change them.
+// An erased value is freed at once. A field that was erased, and a value that had been set or moved, stay until a
+// purge, because a node that has not seen the erase may still change them.
 //
 // An element with a deadline (expiry.hpp) that has passed keeps its position until it is erased by an ordinary erase.
 // If it were hidden, the positions of all others would change by themselves, at different times on different nodes.
@@ -120,6 +120,8 @@ protected:
 
     /// `kind` is the kind of the values. If the elements are fields, `child` is their type and `kind` is 0.
     void insert_cells(std::size_t at, std::span<sequence::cell const> cells, char kind, type_ops const* child);
+    /// Gives these `count` elements of a list of values the new values. Those that both have stay the same elements.
+    void replace_values(std::size_t at, std::size_t count, std::span<std::string const> values, char kind);
     void set_bytes(std::size_t at, bytes_view value);
     /// The encoded value of the element at this position. Valid until the next change.
     bytes_view bytes(std::size_t at) const;
@@ -300,6 +302,13 @@ public:
         std::vector<sequence::cell> cells;
         for (auto& b : bytes) cells.emplace_back(bytes_view(b));
         this->insert_cells(at, cells, kind, nullptr);
+    }
+    /// Replaces `count` elements by these values. It erases and inserts only what differs, so that the concurrent edits
+    /// of others stay.
+    template <readable_range Range> void replace(std::size_t at, std::size_t count, Range const& many) {
+        std::vector<std::string> bytes;
+        for (auto const& x : many) with_bytes(x, [&](bytes_view b) { bytes.emplace_back(b); });
+        this->replace_values(at, count, bytes, kind);
     }
 
     static type_ops const& of() {

@@ -1,4 +1,5 @@
 #include "list_elements.hpp"
+#include "type/register_ops.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -74,6 +75,8 @@ writers const* list_body::record::writer_ids(header&) { return of.writer_ids(); 
 void list_body::record::adds_to_value(header&) {
     if (auto h = above()) h->up->adds_to_value(*h);
 }
+
+bool list_body::record::is_transactional(header&) { return above() && above()->up->is_transactional(*above()); }
 
 void list_body::record::announced(header&) {
     if (auto h = above()) h->up->announced(*h);
@@ -302,6 +305,7 @@ void list_body::elements::show_or_hide(record& r) {
     }
     note_for_snapshots(r);
     bool is_alive = !r.lives.empty();
+    r.is_doomed = r.is_doomed && !is_alive;
     if (r.is_blank() || is_alive == order().is_shown(r.place)) return;
     is_alive ? order().show(r.place, sequence::cell()) : order().hide(r.place);
 }
@@ -312,8 +316,38 @@ void list_body::elements::fold(folded_runs const& d) {
 }
 
 void list_body::elements::sweep(tombstone_walk& w) {
-    for (auto& [unit, r] : records_)
+    for (auto& [unit, r] : records_) {
+        auto const trees = w.trees.size();
         if (r->child) child->sweep(r->child_value(), w);
+        if (r->lives.empty()) w.trees.resize(trees); // a change would bring the element back
+    }
+}
+
+/// A value keeps its record, which tells an old copy that the element is erased. Its blank is later than any value.
+void list_body::elements::free_erased(tombstone_walk& w) {
+    auto const blank = kind ? register_ops::zero_of(kind) : bytes_view();
+    order();
+    std::vector<record*> due;
+    for (auto& [unit, r] : records_) {
+        bool const has_content = kind ? r->value != blank : r->child && !child->vacant(r->child_value());
+        if (!has_content || !r->lives.empty() || order().is_shown(r->place)) continue;
+        if (w.seen_by && r->is_doomed) due.push_back(r.get());
+        if (!w.seen_by) ++w.found;
+        r->is_doomed = !w.seen_by;
+    }
+    if (due.empty()) return;
+    w.found += due.size();
+    changing();
+    frozen.reset();
+    copies_.reset();
+    for (auto* const r : due) {
+        if (!kind) {
+            drop(*r);
+            continue;
+        }
+        r->value = blank;
+        r->set_at = r->set_at.next(0);
+    }
 }
 
 void list_body::elements::each_slot(slot_set& s) const {

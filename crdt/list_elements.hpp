@@ -56,6 +56,7 @@ struct list_body::record final : owner {
     std::unique_ptr<undeclared_fields> undeclared;
     std::unique_ptr<std::shared_ptr<bool>> is_there; // null until a handle points into the child
     unsigned marks = 0;
+    bool is_doomed = false; // it was erased at the first walk of a purge, and has stayed so
 
     record(elements& all, sequence::unit_id unit);
     ~record();
@@ -74,6 +75,7 @@ struct list_body::record final : owner {
     std::int64_t lease_ms(header&, std::uint32_t writer, std::uint64_t stamp) override;
     void announced(header&) override;
     void adds_to_value(header&) override;
+    bool is_transactional(header&) override;
     bool schema_has(header&, std::string_view type, std::uint32_t id) override;
     writers const* writer_ids(header&) override;
     std::size_t path_bytes(header&) override;
@@ -171,6 +173,7 @@ public:
     void join(elements const& other, join_context const& j);
     void fold(folded_runs const& d);
     void sweep(tombstone_walk& w);
+    void free_erased(tombstone_walk& w);
     /// Erases the expired elements that are due; `e.goes_at_ms` says when an element is due. Also searches the other
     /// elements for nested maps and lists with expired elements.
     void end(expiry_walk& e);

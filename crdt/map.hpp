@@ -38,6 +38,7 @@ template <class T> type_ops const& ops_of(); // crdt/object.hpp
 class map_body : public field {
     friend class map_ops;
     friend class row_loop;
+    friend class tree_shape;
     class rows;
     std::uint32_t size_ = 0; // live children that this turn has not changed
     std::unique_ptr<rows> rows_;

@@ -47,7 +47,11 @@ public:
     void make(void* v) const override { new (v) made(); }
     void destroy(void* v) const override { static_cast<made*>(v)->~made(); }
     void attach(void* v, header& h, unsigned member) const override { at(v).attach(h, member); }
-    bool live(void const* v) const override { return at(v).live_count() != 0; }
+    bool live(void const* v) const override {
+        auto* const r = at(v).rows_.get();
+        return at(v).size_ ||
+               (r && std::any_of(r->changes.rbegin(), r->changes.rend(), [r](auto p) { return r->live(p); }));
+    }
     bool may_end() const override { return child_.may_end(); }
     bool shows(void const* v, std::int64_t now_ms) const override;
     void end(void* v, expiry_walk& e) const override;

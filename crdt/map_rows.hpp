@@ -168,6 +168,7 @@ public:
     void adds_to_value(header&) override {
         if (of->is_attached()) of->head().up->adds_to_value(of->head());
     }
+    bool is_transactional(header&) override { return of->is_attached() && of->head().up->is_transactional(of->head()); }
     bool schema_has(header&, std::string_view type, std::uint32_t id) override {
         return of->is_attached() && of->head().up->schema_has(of->head(), type, id);
     }

@@ -1,4 +1,5 @@
 #include "text.hpp"
+#include "sequence/difference.hpp"
 #include "text_body.hpp"
 #include "type/applying.hpp"
 #include <boost/json/object.hpp>
@@ -48,8 +49,6 @@ std::string problem_with(std::string_view what) {
 }
 
 std::size_t count_of(std::string_view what) { return points::measure(what.data(), std::uint32_t(what.size())).units; }
-
-bool is_inside(char byte) { return (std::uint8_t(byte) & 0xC0) == 0x80; }
 } // namespace
 
 text::text() = default;
@@ -69,18 +68,18 @@ void text::check_place(std::size_t at, std::size_t count) const {
 text& text::operator=(std::string_view now) {
     check_utf8(now);
     auto const before = str();
-    std::string_view old = before;
-    auto begin = std::size_t(std::mismatch(old.begin(), old.end(), now.begin(), now.end()).first - old.begin());
-    while (begin && ((begin < old.size() && is_inside(old[begin])) || (begin < now.size() && is_inside(now[begin]))))
-        --begin;
-    auto at = count_of(old.substr(0, begin));
-    old.remove_prefix(begin);
-    now.remove_prefix(begin);
-    auto end = std::size_t(std::mismatch(old.rbegin(), old.rend(), now.rbegin(), now.rend()).first - old.rbegin());
-    while (end && is_inside(old[old.size() - end])) --end;
-    old.remove_suffix(end);
-    now.remove_suffix(end);
-    replace(at, count_of(old), now);
+    auto const edits = sequence::difference_of_texts(before, now);
+    std::string const kept(edits.size() > 1 ? now : std::string_view()); // `now` may point into this text
+    if (edits.size() > 1) now = kept;
+    std::size_t at = 0, done = 0;
+    for (auto const& one : edits) {
+        auto const inserted = now.substr(one.new_from, one.new_to - one.new_from);
+        at += count_of(std::string_view(before).substr(done, one.from - done));
+        auto const next = at + count_of(inserted);
+        replace(at, count_of(std::string_view(before).substr(one.from, one.to - one.from)), inserted);
+        at = next;
+        done = one.to;
+    }
     return *this;
 }
 

@@ -36,7 +36,7 @@ public:
     text(text&& other);
     ~text();
 
-    /// Replaces the text. A prefix and a suffix that are unchanged are kept, so others can go on typing there.
+    /// Changes only what differs, so that the concurrent edits of others stay.
     text& operator=(std::string_view now);
     text& operator=(text const& other) { return *this = other.str(); }
     void insert(std::size_t at, std::string_view what) { replace(at, 0, what); }

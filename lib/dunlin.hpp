@@ -45,6 +45,7 @@
 #include "../crdt/siblings.hpp"
 #include "../crdt/stored_as.hpp"
 #include "../crdt/text.hpp"
+#include "../crdt/tree.hpp"
 #include "../crdt/unique_together.hpp"
 #include "../crdt/with_default.hpp"
 #include "../crdt/with_rules.hpp"

@@ -1,6 +1,7 @@
 #include "dynamic_field.hpp"
 #include "../crdt/bounded_counter.hpp"
 #include "../crdt/disable_wins_flag.hpp"
+#include "../crdt/ephemeral.hpp"
 #include "../crdt/flag.hpp"
 #include "../crdt/map.hpp"
 #include "../crdt/type/register_ops.hpp"
@@ -21,7 +22,7 @@ struct map_door : map_body {
 };
 struct list_door : list_body {
     using list_body::bytes, list_body::check_position, list_body::child, list_body::insert_cells, list_body::make_child,
-        list_body::set_bytes;
+        list_body::replace_values, list_body::set_bytes;
 };
 
 /// Calls f(set, door) with the body for this kind of set.
@@ -51,6 +52,15 @@ char kind_among(field_form const& form, std::string_view letters, char const* wh
     if (std::ranges::find(letters, letter) == letters.end())
         throw_bad_call("a field of the type '" + printable(form.name) + "' cannot " + what);
     return letter;
+}
+
+dynamic_field parts_of_tree(dynamic_field const& tree) {
+    auto const* const parts = tree.form().child;
+    if (!parts || !parts->name.starts_with(tree_shape::name_prefix) || parts->members.size() != 3 ||
+        parts->members[0].form->ops->kind() != "MsSs" || parts->members[1].form->ops->kind() != "MsF" ||
+        !parts->members[2].form->ops->kind().starts_with("Ms"))
+        throw_bad_call("a field of the type '" + printable(tree.form().name) + "' is not a tree");
+    return tree.at(static_cast<char const*>(tree_shape::only_key));
 }
 
 [[noreturn]] void throw_erased_element() { throw_bad_call("this element was erased from its list"); }
@@ -206,6 +216,7 @@ void dynamic_field::erase() const {
     require_unguarded();
     auto const* const v = find();
     if (!v) return;
+    if (form_->ops->kind()[0] == 'T') return static_cast<ephemeral_ops const*>(form_->ops)->say(reach(), std::nullopt);
     if (form_->ops->holds_sequence(v)) held().host().changes_sequence();
     form_->ops->erase(reach());
 }
@@ -215,9 +226,14 @@ call_start<receipt> dynamic_field::spending(std::int64_t n, std::chrono::nanosec
 }
 
 static char put_single_value(field_form const& form, void const* field, encoder& out) {
-    auto const letter = kind_among(form, "RXNCBFD", "give one value");
+    auto const letter = kind_among(form, "RXNCBFDPT", "give one value");
     if (letter == 'R' || letter == 'X' || letter == 'N')
         static_cast<register_ops const*>(form.ops)->put_shown(field, out);
+    else if (letter == 'P')
+        static_cast<register_ops const*>(form.ops)->put_announced(field, out);
+    else if (letter == 'T')
+        form.ops->live(field) ? static_cast<ephemeral_ops const*>(form.ops)->put(field, out)
+                              : out.raw(register_ops::zero_of(form.value_kind));
     else
         put_shown_value(*form.ops, field, out);
     return form.value_kind;
@@ -241,11 +257,13 @@ char dynamic_field::put_value_of(field_form::member const& m, encoder& out) cons
 }
 
 bool dynamic_field::set(dynamic_value const& v) const {
-    auto const letter = require_kind("FDRXN", "be set");
+    auto const letter = require_kind("FDRXNPT", "be set");
     auto const& bytes = allowed_bytes(v);
     require_unguarded();
     if (letter == 'F') return as<flag>() = v.as<bool>(), true;
     if (letter == 'D') return as<disable_wins_flag>() = v.as<bool>(), true;
+    if (letter == 'T') return static_cast<ephemeral_ops const*>(form_->ops)->say(reach(), bytes), true;
+    if (letter == 'P') return static_cast<register_ops const*>(form_->ops)->announce(reach(), bytes), true;
     return static_cast<register_ops const*>(form_->ops)->offer(reach(), bytes);
 }
 
@@ -331,6 +349,13 @@ void dynamic_field::insert_at(std::size_t position, std::span<dynamic_value cons
     (static_cast<list_body*>(reach())->*&list_door::insert_cells)(position, cells, form_->value_kind, nullptr);
 }
 
+void dynamic_field::replace_at(std::size_t position, std::size_t count, std::span<dynamic_value const> all) const {
+    require_kind(form().child ? "" : "L", "replace values");
+    std::vector<std::string> values;
+    for (auto const& v : all) values.push_back(allowed_bytes(v));
+    (static_cast<list_body*>(reach())->*&list_door::replace_values)(position, count, values, form_->value_kind);
+}
+
 dynamic_field dynamic_field::field_at(std::size_t position) const {
     require_kind(form().child ? "L" : "", "give the field at a position");
     auto const& all = *static_cast<list_body const*>(look());
@@ -354,5 +379,11 @@ void dynamic_field::move(std::size_t from, std::size_t to) const {
     require_kind("L", "move an element");
     static_cast<list_body*>(reach())->move(from, to);
 }
+
+// ---- a tree
+
+tree_shape dynamic_field::view_tree() const { return tree_shape(parts_of_tree(*this).find()); }
+tree_shape dynamic_field::as_tree() const { return tree_shape(parts_of_tree(*this).reach()); }
+dynamic_field dynamic_field::in_tree(std::string const& key) const { return parts_of_tree(*this)["values"].at(key); }
 
 } // namespace dunlin

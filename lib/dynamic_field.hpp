@@ -11,6 +11,7 @@
 // Threads  Use it on the executor of its space.
 #pragma once
 #include "../crdt/list.hpp"
+#include "../crdt/tree_shape.hpp"
 #include "dynamic_type.hpp"
 #include "pinned.hpp"
 #include <variant>
@@ -97,13 +98,14 @@ public:
     }
 
     // ---- one value
-    /// The value of a counter, a flag, a latest, a maximum or a minimum.
+    /// The value of a counter, a flag, a latest, a maximum, a minimum, an ephemeral, or a name in a presence.
     dynamic_value get() const;
     /// Throws not_found if get() would show a default only because its object is gone: see pinned::tied().
     void require_own_default() const;
     /// Like get() for a member of this struct, but faster. It adds the bytes to `out`, and returns their kind.
     char put_value_of(field_form::member const& m, encoder& out) const;
-    /// Sets a flag or a latest. A maximum or minimum takes the value only if it is better. Returns whether it did.
+    /// Sets a flag, a latest or an ephemeral, or announces a name in a presence. A maximum or minimum takes the value
+    /// only if it is better. Returns whether it did.
     bool set(dynamic_value const& v) const;
 
     // ---- a set, a map or a list
@@ -122,11 +124,19 @@ public:
     dynamic_value value_at(std::size_t position) const;
     void set_at(std::size_t position, dynamic_value const& v) const;
     void insert_at(std::size_t position, std::span<dynamic_value const> all) const;
+    /// Erases and inserts only what differs.
+    void replace_at(std::size_t position, std::size_t count, std::span<dynamic_value const> all) const;
     /// For a list of fields or structs.
     dynamic_field field_at(std::size_t position) const;
     dynamic_field insert_field(std::size_t position) const;
     void erase_at(std::size_t position, std::size_t count = 1) const;
     void move(std::size_t from, std::size_t to) const;
+
+    // ---- a tree. The results last until the next wait.
+    tree_shape view_tree() const;
+    tree_shape as_tree() const;
+    /// The value of an item.
+    dynamic_field in_tree(std::string const& key) const;
 
 private:
     friend class dynamic_objects;

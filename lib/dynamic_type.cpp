@@ -4,6 +4,7 @@
 #include "../crdt/list.hpp"
 #include "../crdt/map.hpp"
 #include "../crdt/transactional.hpp"
+#include "../crdt/tree_shape.hpp"
 #include "../crdt/type/description_reader.hpp"
 #include "../crdt/type/index_values.hpp"
 #include "../crdt/type/register_ops.hpp"
@@ -67,6 +68,9 @@ char letter_of(std::string_view name, letters all) {
     auto const* const found = std::ranges::find(all, name, &letters::value_type::first);
     return found == all.end() ? '\0' : found->second;
 }
+
+field_form const& struct_form(std::string const& name, std::vector<field_declaration> const& fields,
+                              std::vector<dynamic_type> const& structs);
 
 /// Reads the type of one field, such as "map<string, counter>" or "int = 5".
 class form_reader : description_reader {
@@ -210,6 +214,19 @@ private:
             return made;
         });
     }
+    field_form const& an_ephemeral() {
+        said_.value = value();
+        return simple("ephemeral<" + said_.value.basic_name() + ">", {'T', said_.value.kind});
+    }
+    field_form const& a_presence() {
+        said_.keys.push_back({"string", 's'});
+        said_.value = value();
+        auto const name = "<" + said_.value.basic_name() + ">";
+        auto const& child = simple("present" + name, {'P', said_.value.kind});
+        return store_.find("presence" + name, [&] {
+            return field_form{"presence" + name, store_.keep(make_map_ops('s', *child.ops)), 's', &child};
+        });
+    }
     field_form const& a_set() {
         auto const of = value();
         auto const policy = take(',') ? word() : "add_wins";
@@ -239,7 +256,23 @@ private:
         auto const key = value();
         said_.keys.push_back(key);
         expect(',');
-        auto const& child = element(depth);
+        return map_of(key, element(depth));
+    }
+    /// As in crdt/tree.hpp. The rules of the values belong to the member `values`.
+    field_form const& a_tree(unsigned depth) {
+        auto const from = rest_;
+        auto const outer = said_;
+        auto const& value = element(depth + 2);
+        std::vector<field_declaration> parts{
+            {"edges", "map<string, set<string>>"},
+            {"order", "map<string, flag>"},
+            {"values", "map<string, " + std::string(from.substr(0, from.size() - rest_.size())) + ">"}};
+        if (outer.is_typed) parts.push_back({"", "typed"});
+        said_ = outer;
+        said_.keys.push_back({"string", 's'});
+        return map_of(said_.keys.back(), struct_form(tree_shape::struct_name(*value.ops), parts, structs_));
+    }
+    field_form const& map_of(logical_type const& key, field_form const& child) {
         return store_.find("map " + key.basic_name() + " " + identity_of(child), [&] {
             auto const kind = key.kind;
             return field_form{"map<" + key.basic_name() + ", " + child.name + ">",
@@ -263,16 +296,20 @@ private:
             return simple(name, {letter});
         if (name == "expiry") return simple(name, "Ei");
         auto const view = letter_of(name, {{"latest", 'R'}, {"maximum", 'X'}, {"minimum", 'N'}});
-        if (!view && name != "set" && name != "list" && name != "map")
+        if (!view && name != "set" && name != "list" && name != "map" && name != "ephemeral" && name != "presence" &&
+            name != "tree")
             fail("'" + printable(name) +
                  "' is not a valid type here; use counter, bounded_counter, flag, text, expiry, a value such as int or "
                  "string, maximum<int>, set<string>, list<string>, map<string, counter>, or a struct that was declared "
                  "before");
         expect('<');
-        auto const& form = view             ? a_register(name, view, value(), depth)
-                           : name == "set"  ? a_set()
-                           : name == "list" ? a_list(depth)
-                                            : a_map(depth);
+        auto const& form = view                  ? a_register(name, view, value(), depth)
+                           : name == "set"       ? a_set()
+                           : name == "list"      ? a_list(depth)
+                           : name == "ephemeral" ? an_ephemeral()
+                           : name == "presence"  ? a_presence()
+                           : name == "tree"      ? a_tree(depth)
+                                                 : a_map(depth);
         expect('>');
         return form;
     }
@@ -333,6 +370,42 @@ std::vector<field_form::member> read_members(std::string const& type, std::vecto
     }
     return all;
 }
+
+/// The caller holds the lock of the store.
+field_form const& struct_form(std::string const& name, std::vector<field_declaration> const& fields,
+                              std::vector<dynamic_type> const& structs) {
+    auto& store = form_store::one();
+    auto members = read_members(name, fields, structs);
+    if (members.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
+    bool const is_transactional = std::ranges::count(fields, "transactional", &field_declaration::type) > 0;
+    bool const has_lives = is_transactional || std::ranges::count(fields, "erase_wins", &field_declaration::type) > 0 ||
+                           std::ranges::any_of(members, [](auto const& m) { return m.form->is_guarded; });
+    auto const key = std::ranges::find_if(fields, is_key);
+    std::string const keys = key == fields.end() ? "" : key_words_in(*key);
+    encoder identity;
+    identity.raw("{" + name + "}" + keys + (is_transactional ? "!" : has_lives ? "+" : "-"));
+    for (auto const& m : members) {
+        identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
+        identity.bytes(m.stored_name);
+        identity.bytes(m.description->text() + (m.description->is_typed ? "+" : "-"));
+        identity.u(reinterpret_cast<std::uintptr_t>(m.rules));
+    }
+    return store.find(identity.take(), [&] {
+        std::vector<struct_ops::member> parts;
+        for (auto const& m : members) {
+            add_member(parts, "", m.stored_name.c_str(), m.offset, *m.form->ops, m.form->ops->size(), m.rules);
+            parts.back().description = m.description;
+            parts.back().is_indexed = m.is_indexed;
+        }
+        auto size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
+        if (has_lives)
+            add_member(parts, "", "", std::exchange(size, size + sizeof(erase_wins)), erase_wins::of(),
+                       sizeof(erase_wins), is_transactional ? &transactional::rules() : nullptr);
+        auto const* const ops = store.keep(std::make_unique<struct_ops>(
+            name, size, nullptr, nullptr, std::move(parts), keys.empty() ? nullptr : read_description(keys)));
+        return field_form{name, ops, 0, nullptr, std::move(members)};
+    });
+}
 } // namespace
 
 void field_form::member::check(std::string const& type, bytes_view value) const {
@@ -354,38 +427,8 @@ dynamic_type::dynamic_type(std::string const& name, std::vector<field_declaratio
         throw_bad_struct("the type '" + printable(name) +
                          "': a name has 1 to 250 bytes of UTF-8, does not begin with "
                          "'dunlin', and has no spaces, commas, braces or angle brackets");
-    auto& store = form_store::one();
-    std::lock_guard const lock(store.mutex);
-    auto members = read_members(name, fields, structs);
-    if (members.empty()) throw_bad_struct("the type '" + printable(name) + "' has no fields");
-    bool const is_transactional = std::ranges::count(fields, "transactional", &field_declaration::type) > 0;
-    bool const has_lives = is_transactional || std::ranges::count(fields, "erase_wins", &field_declaration::type) > 0 ||
-                           std::ranges::any_of(members, [](auto const& m) { return m.form->is_guarded; });
-    auto const key = std::ranges::find_if(fields, is_key);
-    std::string const keys = key == fields.end() ? "" : key_words_in(*key);
-    encoder identity;
-    identity.raw("{" + name + "}" + keys + (is_transactional ? "!" : has_lives ? "+" : "-"));
-    for (auto const& m : members) {
-        identity.bytes(m.name + (m.is_indexed ? "+" : "-") + identity_of(*m.form));
-        identity.bytes(m.stored_name);
-        identity.bytes(m.description->text() + (m.description->is_typed ? "+" : "-"));
-        identity.u(reinterpret_cast<std::uintptr_t>(m.rules));
-    }
-    form_ = &store.find(identity.take(), [&] {
-        std::vector<struct_ops::member> parts;
-        for (auto const& m : members) {
-            add_member(parts, "", m.stored_name.c_str(), m.offset, *m.form->ops, m.form->ops->size(), m.rules);
-            parts.back().description = m.description;
-            parts.back().is_indexed = m.is_indexed;
-        }
-        auto size = members.back().offset + (members.back().form->ops->size() + 7) / 8 * 8;
-        if (has_lives)
-            add_member(parts, "", "", std::exchange(size, size + sizeof(erase_wins)), erase_wins::of(),
-                       sizeof(erase_wins), is_transactional ? &transactional::rules() : nullptr);
-        auto const* const ops = store.keep(std::make_unique<struct_ops>(
-            name, size, nullptr, nullptr, std::move(parts), keys.empty() ? nullptr : read_description(keys)));
-        return field_form{name, ops, 0, nullptr, std::move(members)};
-    });
+    std::lock_guard const lock(form_store::one().mutex);
+    form_ = &struct_form(name, fields, structs);
 }
 
 std::vector<dynamic_type> read_types(std::string_view json) {

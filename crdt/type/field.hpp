@@ -105,6 +105,8 @@ public:
     virtual void changes_guarded(header&, std::string_view /*name*/) {}
     /// Called before += or -= on a latest in the struct. Throws if a concurrent write could undo the sum.
     virtual void adds_to_value(header&) {}
+    /// True if only transactions change the struct, so that no change is concurrent with another.
+    virtual bool is_transactional(header&) { return false; }
     /// For messages: the name of the member with this number, with that of its struct.
     virtual std::string name_of_member(unsigned /*number*/) const { return "a field of an element"; }
     /// True if some program of the cluster has the field with this id in the struct with this name.

@@ -19,12 +19,15 @@
 #include "../bytes/codec.hpp"
 #include "../causal/dots.hpp"
 #include "../causal/writer.hpp"
+#include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <span>
 #include <string>
 #include <vector>
 
 namespace dunlin {
+
+class map_body;
 
 class kind_registry;
 class struct_ops;
@@ -228,6 +231,10 @@ struct tombstone_walk {
     slot_set const* seen_by = nullptr; // the writers that have seen the marked tombstones; null in the first walk
     std::size_t found = 0;             // how many tombstones were marked or freed
     std::size_t kept = 0;              // how many marked ones the second walk could not free
+    /// The walks also mark and free the content of erased list elements. All members must have seen these erases.
+    bool frees_erased_elements = false;
+    /// They then also list the trees, as the three maps of each (tree_shape.hpp).
+    std::vector<std::array<map_body*, 3>> trees{};
 };
 
 } // namespace dunlin

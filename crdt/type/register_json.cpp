@@ -31,15 +31,22 @@ void register_ops::to_json(void const* v, boost::json::value& out) const {
         out = nullptr;
 }
 
+void register_ops::announce(void* v, bytes_view value) const {
+    write(v, value);
+    if (auto& x = at(v); x.is_attached()) x.head().up->announced(x.head());
+}
+
+void register_ops::put_announced(void const* v, encoder& out) const {
+    auto const other = at(v).shown_by_lease();
+    other ? out.raw(*other) : put_shown(v, out);
+}
+
 void register_ops::apply(applying& a) const {
     if (view_ == register_view::expiry) return apply_to_expiry(a);
     if (view_ == register_view::presence) {
         a.choose("a presence", {"announce"});
         auto value = argument(a);
-        auto& x = at(a.reach());
-        write(&x, value);
-        if (x.is_attached()) x.head().up->announced(x.head());
-        return;
+        return announce(a.reach(), value);
     }
     bool greatest = view_ == register_view::maximum, least = view_ == register_view::minimum;
     auto write_name = greatest ? "raise" : least ? "lower" : access_.join ? "join" : "set";

@@ -67,23 +67,6 @@ class register_ops final : public type_ops {
         }
         access_.get(v, default_);
     }
-    static bytes_view zero_of(char kind) {
-        switch (kind) {
-        case 'i':
-        case 'n':
-            return "\x80";
-        case 'u':
-        case 'b':
-            return bytes_view("\0", 1);
-        case 'd':
-            return bytes_view("\x80\0\0\0\0\0\0\0", 8);
-        case 'v':
-        case 'a':
-            return bytes_view("\0", 1);
-        default:
-            return {};
-        }
-    }
 
 public:
     register_ops(value_access const& a, register_view view) : register_ops(a, view, std::string(zero_of(a.kind))) {}
@@ -138,6 +121,23 @@ public:
         put_shown(v, out);
         return out.take();
     }
+    static bytes_view zero_of(char kind) {
+        switch (kind) {
+        case 'i':
+        case 'n':
+            return "\x80";
+        case 'u':
+        case 'b':
+            return bytes_view("\0", 1);
+        case 'd':
+            return bytes_view("\x80\0\0\0\0\0\0\0", 8);
+        case 'v':
+        case 'a':
+            return bytes_view("\0", 1);
+        default:
+            return {};
+        }
+    }
     bytes_view empty_value() const { return default_; }
     /// Nothing if an empty register reads as zero.
     std::optional<bytes_view> default_value() const {
@@ -159,6 +159,10 @@ public:
         if (is_ordered && !exceeds(v, value)) return false;
         return write(v, value), true;
     }
+
+    // ---- for an element of a presence
+    void announce(void* v, bytes_view value) const;
+    void put_announced(void const* v, encoder& out) const;
 
     // ---- for a latest with rules (field_rules.hpp)
     /// True if the running turn has written it.

@@ -2,6 +2,7 @@
 #include "../bounded_counter.hpp"
 #include "../erase_wins.hpp"
 #include "../expiry.hpp"
+#include "../tree_shape.hpp"
 #include "description.hpp"
 #include "index_values.hpp"
 
@@ -548,6 +549,22 @@ void struct_ops::fold(void* v, folded_runs const& d) const {
 void struct_ops::sweep(void* v, tombstone_walk& w) const {
     each(v, [&](type_ops const& p, void* x) { p.sweep(x, w); });
     if (auto x = unknown(v)) x->tidy();
+    if (w.frees_erased_elements && name_.starts_with(tree_shape::name_prefix) && live(v))
+        w.trees.push_back(maps_of_tree(v));
+}
+
+/// The program may not declare the tree, and its maps are then undeclared fields.
+std::array<map_body*, 3> struct_ops::maps_of_tree(void* v) const {
+    std::array<map_body*, 3> maps{};
+    auto const note = [&](std::string_view name, type_ops const& type, void* field) {
+        auto const& kind = type.kind();
+        auto const k = name == "edges" && kind == "MsSs" ? 0 : name == "order" && kind == "MsF" ? 1 : 2;
+        if (k < 2 || (name == "values" && kind.starts_with("Ms"))) maps[std::size_t(k)] = static_cast<map_body*>(field);
+    };
+    for (auto const& m : members_) note(m.name, *m.type, at(v, m.offset));
+    if (auto const* const x = unknown(v))
+        for (auto const& one : *x) note(*one.name, *one.type, one.value);
+    return maps;
 }
 
 void struct_ops::each_slot(void const* v, slot_set& s) const {

@@ -166,6 +166,9 @@ public:
     void seed_texts(void* v, kind_registry& kinds, writers const& table, std::uint32_t self) const;
 
 private:
+    /// For the struct of a tree: its three maps (tree_shape.hpp). One that is not there is null.
+    std::array<map_body*, 3> maps_of_tree(void* v) const;
+
     std::string name_;
     void (*make_)(void*);
     void (*destroy_)(void*);

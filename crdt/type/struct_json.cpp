@@ -1,5 +1,6 @@
 // Writes a struct as JSON, and finds the field that an operation names (operation.hpp).
 #include "../bytes/value.hpp"
+#include "../tree_shape.hpp"
 #include "applying.hpp"
 #include "description.hpp"
 #include "struct.hpp"
@@ -31,6 +32,7 @@ void struct_ops::to_json(void const* v, boost::json::value& out) const {
             if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind());
             i.type->to_json(i.value, o[name]);
         }
+    if (name_.starts_with(tree_shape::name_prefix)) tree_shape(maps_of_tree(const_cast<void*>(v))).hide_erased(o);
 }
 
 static bool is_name_with_kind(std::string_view text, std::string const& name, type_ops const& type) {

@@ -145,5 +145,5 @@ export class Connection {
  */
 function protocolsFor(secret) {
     const encoded = encodeURIComponent(secret).replaceAll("(", "%28").replaceAll(")", "%29")
-    return secret ? ["dunlin", `token.${encoded}`] : []
+    return ["dunlin", "patches", ...(secret ? [`token.${encoded}`] : [])]
 }

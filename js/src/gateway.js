@@ -6,6 +6,7 @@ import {operationOf, pointerTo} from "./paths.js"
 import {Requests} from "./requests.js"
 import {storedSecret} from "./secret.js"
 import {SharedText} from "./shared_text.js"
+import {SharedValue} from "./shared_value.js"
 import {TextField} from "./text_field.js"
 import {Watches} from "./watches.js"
 
@@ -168,6 +169,21 @@ export class Gateway {
     /** Starts all watches again on a new connection. Call it when the user has signed in or out. */
     reconnect() {
         this.#watches.reconnect()
+    }
+
+    /**
+     * Shows a value, such as a pointer, until leave() or the end of the connection. `field` names an element of a map
+     * of ephemerals or of a presence, such as ["pointers", "ada"].
+     * @param {Target} target
+     * @param {Field} field
+     * @param {unknown} value
+     * @param {(error: GatewayError) => void} [failed]
+     */
+    share(target, field, value, failed = console.error) {
+        const path = this.#pathTo(target)
+        if (path.includes("?")) throw new TypeError("The target of share() is a path without parameters.")
+        const links = {requests: this.#requests, watches: this.#watches}
+        return new SharedValue(links, path, pointerTo(field), value, callbackOf(failed))
     }
 
     /**

@@ -16,3 +16,4 @@ export {useToken} from "./secret.js"
 /** @typedef {import("./requests.js").RequestOptions} RequestOptions */
 /** @typedef {import("./shared_text.js").SharedText} SharedText */
 /** @typedef {import("./shared_text.js").TextStatus} TextStatus */
+/** @typedef {import("./shared_value.js").SharedValue} SharedValue */

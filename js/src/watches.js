@@ -1,7 +1,8 @@
 // Watches: runs all watches of a Gateway on one connection. Subscribers of the same target share one watch.
 import {Connection} from "./connection.js"
 import {TokenNeeded, callSafely, clientError, errorOf, isBadToken, isFromOldNode, isTemporary} from "./errors.js"
-import {parseJson} from "./json.js"
+import {parseJson, toJson} from "./json.js"
+import {patched} from "./patches.js"
 import {parameterOf} from "./paths.js"
 import {pauseAfter} from "./pauses.js"
 
@@ -136,6 +137,11 @@ export class Watches {
         const watch = this.#all.get(message.watch)
         if (!watch) return
         if (message.error) return this.#fail(watch, message.error)
+        if (message.patch) {
+            if (!watch.last) return this.reconnect()
+            const [{state}, {patch}] = [watch.last, json].map((text) => parseJson(text, {exact: true}))
+            json = toJson({state: patched(state, patch)})
+        }
         const isFirst = !watch.last
         watch.last = json
         watch.failures = 0

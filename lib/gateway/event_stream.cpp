@@ -26,7 +26,8 @@ awaitable<std::unique_ptr<feed>> connection::begin_feed() {
     enter(phase::answering);
     auto& q = reader_.found();
     auto& router = server_->router();
-    auto from = router.watch(q.target, q.field(token_field).value_or(""), router.applicant_of(q), response_);
+    auto from = router.watch(q.target, q.field(token_field).value_or(""), router.has_read_token(q),
+                             router.applicant_of(q), response_);
     if (!from) co_return nullptr;
     try {
         co_await from->begin();

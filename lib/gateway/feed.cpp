@@ -1,8 +1,12 @@
 #include "feed.hpp"
+#include "../../crdt/json/json_patch.hpp"
+#include "../../crdt/json/json_text.hpp"
+#include "../../crdt/json/parse_json.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/crypto.hpp"
 #include "../call/run_on.hpp"
 #include "../service/calls/watched_type.hpp"
+#include "../space/core/schema/shapes.hpp"
 #include "../space/space_body.hpp"
 #include "response.hpp"
 #include <boost/asio/use_awaitable.hpp>
@@ -95,6 +99,80 @@ public:
     }
 };
 
+class patch_feed final : public feed {
+    std::unique_ptr<feed> const from_;
+    state_patches patches_;
+
+public:
+    explicit patch_feed(std::unique_ptr<feed> from) : from_(std::move(from)) {}
+    awaitable<void> begin() override { return from_->begin(); }
+    awaitable<bool> changed() override { return from_->changed(); }
+    awaitable<void> read(std::string& out) override {
+        std::string state;
+        co_await from_->read(state);
+        auto const patch = patches_.to(state);
+        out += patch ? *patch : R"([{"op":"replace","path":"","value":)" + state + "}]";
+    }
+};
+
+class holding_feed final : public object_feed {
+    std::string const pointer_;
+    std::vector<std::string> path_; // the field and the key
+    char const* operation_ = nullptr;
+    std::optional<bool> exists_;
+
+    /// Converts only the one field, if the program declares it.
+    bool has_element() const {
+        auto const& o = watched();
+        auto const& members = o.made_by()->members();
+        auto const m = std::ranges::find(members, path_[0], &struct_ops::member::name);
+        boost::system::error_code failed;
+        boost::json::value all = boost::json::object();
+        if (m == members.end())
+            all = parse_json(object_.json(), failed);
+        else if (!o.is_over())
+            m->type->to_json(static_cast<char const*>(o.value()) + m->offset, all.get_object()[path_[0]]);
+        auto const* const field = all.is_object() ? all.get_object().if_contains(path_[0]) : nullptr;
+        return field && field->is_object() && field->get_object().contains(path_[1]);
+    }
+
+public:
+    holding_feed(any_objects in, std::string type, std::string key, std::string pointer)
+        : object_feed(std::move(in), std::move(type), std::move(key)), pointer_(std::move(pointer)) {}
+    ~holding_feed() override {
+        try {
+            if (operation_) object_.change({{path_[0]}, "erase", boost::json::string(path_[1])});
+        } catch (std::exception const&) { return; } // the node has stopped, which ends its presences
+    }
+
+    awaitable<void> begin() override {
+        co_await object_feed::begin();
+        path_ = read_path(pointer_);
+        auto& body = *in_.space().body();
+        auto const shapes = shapes_of(body.types().registry, *body.find_type(type_)->ops);
+        for (auto const& f : shapes.at(type_))
+            if (path_.size() == 2 && f.name == path_[0] && f.kind.size() == 4 && f.kind[0] == 'M')
+                operation_ = f.kind[2] == 'P' ? "announce" : f.kind[2] == 'T' ? "set" : nullptr;
+        if (!operation_)
+            throw_bad_call("`holds` takes a presence or a map of ephemerals, and a key, such as pointers/ada; '" +
+                           printable(pointer_) + "' is none");
+    }
+    awaitable<bool> changed() override {
+        for (;;) {
+            bool const goes_on = co_await object_feed::changed();
+            if (!goes_on) co_return false;
+            bool const exists = has_element();
+            // The client would announce itself again, and so bring the object back.
+            if (was_erased_ && exists_.value_or(false) && !exists) throw_not_found(type_, key_);
+            if (std::exchange(exists_, exists) != exists) co_return true;
+        }
+    }
+    awaitable<void> read(std::string& out) override {
+        out += json_text(boost::json::object{{"exists", exists_.value_or(false)}, {"op", operation_}});
+        co_return;
+    }
+};
+
 class feed_of_other_executor final : public feed {
     any_io_executor executor_;
     std::unique_ptr<feed> from_;
@@ -135,6 +213,27 @@ public:
 };
 } // namespace
 
+static std::optional<std::string> patch_between(std::string_view last, std::string_view state) {
+    boost::system::error_code old_failed, failed;
+    auto patch = json_text(json_patch(parse_json(last, old_failed), parse_json(state, failed)));
+    return old_failed || failed || patch.size() > state.size() / 2 ? std::nullopt : std::optional(std::move(patch));
+}
+
+std::optional<std::string> state_patches::to(std::string_view state) {
+    constexpr std::size_t worth_bytes = 512;
+    auto last = std::exchange(last_, state.size() < worth_bytes ? std::string_view() : state);
+    if (last.empty() || last_.empty()) return std::nullopt;
+    // The watchers of an object ask one after the other, mostly for the same patch.
+    thread_local struct {
+        std::string from, to;
+        std::optional<std::string> patch;
+    } latest;
+    if (latest.from == last && latest.to == state) return latest.patch;
+    auto patch = patch_between(last, state);
+    latest = {std::move(last), last_, patch};
+    return patch;
+}
+
 awaitable<void> object_feed::begin() {
     object_ = co_await in_.open(type_, key_, asio::use_awaitable);
     auto& body = in_.space().body();
@@ -150,12 +249,17 @@ object const& object_feed::watched() const {
 
 awaitable<bool> object_feed::changed() {
     auto change = co_await service::next_of(*watch_);
+    was_erased_ = change && change->erased;
     co_return change.has_value();
 }
 
 awaitable<void> object_feed::read(std::string& out) {
     auto& body = *in_.space().body();
-    watch_->append_json(*body.find(*body.find_type(type_), key_), out);
+    auto const& o = *body.find(*body.find_type(type_), key_);
+    if (!o.shows() && !o.is_over() && o.made_by()->holds_ephemeral(o.value()))
+        out += object_.json(); // such as a room that has only pointers
+    else
+        watch_->append_json(o, out);
     co_return;
 }
 
@@ -166,6 +270,12 @@ std::unique_ptr<feed> feed_of(query_scope const& in, std::string type, bool tell
 std::unique_ptr<feed> feed_when_admitted(std::unique_ptr<feed> from, std::shared_ptr<permit> asks, query_scope in,
                                          earlier_changes earlier) {
     return std::make_unique<admitted_feed>(std::move(from), std::move(asks), std::move(in), std::move(earlier));
+}
+std::unique_ptr<feed> feed_of_patches(std::unique_ptr<feed> from) {
+    return std::make_unique<patch_feed>(std::move(from));
+}
+std::unique_ptr<feed> feed_that_holds(any_objects in, std::string type, std::string key, std::string pointer) {
+    return std::make_unique<holding_feed>(std::move(in), std::move(type), std::move(key), std::move(pointer));
 }
 std::unique_ptr<feed> feed_elsewhere(any_io_executor executor, std::unique_ptr<feed> from) {
     return std::make_unique<feed_of_other_executor>(std::move(executor), std::move(from));

@@ -28,6 +28,7 @@ protected:
     any_objects const in_;
     std::string const type_, key_;
     any_ref object_;
+    bool was_erased_ = false; // by the change that changed() has last reported
 
     /// Ends the running turn and returns the watched object. Call it after begin().
     object const& watched() const;
@@ -37,12 +38,29 @@ public:
         : in_(std::move(in)), type_(std::move(type)), key_(std::move(key)) {}
     awaitable<void> begin() override;
     awaitable<bool> changed() override;
-    /// Appends the object as JSON, or `null` if the object does not exist.
+    /// Appends the object as JSON, or `null` if the object does not exist and holds no ephemeral.
     awaitable<void> read(std::string& out) override;
 
 private:
     std::optional<object_watch> watch_;
 };
+
+/// Remembers the last state that a client has got.
+class state_patches {
+public:
+    /// The JSON Patch that leads to this state. Nothing for the first one, or if it would not save much.
+    std::optional<std::string> to(std::string_view state);
+    std::size_t bytes() const { return last_.size(); }
+
+private:
+    std::string last_;
+};
+
+/// Turns each state into a JSON Patch. The first replaces the whole.
+std::unique_ptr<feed> feed_of_patches(std::unique_ptr<feed> from);
+/// Holds an element of a presence or of a map of ephemerals, and removes it when the watch ends. It reports whether the
+/// element exists, and which operation sets it: {"exists":false,"op":"set"}
+std::unique_ptr<feed> feed_that_holds(any_objects in, std::string type, std::string key, std::string pointer);
 
 /// A feed that first reports every object of a type, and then each object that changes. An example of one report:
 /// {"key":"alice","value":{"score":3}}

@@ -34,6 +34,7 @@ public:
     /// Also true if the files have become empty, which must not open the gateway to everybody.
     bool has_tokens() const { return !options_.tokens().empty() || !options_.read_tokens().empty() || !files_.empty(); }
     bool knows(std::string_view secret) const { return is_among(true, secret) || is_among(false, secret); }
+    bool has_write_token(request const& q) const { return is_among(true, secret_in(q)); }
     std::span<token_file> files() { return files_; }
     /// True if the options allow the request's Origin. The answer then needs Access-Control-Allow-Origin.
     bool is_known_page(request const& q) const;

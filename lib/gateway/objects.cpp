@@ -253,6 +253,7 @@ awaitable<void> objects::list(query_scope in, target& t, std::shared_ptr<permit>
 std::unique_ptr<feed> objects::feed_of_object(any_objects const& in, target& t, earlier_changes const& earlier) {
     std::string type(t[2]), key(t[3]);
     if (is_inspected(t)) return inspect(in, type, key);
+    if (auto const pointer = t.take("holds")) return feed_that_holds(in, type, key, *pointer);
     if (t.has("text")) return feed_of_text(in, t, text_query(t), earlier.deadline());
     return std::make_unique<object_feed>(in, type, key);
 }
@@ -288,15 +289,17 @@ std::unique_ptr<feed> objects::watch(target& t, std::string_view tokens, std::sh
                nullptr;
     t.take_switch("watch");
     earlier_changes earlier(t, tokens);
-    auto asks = permit_for(who, t, access::watch);
+    auto asks = permit_for(who, t, t.has("holds") ? access::change : access::watch);
+    bool const sends_patches = t.size() == 4 && t.take_switch("patches");
     auto const in = s ? query_scope(s->all.space()) : query_scope(shards);
     auto made = t.size() == 3 ? feed_of_type(in, t, asks)
                 : s           ? feed_of_object(s->all, t, earlier)
                               : forwarded_feed(*shards, t, earlier);
-    t.finish(t.size() == 4 ? "watch, reach, deadline, text, and with text also since and unit"
+    t.finish(t.size() == 4 ? "watch, reach, deadline, patches, holds, text, and with text also since and unit"
                            : "watch, reach, deadline, listed, order");
     if (t.why()) return a.problem(t.why()), nullptr;
     if (s && !s->is_here) made = feed_elsewhere(in.executor(), std::move(made));
+    if (sends_patches) made = feed_of_patches(std::move(made));
     if (shards && t.size() == 4) earlier = earlier_changes(t, {}); // the holder waits for them
     if (!asks && earlier.empty()) return made;
     return feed_when_admitted(std::move(made), asks, in, std::move(earlier));

@@ -64,7 +64,9 @@ constexpr std::string_view description = R"json({
 "/v1/{space}/{type}/{key}":{"parameters":[{"$ref":"#/components/parameters/space"},{"$ref":"#/components/parameters/type"},
 {"$ref":"#/components/parameters/key"}],
 "get":{"tags":["objects"],"operationId":"readObject","summary":"An object, or one text in it",
-"parameters":[{"$ref":"#/components/parameters/watch"},{"$ref":"#/components/parameters/text"},{"$ref":"#/components/parameters/since"},{"$ref":"#/components/parameters/unit"},
+"parameters":[{"name":"patches","in":"query","allowEmptyValue":true,"description":"With `watch`: each event is a JSON Patch","schema":{"type":"string","enum":[""]}},
+{"name":"holds","in":"query","description":"With `watch`: removes this element of a presence or a map of ephemerals when the watch ends","schema":{"type":"string"}},
+{"$ref":"#/components/parameters/watch"},{"$ref":"#/components/parameters/text"},{"$ref":"#/components/parameters/since"},{"$ref":"#/components/parameters/unit"},
 {"$ref":"#/components/parameters/reach"},{"$ref":"#/components/parameters/changeTokens"},{"$ref":"#/components/parameters/deadline"},{"$ref":"#/components/parameters/ifMatch"},{"$ref":"#/components/parameters/ifNoneMatch"}],
 "responses":{"200":{"description":"The object, or with `text` that text. With `watch`: its state now, and after each change","content":{
 "application/json":{"schema":{"anyOf":[{"$ref":"#/components/schemas/Text"},{"$ref":"#/components/schemas/TextEdits"},{"$ref":"#/components/schemas/Object"}]}},

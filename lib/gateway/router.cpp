@@ -203,11 +203,14 @@ awaitable<void> router::answer_later(request const& sent, response& a) {
     }
 }
 
-std::unique_ptr<feed> router::watch(std::string_view of, std::string_view tokens,
+bool router::has_read_token(request const& q) const { return guard_.has_token(q) && !guard_.has_write_token(q); }
+
+std::unique_ptr<feed> router::watch(std::string_view of, std::string_view tokens, bool is_read_only,
                                     std::shared_ptr<applicant const> const& who, response& a) {
     request q;
     q.target = of;
     target t(with_path_as_target(q).target);
+    if (is_read_only && t.has("holds")) return a.problem(403, "This token can only read."), nullptr;
     try {
         return objects_.watch(t, tokens, who, a);
     } catch (boost::system::system_error const& e) { return a.problem(e), nullptr; }

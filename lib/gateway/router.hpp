@@ -29,8 +29,9 @@ public:
     outcome begin(request const& q, bool is_local, response& a);
     awaitable<void> finish(request const& q, response& a);
     /// `tokens` names changes that the watch must show. `who` is from applicant_of().
-    std::unique_ptr<feed> watch(std::string_view target, std::string_view tokens,
+    std::unique_ptr<feed> watch(std::string_view target, std::string_view tokens, bool is_read_only,
                                 std::shared_ptr<applicant const> const& who, response& a);
+    bool has_read_token(request const& q) const;
     /// Who has sent the request, for the program that authorizes it. Null if the program does not do that.
     std::shared_ptr<applicant const> applicant_of(request const& q) const;
     /// Adds the header fields that let a page from another origin read the answer. begin() does this by itself.

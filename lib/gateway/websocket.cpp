@@ -7,6 +7,10 @@
 //   server  {"watch":"/v1/main/page/home","error":{...}}           reports an error as over HTTP; the watch has ended
 //   client  {"ping":7}                                             is answered by {"pong":7}
 //
+// If the client has offered the subprotocol "patches", a message may have a JSON Patch instead of the next state:
+//
+//   server  {"watch":"/v1/main/page/home","patch":[{"op":"replace","path":"/visits","value":3}]}
+//
 // A message that starts a watch may have a member "reach", with tokens of changes that the watch must show.
 //
 // A message is built only when the client can receive it, and only one at a time. So a slow client gets the latest
@@ -36,6 +40,7 @@ template <class Handler> void async_teardown(beast::role_type role, stream& s, H
 namespace {
 constexpr std::size_t watches_max = 1000, message_max = 64 << 10;
 constexpr std::size_t targets_max = 1 << 20; // the bytes of the targets of one connection
+constexpr std::size_t states_max = 8 << 20;  // and of the states that it keeps for patches
 
 /// The text of the member `name`; empty if the message has none.
 std::string text_in(boost::json::value const& message, char const* name) {
@@ -50,6 +55,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         std::string target;
         std::unique_ptr<feed> from;
         task_group work;
+        state_patches patches;
         bool is_over = false, is_sending = false;
         subscription(any_io_executor const& e, std::string t) : target(std::move(t)), work(e) {}
     };
@@ -64,8 +70,8 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     any_io_executor executor_;
     turns sending_{executor_, 1}; // a channel used as a lock: it is full while a message is being sent
     std::map<std::string, std::shared_ptr<subscription>> all_;
-    std::size_t target_bytes_ = 0;
-    bool is_leaving_ = false;
+    std::size_t target_bytes_ = 0, state_bytes_ = 0;
+    bool is_leaving_ = false, takes_patches_ = false, is_read_only_ = false;
     task_group telling_{executor_};        // sends the errors of watches that have ended
     std::shared_ptr<applicant const> who_; // null if the program does not authorize requests
 
@@ -118,6 +124,14 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         return reply(begin_of(target) + ",\"error\":" + a.body + "}");
     }
 
+    std::optional<std::string> patch_to(subscription& w, std::string_view state) {
+        if (!takes_patches_ || w.is_over) return std::nullopt;
+        state_bytes_ -= w.patches.bytes();
+        auto patch = w.patches.to(state_bytes_ + state.size() <= states_max ? state : std::string_view());
+        state_bytes_ += w.patches.bytes();
+        return patch;
+    }
+
     /// Sends one state. Returns false if the watch ends. Then `problem` may contain the reason.
     awaitable<bool> send_state(std::shared_ptr<subscription> w, response& problem) {
         auto held = co_await take_turn();
@@ -125,7 +139,10 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         w->is_sending = true;
         co_await stream_.async_wait(stream::socket::wait_write, as_result);
         auto text = begin_of(w->target) + ",\"state\":";
+        auto const begin = text.size();
         co_await w->from->read(text);
+        if (auto const patch = patch_to(*w, std::string_view(text).substr(begin)))
+            text = begin_of(w->target) + ",\"patch\":" + *patch;
         text += '}';
         bool has_room = server_.has_room(text.size());
         if (!has_room) problem.problem(server::no_room());
@@ -181,6 +198,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
     /// Only the first call for a watch removes it, because the client may already have a new watch on its target.
     void end(std::shared_ptr<subscription> const& w, response const& problem = {}) {
         if (!std::exchange(w->is_over, true)) {
+            state_bytes_ -= w->patches.bytes();
             target_bytes_ -= all_.erase(w->target) * w->target.size();
             if (!problem.body.empty()) telling_.spawn(tell_why(w->target, problem), shared_from_this());
         }
@@ -224,7 +242,7 @@ class many_watches : public std::enable_shared_from_this<many_watches> {
         if (auto why = is_admitted ? check_watch(message, target) : server::too_many_requests())
             a.problem(why);
         else
-            w->from = server_.router().watch(target, text_in(message, "reach"), who_, a);
+            w->from = server_.router().watch(target, text_in(message, "reach"), is_read_only_, who_, a);
         if (!w->from) co_return co_await refuse(target, a);
         all_[target] = w;
         target_bytes_ += target.size();
@@ -257,6 +275,8 @@ public:
         auto const offered = q.protocols();
         if (std::ranges::count(items_of(offered), "dunlin"))
             to_.set_option(beast::websocket::stream_base::decorator(choose));
+        takes_patches_ = std::ranges::count(items_of(offered), "patches") > 0;
+        is_read_only_ = server_.router().has_read_token(q);
         who_ = server_.router().applicant_of(q);
         ending at_the_end{*this};
         auto refused = co_await accept(q.header);

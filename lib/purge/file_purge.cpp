@@ -1,4 +1,5 @@
 #include "file_purge.hpp"
+#include "../../crdt/tree_shape.hpp"
 #include "../../net/explain.hpp"
 #include "../space/core/schema/shapes.hpp"
 #include "../space/features/tombstone_collector.hpp"
@@ -26,14 +27,14 @@ std::vector<std::string> lasting_traces(space_body& s) {
     std::set<std::string> names;
     types.kinds().each([&](std::string const& type, auto const&, auto const&) { names.insert(type); });
     for (auto const& name : names) {
-        if (name.starts_with("dunlin")) continue;
+        if (name.starts_with("dunlin") || name.starts_with(tree_shape::name_prefix)) continue; // its field says it
         auto const shapes = shapes_of(types, struct_ops(name));
         for (auto const& f : shapes.at(name)) {
             auto const child = child_kind(f.kind);
             auto const field = "the field '" + printable(name + "." + f.name) + "' keeps ";
-            if (f.kind[0] == 'W' || (f.kind[0] == 'L' && !child.empty()))
+            if (f.kind[0] == 'W')
                 found.push_back(field + "its erased elements");
-            else if (leaves_traces(shapes, child))
+            else if (f.kind[0] != 'L' && leaves_traces(shapes, child))
                 found.push_back(field + "the keys of its erased elements");
         }
     }
@@ -64,8 +65,8 @@ awaitable<void> collect_tombstones(node_parts node, int retries, std::vector<std
         std::erase_if(left, [](auto const& one) { return !one.second; });
         if (left.empty() || !retries) {
             for (auto const& [name, has] : left)
-                remains.push_back("erased counters in the space '" + printable(name) +
-                                  "' still keep their keys; purge again when all nodes are linked");
+                remains.push_back("erased counters, list elements or tree items in the space '" + printable(name) +
+                                  "' are not freed yet; purge again when all nodes are linked");
             co_return;
         }
         co_await node.context.tasks.sleep(closing_time);

@@ -2,8 +2,8 @@
 //
 //   settle       waits until no state is being received, and the rows of dropped spaces are deleted
 //   check        makes sure that there is room for the last step. It does so again just before that step
-//   collect      frees the tombstones of counters, because they keep the keys of erased objects and elements. Those
-//                of an ended run need a closing, so it requests one and tries again
+//   collect      frees erased elements of lists and trees, and the tombstones of counters, which keep erased keys.
+//                Those of an ended run need a closing, so it requests one and tries again
 //   checkpoint   writes all objects, so that the log up to now is not needed any more
 //   rewrite      replaces the rows that have deltas (lib/purge/row_rewriter.hpp), one space after the other
 //   scrub        cuts that log, and writes the file anew without its free room (store_file::scrub)

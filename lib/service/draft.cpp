@@ -53,7 +53,7 @@ void fill_content(dynamic_field const& field, field_content const& content) {
     for (auto const& value : content.values) write_one_value(field, value);
 }
 
-bool is_assigned(field_form const& form) { return is_among(letter_of(form), "RXNFAB"); }
+bool is_assigned(field_form const& form) { return is_among(letter_of(form), "RXNFABP"); }
 
 void check_member(std::string const& type, field_form::member const& m, field_content const& content) {
     if (m.is_checked && !m.form->child)
@@ -81,6 +81,7 @@ struct draft_operations {
         char const* const name = letter == 'X'   ? "raise"
                                  : letter == 'N' ? "lower"
                                  : letter == 'L' ? "push_back"
+                                 : letter == 'P' ? "announce"
                                                  : "set";
         add(is_among(letter, "SGW") ? "insert" : name).bytes = value.bytes();
     }

@@ -5,7 +5,7 @@ docs/guides/objects.md is the manual. This package converts values and runs the 
 
 from ._aggregates import Aggregate
 from ._changes import check_classes
-from ._collections import List, Map, Set
+from ._collections import List, Map, Presence, Set
 from ._conditions import Q
 from ._decisions import Ownership, Stock
 from ._declarations import field
@@ -36,6 +36,7 @@ from ._middleware import AsgiMiddleware, WsgiMiddleware
 from ._native import Counter
 from ._node import Node
 from ._object import (
+    Ephemeral,
     Flag,
     Indexed,
     Key,
@@ -56,6 +57,7 @@ from ._references import Ref
 from ._secrets import plain
 from ._sharded import Sharded, ShardFunction, method
 from ._space import Space
+from ._tree import Tree
 from ._values import Json, Places, UInt
 from ._watch import Change, Watch
 
@@ -75,6 +77,7 @@ __all__ = [
     "Counted",
     "Counter",
     "DjangoInspector",
+    "Ephemeral",
     "Error",
     "Expiry",
     "Explanation",
@@ -98,6 +101,7 @@ __all__ = [
     "Ownership",
     "Page",
     "Places",
+    "Presence",
     "Protected",
     "Q",
     "Query",
@@ -117,6 +121,7 @@ __all__ = [
     "Text",
     "TimedOut",
     "TooFewRights",
+    "Tree",
     "UInt",
     "Unique",
     "UnknownOutcome",

@@ -473,6 +473,20 @@ class Map(_Collection, MutableMapping[K, T]):
         return self._elements().values()
 
 
+class Presence(Map[str, T]):
+    """A Map of names that are shown while the worker that has announced them runs, such as the players in a room."""
+
+    __slots__ = ()
+
+    def announce(self, name: str, value: T) -> None:
+        """Shows the name until this worker stops or fails. Call it again to change the value."""
+        self[name] = value
+
+    def leave(self, name: str) -> bool:
+        """Removes the name, whichever worker has announced it. Returns True if it was shown."""
+        return self._take(self._keys.sought(self._field, name)) is not _MISSING
+
+
 _as_list = operator.methodcaller("copy")
 
 
@@ -533,7 +547,7 @@ class List(_Collection, MutableSequence[T]):
 
     def _compared(self) -> Iterable[Any]:
         """The elements at one moment. Objects are compared by identity, so they need no copy."""
-        is_collection = self._element.name.startswith(("set<", "map<", "list<"))
+        is_collection = self._element.name.startswith(("set<", "map<", "list<", "tree<"))
         return self.copy() if is_collection else iter(self)
 
     __eq__ = _on_copy(operator.eq, list, _as_list)

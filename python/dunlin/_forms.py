@@ -7,7 +7,7 @@ from typing import Any
 
 from . import _native
 from ._attempt import running
-from ._collections import List, Map, SecretList, SecretMap, SecretSet, Set
+from ._collections import List, Map, Presence, SecretList, SecretMap, SecretSet, Set
 from ._fields import BoundedCounter, Expiry, Text
 from ._keys import keys_of
 from ._origins import note_removal, origin, read_from, was_removed
@@ -265,3 +265,34 @@ class ValueForm(Form):
 
     def state_of(self, value: Any) -> Any:
         return self.watched.assigned(value)
+
+
+class EphemeralForm(Form):
+    is_view = False
+    has_origin = False
+
+    def __init__(self, codec: Codec) -> None:
+        self._codec = codec
+        super().__init__(f"ephemeral<{codec.name}>", lambda field: self.read_state(lambda: field, field.state()))
+
+    def read_state(self, field: Callable[[], _native.Field], state: Any) -> Any:
+        return None if state is None else self._codec.from_native(state)
+
+    def assign(self, field: _native.Field, value: Any) -> None:
+        if value is None:
+            field.erase()
+        else:
+            field.set(self.state_of(value))
+
+    def replaces(self, value: Any) -> bool:
+        return True
+
+    def state_of(self, value: Any) -> Any:
+        return None if value is None else self._codec.to_native(value)
+
+
+class PresenceForm(MapForm):
+    def __init__(self, codec: Codec) -> None:
+        super().__init__(codec_of(str), ValueForm(f"present<{codec.name}>", codec))
+        self.name = f"presence<{codec.name}>"
+        self.read = lambda field: Presence(field, self._keys, self._child)

@@ -44,6 +44,7 @@ from ._life import Life
 from ._node import Node
 from ._object import Object, followers_of, type_of
 from ._sharded import used_in_shards
+from ._tree import TreeForm
 from ._values import Codec, Reference, Watched, inside_optional, strictly
 from ._waiting import Lasting, Steps, await_, wait
 
@@ -148,6 +149,7 @@ def _main_classes(life: Life, node: _native.Node) -> dict[str, type[Object]]:
         inner: Form | Watched
         for inner in cls._forms.values():
             while isinstance(inner, MapForm | ListForm):
+                inner = inner.values if isinstance(inner, TreeForm) else inner
                 inner = inner._child if isinstance(inner, MapForm) else inner._element
             if isinstance(inner, ObjectForm):
                 elsewhere.add(inner.name)

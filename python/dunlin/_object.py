@@ -6,6 +6,7 @@ import functools
 import importlib
 import inspect
 import itertools
+import operator
 import typing
 import weakref
 from collections.abc import Iterable, Iterator
@@ -16,7 +17,7 @@ from . import _native
 from ._arguments import SECRET, shown, text
 from ._attempt import running
 from ._caller import warn
-from ._collections import List, Map, Set
+from ._collections import List, Map, Presence, Set
 from ._declarations import (
     NO_DEFAULT,
     Declared,
@@ -33,11 +34,13 @@ from ._fields import BoundedCounter, Expiry, Text
 from ._forms import (
     BoundedCounterForm,
     CounterForm,
+    EphemeralForm,
     ExpiryForm,
     Form,
     ListForm,
     MapForm,
     ObjectForm,
+    PresenceForm,
     SetForm,
     TextForm,
     ValueForm,
@@ -50,6 +53,7 @@ from ._references import Later, Ref, refs_to, typed_key
 from ._secrets import copied_fields, guard_fastapi
 from ._snapshot import are_equal
 from ._transactional import InTransactions, redirect_fields, stands_for_itself
+from ._tree import Tree, TreeForm
 from ._values import (
     FIELD_MARKS,
     KEY,
@@ -69,6 +73,8 @@ Maximum: TypeAlias = Annotated[T, "maximum"]
 """Keeps the greatest value that was assigned."""
 Minimum: TypeAlias = Annotated[T, "minimum"]
 """Keeps the least value that was assigned."""
+Ephemeral: TypeAlias = Annotated[T | None, "ephemeral"]
+"""A value that reaches the running nodes, and is never saved. The newest wins. It is None until it is assigned."""
 Indexed: TypeAlias = Annotated[T, "indexed"]
 """Queries can select and order by this field. A Set selects its object by each element."""
 Searchable: TypeAlias = Annotated[T, SEARCHABLE]
@@ -569,7 +575,7 @@ def _warn_of_ignored_members(cls: type[Object]) -> None:
 
 def _is_field_type(value: object) -> bool:
     kind = typing.get_origin(value) or (value if isinstance(value, type) else type(value))
-    return kind in (_native.Counter, BoundedCounter, Text, Expiry, Set, Map, List, Annotated, Ref, Declared)
+    return kind in (_native.Counter, BoundedCounter, Text, Expiry, Set, Map, List, Presence, Tree, Annotated, Ref, Declared)
 
 
 def hints_of(annotated: Any, cls: type) -> dict[str, Any]:
@@ -645,6 +651,12 @@ def _declared_of(cls: type[Object], name: str) -> Declared:
 def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_DEFAULT, *, is_field: bool = False) -> Form:
     """`is_field` is false for the elements of a map or a list."""
     base, *marks = typing.get_args(hint) if typing.get_origin(hint) is Annotated else (hint,)
+    if "ephemeral" in marks:
+        if default is not NO_DEFAULT and default is not None:
+            raise TypeError("an Ephemeral has no default value; it begins as None")
+        inner = functools.reduce(operator.or_, [one for one in typing.get_args(base) if one is not type(None)])
+        warn_of_marks(hint, [mark for mark in marks if mark != "ephemeral"])
+        return EphemeralForm(codec_of(inner))
     form = _merging_form(base, structs)
     view = next((mark for mark in marks if mark in ("maximum", "minimum")), None)
     if form and view:
@@ -680,7 +692,7 @@ def _merging_form(hint: Any, structs: dict[str, type[Object]]) -> Form | None:
         return TextForm()
     if hint is Expiry:
         return ExpiryForm()
-    if (origin or hint) in (Set, Map, List):
+    if (origin or hint) in (Set, Map, List, Presence, Tree):
         needed = 2 if origin is Map else 1
         if len(arguments) < needed:
             raise TypeError(f"say what the {hint.__name__} holds, as in Set[str] or Map[str, int]")
@@ -690,6 +702,10 @@ def _merging_form(hint: Any, structs: dict[str, type[Object]]) -> Form | None:
         return SetForm(codec_of(arguments[0]))
     if origin is Map:
         return MapForm(codec_of(arguments[0]), _form_of(arguments[1], structs))
+    if origin is Presence:
+        return PresenceForm(codec_of(arguments[0]))
+    if origin is Tree:
+        return TreeForm(_form_of(arguments[0], structs))
     if origin is List:
         return ListForm(_form_of(arguments[0], structs))
     if isinstance(hint, type) and issubclass(hint, Object):

@@ -6,9 +6,10 @@ from datetime import datetime
 from typing import Annotated, Any
 
 from . import _native
-from ._collections import List, Map, Set
+from ._collections import List, Map, Presence, Set
 from ._fields import BoundedCounter, Expiry, Text
 from ._plain import plain
+from ._tree import Tree
 
 _PLAIN_TYPES: dict[type, Any] = {_native.Counter: int, BoundedCounter: int, Text: str, Expiry: datetime | None}
 _PLAIN_COLLECTIONS: dict[type, Any] = {Set: set, Map: dict, List: list}
@@ -18,6 +19,12 @@ def _plain_type(hint: Any) -> Any:
     origin, arguments = typing.get_origin(hint), typing.get_args(hint)
     if origin is Annotated:
         return _plain_type(arguments[0])
+    if origin is Tree:
+        extensions: Any = importlib.import_module("typing_extensions")  # pydantic brings it, and needs its TypedDict
+        item = extensions.TypedDict("TreeItem", {"key": str, "parent": str | None, "value": _plain_type(arguments[0])})
+        return _PLAIN_COLLECTIONS[List][item]
+    if origin is Presence:
+        return _PLAIN_COLLECTIONS[Map][str, arguments[0]]
     if origin in _PLAIN_COLLECTIONS:
         return _PLAIN_COLLECTIONS[origin][tuple(map(_plain_type, arguments))]
     return _PLAIN_TYPES.get(hint, hint)

@@ -312,7 +312,7 @@ void bind_lists(nb::class_<any_field>& c) {
                  f.change([&](dynamic_field const& d) {
                      auto const first = place_in(d.size(), from),
                                 count = std::max(first, place_in(d.size(), to)) - first;
-                     if (!all.empty()) d.insert_at(first + count, all); // first, because it may refuse a value
+                     if (!all.empty()) return count ? d.replace_at(first, count, all) : d.insert_at(first, all);
                      if (count) d.erase_at(first, count);
                  });
              })

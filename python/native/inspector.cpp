@@ -21,7 +21,7 @@ using any_mounted = held<std::shared_ptr<mounted>>;
 
 /// WSGI has no WebSockets. So the page asks again and again for what a watch would send first.
 awaitable<void> answer_with_first_report(web::router& router, web::request const& q, web::response& a) {
-    auto const from = router.watch(q.target, {}, nullptr, a);
+    auto const from = router.watch(q.target, {}, true, nullptr, a);
     if (!from) co_return;
     co_await from->begin();
     co_await from->read(a.body);

@@ -80,6 +80,7 @@ NB_MODULE(_native, m) {
     bind_sigterm(m);
     bind_values(m);
     bind_fields(m);
+    bind_trees(m);
     bind_spaces(m);
     bind_rules(m);
     bind_nodes(m);

@@ -30,7 +30,7 @@ field_content read_content(any_field const& owner, dynamic_field const& field, s
     } else if (letter == 'E') {
         auto const ms = field.view<expiry>().deadline_ms();
         if (ms != never_ms) state.values.emplace_back(double(ms) / 1000);
-    } else if (!is_one_of(letter, "RXN") || field.exists()) {
+    } else if (!is_one_of(letter, "RXNPT") || field.exists()) {
         state.values.push_back(field.get());
     } else {
         field.require_own_default();

@@ -104,7 +104,7 @@ struct bank {
 
     awaitable<void> follow(std::string target) {
         web::response a;
-        auto const from = of_client[0]->watch(target, "", of_client[0]->applicant_of({}), a);
+        auto const from = of_client[0]->watch(target, "", false, of_client[0]->applicant_of({}), a);
         auto& told = events[target];
         try {
             co_await from->begin();

@@ -100,6 +100,11 @@ class Visit(dunlin.Object):
     ends: dunlin.Expiry
 
 
+class Outline(dunlin.Object):
+    who: dunlin.Presence[int]
+    pages: dunlin.Tree[str]
+
+
 def examples(node):
     """For each public class that has methods, a function that gives an instance."""
     item, query = node.open(Item, "a"), node.all(Item).order_by("price").limit(5)
@@ -120,6 +125,12 @@ def examples(node):
             item.price = 1
         return change
 
+    def tree():
+        pages = node.open(Outline, "a").pages
+        if "a" not in pages:
+            pages.add("a")
+        return pages
+
     item.name = "nail"
     return {
         "Atomic": ended_atomic,
@@ -132,6 +143,7 @@ def examples(node):
         "Objects": lambda: node.all(Item),
         "Ownership": lambda: node.own(f"name {node.next_number('names')}"),
         "Page": query.page,
+        "Presence": lambda: node.open(Outline, "a").who,
         "Query": lambda: query,
         "Queue": lambda: node.queue("mails"),
         "Receipt": node.receipt,
@@ -142,6 +154,7 @@ def examples(node):
         "Space": lambda: node.space("other"),
         "Stock": lambda: node.stock("tea"),
         "Text": lambda: item.about,
+        "Tree": tree,
         "Watch": lambda: node.watch(item),
     }
 

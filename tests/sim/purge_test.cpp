@@ -15,6 +15,16 @@ struct notebook {
 };
 DUNLIN_OBJECT(notebook, words, lines, chapters)
 
+struct drive_file {
+    dunlin::latest<std::string> name;
+    dunlin::counter reads;
+};
+DUNLIN_OBJECT(drive_file, name, reads)
+struct drive {
+    dunlin::tree<drive_file> files;
+};
+DUNLIN_OBJECT(drive, files)
+
 struct lounge {
     dunlin::map<std::string, dunlin::expiry> here;
 };
@@ -100,7 +110,7 @@ TEST(purge, says_that_keys_stay_for_a_node_that_is_cut_off) {
     change(c, 0, "ada", [](player& p) { p.bag.erase("secret"); });
     auto const remains = value_of(purge(c, 0, 9min));
     ASSERT_EQ(remains.size(), 1u);
-    EXPECT_NE(remains[0].find("still keep their keys"), std::string::npos) << remains[0];
+    EXPECT_NE(remains[0].find("are not freed yet"), std::string::npos) << remains[0];
     c.heal();
     c.advance(1min);
     EXPECT_EQ(value_of(purge(c, 0)), sentences());
@@ -122,6 +132,35 @@ TEST(purge, removes_erased_text_and_names_what_stays) {
     expect_gone(c, "secret");
     ASSERT_EQ(remains.size(), 2u) << "one for each member";
     EXPECT_NE(remains[0].find("'notebook.chapters' keeps the keys"), std::string::npos) << remains[0];
+}
+
+void edit_drive(cluster& c, std::size_t i, std::function<void(decltype(drive::files)&)> const& f) {
+    c.run(i, [&](dunlin::node& n) -> awaitable<void> {
+        dunlin::ref<drive> const d = co_await n.open<drive>("ours");
+        f(d->files);
+    });
+    c.advance(1s);
+}
+
+TEST(purge, frees_the_erased_items_of_a_tree_but_not_one_that_was_moved_out) {
+    for (bool const is_restarted : {false, true}) { // the nodes then do not know the struct
+        cluster c(2, seed(13));
+        edit_drive(c, 0, [](auto& t) {
+            t.add("secret folder")->name = "secret name";
+            t.add("secret file", "secret folder")->reads += 1;
+            t.add("rescued", "secret folder")->name = "kept";
+        });
+        c.partition({0}, {1});
+        edit_drive(c, 0, [](auto& t) { t.erase("secret folder"); });
+        edit_drive(c, 1, [](auto& t) { t.move("rescued", ""); });
+        EXPECT_EQ(purge(c, 0, 1min).first, node_errc::purge_failed);
+        c.heal();
+        for (std::size_t i = 0; i < 2 && is_restarted; ++i) c.stop(i), c.restart(i);
+        c.advance(30s);
+        EXPECT_EQ(value_of(purge(c, 0)), sentences());
+        expect_gone(c, "secret");
+        edit_drive(c, 1, [](auto& t) { EXPECT_EQ(t["rescued"]->name, "kept"); });
+    }
 }
 
 TEST(purge, names_expired_elements_until_they_are_erased) {

@@ -169,3 +169,68 @@ test(`random edits of four editors at three nodes, with lost answers and broken 
     ledger.check(texts[0].text)
     assert.deepEqual([texts.flatMap(({errors}) => errors), lost > 0], [[], true])
 })
+
+describe("shared values", () => {
+    test("a token that only reads cannot hold an element", async (t) => {
+        const [node] = await startNodes(t, 1, "token"), token = "only-reads-0123456789", errors = []
+        const seat = clientOf(node, {token}).share("/v1/main/room/r", ["who", "ada"], "", (error) => errors.push(error))
+        atEnd(t, () => seat.leave())
+        await eventually(() => assert.equal(errors[0]?.status, 403))
+        const headers = {Authorization: `Bearer ${token}`}
+        assert.equal((await fetch(new URL("/v1/main/room/r?watch&holds=who/ada", node.url), {headers})).status, 403)
+    })
+
+    test("a shared value follows its client, and ends with its connection", async (t) => {
+        const nodes = await startNodes(t, 2), [ada, bob] = nodes.map((node) => clientOf(node)), room = "/v1/main/room/r"
+        let seen
+        atEnd(t, bob.watch(room, (state) => (seen = state)))
+        const pointer = ada.share(room, ["pointers", "ada"], 0)
+        await eventually(() => assert.deepEqual(seen, {pointers: {ada: 0}, who: {}}))
+        const seat = ada.share(room, ["who", "ada"], "left")
+        atEnd(t, () => Promise.all([pointer.leave(), seat.leave()]))
+        for (let x = 1; x <= 1000; ++x) pointer.set(x)
+        const both = {pointers: {ada: 1000}, who: {ada: "left"}}
+        await eventually(() => assert.deepEqual(seen, both))
+        ada.reconnect()
+        await sleep(300)
+        await eventually(() => assert.deepEqual(seen, both))
+        await pointer.leave()
+        await eventually(() => assert.deepEqual(seen, {pointers: {}, who: {ada: "left"}}))
+        await seat.leave()
+        await eventually(() => assert.equal(seen, null))
+
+        const ended = [], late = ada.share(room, ["who", "ada"], "back", (error) => ended.push(error.status))
+        atEnd(t, () => late.leave())
+        await eventually(() => assert.ok(seen))
+        await bob.erase(room)
+        await eventually(() => assert.deepEqual([seen, ended], [null, [404]]))
+
+        const errors = [], wrong = ada.share(home, ["votes", 1], 5, (error) => errors.push(error))
+        atEnd(t, () => wrong.leave())
+        await eventually(() => assert.match(errors.join(), /presence or a map of ephemerals/))
+    })
+})
+
+describe("patches", () => {
+    test("a watch gets only what has changed, and shows the whole", async (t) => {
+        const [node] = await startNodes(t, 1), cart = "/v1/main/board/b", sizes = []
+        class Counting extends WebSocket {
+            constructor(...words) {
+                super(...words)
+                this.on("message", (data) => sizes.push(data.length))
+            }
+        }
+        const client = clientOf(node, {WebSocket: Counting})
+        const card = (_, k) => [["push_back", "cards"], ["set", ["cards", k, "body"], `card ${k}`]]
+        await client.change(cart, ...Array.from({length: 200}, card).flat())
+        let seen
+        atEnd(t, client.watch(cart, (state) => (seen = state)))
+        await eventually(() => assert.ok(seen))
+        const steps = [["erase", "cards", 7], ["insert", "cards", 3], ["set", ["cards", 3, "body"], "a/b"]]
+        for (const step of steps) {
+            const state = await client.change(cart, step)
+            await eventually(() => assert.deepEqual(seen, state))
+        }
+        assert.ok(sizes[0] > 3000 && Math.max(...sizes.slice(1)) < 300, sizes.join())
+    })
+})

@@ -28,6 +28,12 @@ struct note {
 };
 DUNLIN_OBJECT(note, body)
 
+struct room {
+    dunlin::map<std::string, dunlin::ephemeral<std::int64_t>> pointers;
+    dunlin::presence<std::string> who;
+};
+DUNLIN_OBJECT(room, pointers, who)
+
 struct board {
     dunlin::list<note> cards;
 };
@@ -71,7 +77,7 @@ awaitable<void> show_editor(dunlin::gateway_request const&, dunlin::gateway_page
 awaitable<void> serve(dunlin::node& node, dunlin::gateway& web) {
     boost::asio::signal_set stop(node.executor(), SIGTERM);
     co_await node.start();
-    web.declare<note, board, cart, page>();
+    web.declare<note, board, cart, page, room>();
     web.authorize(may);
     web.page("/", show_editor, true);
     web.page("/sign-in", sign_in, true);
@@ -84,7 +90,7 @@ awaitable<void> serve(dunlin::node& node, dunlin::gateway& web) {
 
 dunlin::gateway_options options_for(std::string const& mode) {
     auto options = dunlin::gateway_options().listen("127.0.0.1:0");
-    if (mode == "token") return options.token(token);
+    if (mode == "token") return options.token(token).read_token("only-reads-0123456789");
     if (mode == "proxy") return options.anonymous().behind_tls_proxy();
     return options.anonymous();
 }

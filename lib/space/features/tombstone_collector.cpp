@@ -1,4 +1,5 @@
 #include "tombstone_collector.hpp"
+#include "../../../crdt/tree_shape.hpp"
 #include "../../../net/system/rare_path.hpp"
 
 namespace dunlin {
@@ -13,9 +14,8 @@ bool has_garbage(object& o, tombstone_walk& walk) {
     return walk.found || (!o.pins && o.fields().vacant(o.value()));
 }
 
-bool mark_garbage(object& o) {
-    tombstone_walk first;
-    return has_garbage(o, first);
+std::uint64_t hash_of_item(object const& o, std::string const& key) {
+    return hash64(o.type()->name + '\0' + std::string(o.key) + '\0' + key);
 }
 } // namespace
 
@@ -43,14 +43,41 @@ void tombstone_collector::count_new() {
     look();
 }
 
-/// True if objects can be loaded and saved now, and no node of the cluster needs tombstones.
-bool tombstone_collector::may_free() const {
+bool tombstone_collector::has_all_nodes() const {
     auto& cluster = closer_.cluster();
     auto is_away = [this](node_id const& n) { return n != setup_.node && !contact_.is_linked(n); };
-    bool may_be_needed = !cluster.is_known || !cluster.older.empty() || !cluster.absent.empty() ||
-                         std::any_of(cluster.members.begin(), cluster.members.end(), is_away) ||
-                         std::any_of(cluster.others.begin(), cluster.others.end(), is_away);
-    if (may_be_needed && !log_.known().closed().closing()) return false;
+    return cluster.is_known && cluster.older.empty() && cluster.absent.empty() &&
+           std::ranges::none_of(cluster.members, is_away) && std::ranges::none_of(cluster.others, is_away);
+}
+
+bool tombstone_collector::mark_garbage(object& o) {
+    tombstone_walk first{.frees_erased_elements = is_for_purge_};
+    bool has_some = has_garbage(o, first);
+    for (auto const& maps : first.trees)
+        for (auto const& key : tree_shape(maps).erased_keys()) {
+            erased_items_.insert(hash_of_item(o, key));
+            has_some = true;
+        }
+    return has_some;
+}
+
+/// This is an ordinary change, which may leave tombstones for the next collection. Inner trees are listed first, so no
+/// change goes to one that is erased.
+void tombstone_collector::free_erased_items(object& o, tombstone_walk const& walk) try {
+    for (auto const& maps : walk.trees)
+        for (tree_shape tree(maps); auto const& key : tree.erased_keys()) {
+            if (!erased_items_.contains(hash_of_item(o, key))) continue;
+            has_left_some_ = true;
+            tree.free(key);
+        }
+    turns_.seal();
+} catch (boost::system::system_error const&) { // the space takes no changes now
+    turns_.seal();
+}
+
+/// True if objects can be loaded and saved now, and no node of the cluster needs tombstones.
+bool tombstone_collector::may_free() const {
+    if (!has_all_nodes() && !log_.known().closed().closing()) return false;
     return turns_.may_housekeep() && (!file_.exists() || (checkpoints_.is_possible() && !file_->half_full()));
 }
 
@@ -76,7 +103,8 @@ void tombstone_collector::look() {
     bool is_worth_it = new_bytes_ > std::min(objects_.cache().bytes() + cold_bytes_, setup_.memory_bytes) / 8 &&
                        (new_bytes_ >= setup_.thresholds.collection_bytes || time >= not_before_);
     if ((!is_worth_it && time < due_ && !is_requested_) || !may_free()) return;
-    is_requested_ = has_left_some_ = false;
+    is_for_purge_ = std::exchange(is_requested_, false);
+    has_left_some_ = false;
     stage_ = stage::marking;
     new_bytes_ = cold_bytes_ = 0;
     after_ = -1;
@@ -141,6 +169,8 @@ void tombstone_collector::wait(std::chrono::milliseconds waited) {
                (log_.known().closed().closing() ? missing.empty() || is_late : missing.empty() && is_checkpointed());
     if (may) {
         informed_ = poll_.informed();
+        are_all_informed_ = missing.empty() && has_all_nodes();
+        has_left_some_ = has_left_some_ || (is_for_purge_ && !are_all_informed_);
         return sweep();
     }
     if (is_late) return give_up();
@@ -158,13 +188,15 @@ void tombstone_collector::sweep() {
     for (std::size_t n = 0; n < setup_.thresholds.collection_step_objects && !marked_.empty(); ++n) {
         auto o = objects_.find(*marked_.back().type, marked_.back().key);
         marked_.pop_back();
-        tombstone_walk walk{&informed_};
+        tombstone_walk walk{.seen_by = &informed_, .frees_erased_elements = is_for_purge_ && are_all_informed_};
         bool const can_walk = o && !o->in_turn;
         if (can_walk && has_garbage(*o, walk)) freed(*o);
+        if (!walk.trees.empty()) free_erased_items(*o, walk);
         has_left_some_ = has_left_some_ || !can_walk || walk.kept;
     }
     if (!marked_.empty()) return context_.post([this] { sweep(); });
     loaded_bytes_ = 0;
+    erased_items_ = {};
     after_ ? read_page() : end();
 }
 
@@ -186,6 +218,7 @@ void tombstone_collector::end() {
 void tombstone_collector::rest(instant at_most) {
     stage_ = stage::idle;
     marked_ = std::vector<type_and_key>();
+    erased_items_ = {};
     loaded_bytes_ = 0;
     due_ = now() + std::max<instant>(at_most, std::chrono::seconds(1));
     not_before_ = now() + collection_pause;

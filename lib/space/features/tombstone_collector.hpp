@@ -27,7 +27,8 @@ class tombstone_collector final : public space_observer {
 public:
     tombstone_collector(space_parts const& parts, run_closer const& closer);
 
-    /// Asks for a collection that begins after this call. It is left out if none is possible when is_busy() is called.
+    /// For a purge: asks for a collection that begins after this call, and also frees erased elements of lists and
+    /// trees. It is left out if none is possible when is_busy() is called.
     void request() { is_requested_ = true; }
     bool is_busy();
     /// True if the last collection was left out, or could not free all that it had marked.
@@ -62,7 +63,8 @@ private:
     progress_poll poll_;
     std::unique_ptr<timer> timer_;
     stage stage_ = stage::idle;
-    bool is_requested_ = false, has_left_some_ = false;
+    bool is_requested_ = false, is_for_purge_ = false, has_left_some_ = false;
+    bool are_all_informed_ = false;
     /// The next periodic collection begins at due_. Before not_before_, only many new tombstones start an extra one.
     instant due_, not_before_;
     /// new_bytes_ is the size of the tombstones made since the last collection began. cold_bytes_ is the size of the
@@ -72,6 +74,7 @@ private:
 
     std::optional<std::int64_t> after_; // the hash up to which objects were read; none: all were read
     std::vector<type_and_key> marked_;
+    std::set<std::uint64_t> erased_items_; // of the trees in these objects, as hashes
     std::size_t loaded_bytes_ = 0, loads_ = 0;
     std::uint64_t position_ = 0, row_ = 0; // the end of the log after the marking: as a position, and as a row
     slot_set informed_;
@@ -80,7 +83,10 @@ private:
     void count_new();
     /// Begins a collection if one is due.
     void look();
+    bool has_all_nodes() const;
     bool may_free() const;
+    bool mark_garbage(object& o);
+    void free_erased_items(object& o, tombstone_walk const& walk);
     bool is_checkpointed();
     void freed(object& o);
     void read_page();

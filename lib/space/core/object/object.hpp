@@ -97,6 +97,7 @@ public:
     void changes_sequence(header& of) override;
     void changes_guarded(header& of, std::string_view name) override;
     void adds_to_value(header& of) override;
+    bool is_transactional(header&) override { return made_by.is_transactional(); }
     std::string name_of_member(unsigned number) const override;
     bool schema_has(header& of, std::string_view of_type, std::uint32_t id) override;
     writers const* writer_ids(header& of) override;
