@@ -1,0 +1,167 @@
+"""How a Yjs document is stored: as a map of updates, which any node may merge at any time.
+
+A map erases only what its node has seen, and Yjs ignores what it has already. So two nodes that merge at once only
+leave a duplicate. A value has at most 1 MiB, so an update is stored in parts, and counts when all have arrived.
+"""
+
+import collections
+import hashlib
+import logging
+import random
+from collections.abc import Callable, Iterable
+
+import pycrdt
+
+from ._collections import Map
+from ._object import Object
+from ._yjs_wire import only_deletes_known, read_state_vector
+
+log = logging.getLogger("dunlin")
+
+_PART_BYTES = 512 << 10
+_DIGEST_BYTES = 12
+_SMALL_REST = 16 << 10  # the updates beside the largest are left alone up to this size
+
+
+class Document(Object, name="yjs_document"):
+    """A stored document. Its key is its name. Use it to list or erase documents."""
+
+    updates: Map[bytes, bytes]
+    """By the digest of an update, the number of its parts, and the number of this part."""
+
+
+def _guarded(work: Callable[[], object]) -> None:
+    """A panic of pycrdt's Rust code is no Exception."""
+    try:
+        work()
+    except (KeyboardInterrupt, SystemExit):
+        raise
+    except BaseException as failure:  # noqa: BLE001
+        raise ValueError(f"this is no valid update of Yjs: {failure}") from None
+
+
+class Replica:
+    """A pycrdt.Doc that follows a stored document. `on_news` gets what is new to it."""
+
+    def __init__(self, stored: Document, on_news: Callable[[bytes], None] = lambda _: None) -> None:
+        self._parts, self._on_news = stored.updates, on_news
+        self._updates_max = random.randrange(48, 80)  # so that nodes seldom merge at once
+        self._load()
+
+    def _load(self) -> None:
+        self.doc: pycrdt.Doc[pycrdt.Map[object]] = pycrdt.Doc()
+        self._updates: dict[bytes, bytes] = {}  # the stored ones that the Doc has got, by the start of their keys
+        self._news: list[bytes] = []
+        self._subscription = self.doc.observe(lambda event: self._news.append(event.update))
+        self.is_erased = self.has_added = self._is_tidy = False
+        self.follow()
+
+    def close(self) -> None:
+        self.doc.unobserve(self._subscription)
+
+    def size(self) -> int:
+        return sum(map(len, self._updates.values()))
+
+    def _tell(self) -> None:
+        news = self._news[:]
+        self._news.clear()
+        for one in news:
+            self._on_news(one)
+
+    def _apply(self, update: bytes) -> None:
+        _guarded(lambda: self.doc.apply_update(update))
+
+    def follow(self) -> None:
+        """Takes the changes of other nodes and workers."""
+        counts = collections.Counter(key[:-1] for key in self._parts)
+        self.is_erased = self.is_erased or (bool(self._updates) and not counts)
+        before, self._updates = self._updates, {name: self._updates[name] for name in self._updates.keys() & counts.keys()}
+        fresh = {}
+        for name in counts.keys() - before.keys():
+            parts = [self._parts.get(key) for key in _keys_of(name)]
+            if None not in parts:  # it may be incomplete, or merged meanwhile; then the watch reports again
+                fresh[name] = b"".join(parts)
+        self._updates |= fresh
+        self._is_tidy = self._is_tidy and not fresh
+        try:  # merged, they are in the order of their causes
+            if fresh:
+                _guarded(lambda: self.doc.apply_update(pycrdt.merge_updates(*fresh.values())))
+        except ValueError:
+            self._apply_each(fresh)
+        self._tell()
+
+    def _apply_each(self, updates: dict[bytes, bytes]) -> None:
+        for name, update in updates.items():
+            try:
+                self._apply(update)
+            except ValueError as failure:
+                log.error("a stored update of a Yjs document is left out: %s", failure)
+                self._updates[name] = b""
+
+    def add(self, update: bytes, *, is_complete: bool = False) -> None:
+        """Raises ValueError for a bad update. With `is_complete`, it has all its causes, so only its news are stored."""
+        _guarded(lambda: pycrdt.get_state(update))
+        try:
+            self._apply(update)
+            for one in self._news if is_complete else [update]:
+                self._store(one)
+                self.has_added = True
+                self._is_tidy = self._is_tidy and not self._has_deletes(one)
+        except Exception:
+            self.close()
+            self._load()  # the Doc may have what is not stored, and then no client would send it again
+            raise
+        self._tell()
+        self._compact()
+
+    def _has_deletes(self, update: bytes) -> bool:
+        return bool(update) and pycrdt.get_update(update, self.doc.get_state()) != b"\0\0"
+
+    def drop_deleted(self) -> None:
+        """Stores the document without its deleted content, if it may have any."""
+        if not self._is_tidy and any(map(self._has_deletes, self._updates.values())):
+            self._rewrite()
+        self._is_tidy = True
+
+    def _store(self, update: bytes) -> bytes:
+        name = hashlib.blake2b(update, digest_size=_DIGEST_BYTES).digest() + bytes([-(-len(update) // _PART_BYTES)])
+        for k, key in enumerate(_keys_of(name)):
+            self._parts[key] = update[k * _PART_BYTES : (k + 1) * _PART_BYTES]
+        self._updates[name] = update
+        return name
+
+    def _replace(self, names: Iterable[bytes], merged: bytes) -> None:
+        """No node sees the erases before the new update, so this needs no atomic."""
+        for name in set(names) - {self._store(merged)}:
+            del self._updates[name]
+            for key in _keys_of(name):
+                self._parts.pop(key, None)
+
+    def _compact(self) -> None:
+        if len(self._updates) < self._updates_max and self.size() < _SMALL_REST:
+            return
+        by_size = sorted(filter(self._updates.get, self._updates), key=lambda name: len(self._updates[name]))
+        largest = len(self._updates[by_size[-1]])
+        if self.size() - largest > max(largest * 0.3, _SMALL_REST, 2 * self._waiting_bytes):
+            self._rewrite()
+        elif len(by_size) >= self._updates_max:  # each byte is merged only when its update would double
+            count = len(by_size) // 2
+            size = sum(len(self._updates[name]) for name in by_size[:count])
+            while count < len(by_size) and len(self._updates[by_size[count]]) <= size:
+                size += len(self._updates[by_size[count]])
+                count += 1
+            self._replace(by_size[:count], pycrdt.merge_updates(*(self._updates[name] for name in by_size[:count])))
+
+    _waiting_bytes = 0  # of the updates that the last _rewrite() had to keep
+
+    def _rewrite(self) -> None:
+        """The Doc has dropped deleted content. But it lacks the updates whose causes have not arrived."""
+        state = self.doc.get_state()
+        known = read_state_vector(state)
+        waiting = {name for name, one in self._updates.items() if not (one and only_deletes_known(pycrdt.get_update(one, state), known))}
+        self._waiting_bytes = sum(len(self._updates[name]) for name in waiting)
+        self._replace(self._updates.keys() - waiting, self.doc.get_update())
+
+
+def _keys_of(name: bytes) -> list[bytes]:
+    return [name + bytes([k]) for k in range(name[-1])]

@@ -1,0 +1,347 @@
+"""Serves Yjs documents to editors such as Tiptap, at any node and worker. docs/guides/collaboration.md is the guide.
+
+It needs pycrdt: pip install 'dunlin[yjs]'.
+"""
+
+import asyncio
+import contextlib
+import inspect
+import json
+import logging
+import time
+from collections import deque
+from collections.abc import Awaitable, Callable, Collection, MutableMapping
+from typing import Any, Literal, TypeAlias
+from urllib.parse import urlsplit
+
+try:
+    import pycrdt
+except ImportError as lack:
+    raise ImportError("dunlin.yjs needs pycrdt; run: pip install 'dunlin[yjs]'") from lack
+
+from . import _yjs_wire as wire
+from ._collections import Map
+from ._errors import Error
+from ._object import Ephemeral, Object
+from ._space import Space
+from ._watch import Change, Watch
+from ._yjs_store import Document, Replica
+
+__all__ = ["Document", "Endpoint", "load", "save"]
+
+log = logging.getLogger("dunlin")
+
+_Right: TypeAlias = Literal["read", "write"] | None
+_Message: TypeAlias = MutableMapping[str, Any]
+_Send: TypeAlias = Callable[[_Message], Awaitable[None]]
+_Receive: TypeAlias = Callable[[], Awaitable[_Message]]
+
+_NAME_BYTES_MAX = 250
+_DOCUMENT_BYTES_MAX = 32 << 20
+_AWARENESS_BYTES_MAX, _CLIENTS_PER_CONNECTION = 8 << 10, 16
+_AWARENESS_LIFE = 60  # seconds; Yjs renews it every 15
+_AUTHORIZE_EVERY = 30
+_GOING_AWAY, _BAD_DATA, _NOT_ALLOWED, _TOO_LARGE, _TRY_AGAIN = 1001, 1007, 1008, 1009, 1013
+
+
+def load(space: Space, name: str) -> "pycrdt.Doc[Any]":
+    """A copy of the document, for example to index its text. It is empty if there is none."""
+    replica = Replica(space.open(Document, name))
+    replica.close()
+    return replica.doc
+
+
+def save(space: Space, name: str, update: bytes) -> None:
+    """Adds an update to the document, such as `doc.get_update()` of a changed copy. Its editors get it at once."""
+    with contextlib.closing(Replica(space.open(Document, name))) as replica:
+        replica.add(update)
+        replica.drop_deleted()
+
+
+class _Visitors(Object, name="yjs_awareness"):
+    states: Map[int, Ephemeral[bytes]]
+    """By the client: when it was heard, its clock, and its JSON."""
+
+
+class _Closed(Exception):
+    def __init__(self, code: int, reason: str = "") -> None:
+        super().__init__(reason)
+        self.code = code
+
+
+class _Connection:
+    def __init__(self, may_write: bool, unsent_max: int) -> None:
+        self.may_write = may_write
+        self.clocks: dict[int, int] = {}  # of the clients for which it speaks
+        self._has_warned = False
+        self._unsent: deque[bytes] = deque()
+        self._room_left = unsent_max
+        self._has_work = asyncio.Event()
+        self._end: asyncio.Future[_Closed] = asyncio.get_running_loop().create_future()
+
+    def post(self, message: bytes) -> None:
+        self._room_left -= len(message)
+        if self._room_left < 0:
+            return self.close(_TRY_AGAIN, "this client reads too slowly")
+        self._unsent.append(message)
+        return self._has_work.set()
+
+    def close(self, code: int, reason: str) -> None:
+        if not self._end.done():
+            self._end.set_result(_Closed(code, reason))
+
+    def warn_of_awareness(self) -> None:
+        if not self._has_warned:
+            log.warning("an awareness state of Yjs is left out: a connection may have 16 of 8 KiB each; send a link instead of an image")
+        self._has_warned = True
+
+    async def until_closed(self) -> None:
+        raise await self._end
+
+    async def send_all(self, send: _Send) -> None:
+        while await self._has_work.wait():
+            self._has_work.clear()
+            while self._unsent:
+                await send({"type": "websocket.send", "bytes": self._unsent[0]})
+                self._room_left += len(self._unsent.popleft())
+
+
+class _Room:
+    """One document at one event loop, while it has connections."""
+
+    def __init__(self, space: Space, stored: Document, visitors: _Visitors) -> None:
+        self.connections: set[_Connection] = set()
+        self.is_over = False
+        self._states = visitors.states
+        self._told: dict[int, wire.Awareness] = {}
+        self.replica = Replica(stored, lambda news: self._post(wire.encoded(wire.SYNC, wire.UPDATE, news)))
+        self._follow_awareness()
+        steps = ((stored, self._follow_document), (visitors, self._follow_awareness))
+        self._tasks = [asyncio.create_task(self._follow(space.watch(one), step)) for one, step in steps]
+
+    def close(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        if self.replica.has_added and not self.is_over:
+            with contextlib.suppress(Error):  # the next editor does it
+                self.replica.follow()
+                if not self.replica.is_erased:
+                    self.replica.drop_deleted()
+        self.replica.close()
+
+    def _post(self, message: bytes) -> None:
+        for one in self.connections:
+            one.post(message)
+
+    async def _follow(self, watch: Watch[Change], step: Callable[[], None]) -> None:
+        ending = _Closed(_GOING_AWAY, "the node has stopped")
+        try:
+            with watch:
+                async for _ in watch:
+                    step()
+        except _Closed as closed:
+            ending = closed
+        except Error as failure:
+            ending = _Closed(_TRY_AGAIN, failure.code)
+        finally:
+            self.is_over = True
+            for one in self.connections:
+                one.close(ending.code, str(ending))
+
+    def _follow_document(self) -> None:
+        self.replica.follow()
+        if self.replica.is_erased:
+            raise _Closed(_GOING_AWAY, "the document was erased")
+
+    def _follow_awareness(self) -> None:
+        present = {}
+        for client, stored in self._states.copy().items():
+            source = wire.Reader(stored or b"\0")
+            if source.number() > time.time() - _AWARENESS_LIFE:
+                present[client] = wire.Awareness(client, source.number(), source.part())
+            else:  # its node has failed
+                self._states.pop(client, None)
+        news = [one for client, one in present.items() if self._told.get(client) != one]
+        news += [one._replace(json=b"null") for client, one in self._told.items() if client not in present]
+        self._told = present
+        if news:
+            self._post(wire.awareness_message(news))
+
+    def greet(self, new: _Connection) -> None:
+        self.connections.add(new)
+        new.post(wire.encoded(wire.SYNC, wire.STEP_1, self.replica.doc.get_state()))
+        self.tell_awareness(new)
+
+    def tell_awareness(self, to: _Connection) -> None:
+        self._follow_awareness()
+        if self._told:
+            to.post(wire.awareness_message(self._told.values()))
+
+    def take_awareness(self, sender: _Connection, data: bytes) -> None:
+        """A client also repeats the states of others, which are then not newer."""
+        for one in wire.read_awareness(data):
+            known = self._told.get(one.client)
+            if one.json == b"null":
+                if sender.clocks.pop(one.client, None) is not None:
+                    self._states.pop(one.client, None)
+            elif not known or known.clock < one.clock:
+                if len(one.json) > _AWARENESS_BYTES_MAX or len({one.client, *sender.clocks}) > _CLIENTS_PER_CONNECTION:
+                    sender.warn_of_awareness()  # its edits must still arrive
+                    continue
+                json.loads(one.json.decode(), parse_constant=int)  # the other clients would throw
+                sender.clocks[one.client] = one.clock
+                self._states[one.client] = wire.encoded(int(time.time()), one.clock, one.json)
+        self._follow_awareness()
+
+    def part_with(self, old: _Connection) -> None:
+        """A client may have connected elsewhere meanwhile, and has a later clock then."""
+        self.connections.discard(old)
+        with contextlib.suppress(Error):
+            for client, clock in old.clocks.items():
+                if client in self._told and self._told[client].clock == clock:
+                    self._states.pop(client, None)
+
+
+class Endpoint:
+    """An ASGI application for the clients `y-websocket`. The rest of the path is the name of the document.
+
+    Args:
+        space: A node, or one of its spaces.
+        authorize: Gets the ASGI scope and the name, and returns "write", "read" or None. It may be async. It is asked
+            again every 30 seconds.
+        origins: Further sites whose pages may connect, such as "https://app.example.com".
+        max_bytes: The size of a stored document, and of a message; at most 32 MiB.
+        max_rate: Messages a second from one connection. Further ones wait.
+    """
+
+    def __init__(
+        self,
+        space: Space,
+        *,
+        authorize: Callable[[_Message, str], _Right | Awaitable[_Right]],
+        origins: Collection[str] = (),
+        max_bytes: int = 8 << 20,
+        max_rate: float = 200,
+    ) -> None:
+        if not callable(authorize):
+            raise TypeError(f"authorize={authorize!r}: pass a function of the scope and the name")
+        if isinstance(origins, str):
+            raise TypeError(f"origins={origins!r}: put it in a list")
+        if not 0 < max_bytes <= _DOCUMENT_BYTES_MAX or not max_rate > 0:
+            raise ValueError(f"max_bytes={max_bytes} and max_rate={max_rate}: both must be positive, and a document has at most 32 MiB")
+        self._space, self._authorize, self._origins = space, authorize, frozenset(origins)
+        self._max_bytes, self._max_rate = max_bytes, max_rate
+        self._rooms: dict[tuple[asyncio.AbstractEventLoop, str], _Room] = {}
+
+    async def __call__(self, scope: _Message, receive: _Receive, send: _Send) -> None:
+        if scope["type"] == "http":
+            await send({"type": "http.response.start", "status": 426, "headers": [(b"content-type", b"text/plain")]})
+            await send({"type": "http.response.body", "body": b"This address takes only WebSockets.\n"})
+        if scope["type"] != "websocket" or (await receive())["type"] != "websocket.connect":
+            return
+        name = scope["path"].removeprefix(scope.get("root_path", "")).removeprefix("/")
+        is_valid = 0 < len(name.encode()) <= _NAME_BYTES_MAX and self._allows_origin(scope)
+        try:
+            right = await self._right(scope, name) if is_valid else None
+            if not right:
+                raise _Closed(_NOT_ALLOWED)
+            await self._serve(scope, name, _Connection(right == "write", 3 * self._max_bytes), receive, send)
+        except _Closed as closed:
+            reason = str(closed).encode()[:120].decode(errors="ignore")
+            with contextlib.suppress(OSError, RuntimeError):  # the client may have left first
+                await send({"type": "websocket.close", "code": closed.code, "reason": reason})
+
+    def _allows_origin(self, scope: _Message) -> bool:
+        """A browser sends the user's cookies also from the pages of other sites."""
+        headers = {name: value.decode("latin-1") for name, value in scope["headers"]}
+        origin = headers.get(b"origin")
+        if origin is None or origin in self._origins or urlsplit(origin).netloc == headers.get(b"host"):
+            return True
+        log.warning("a page of %r may not connect to the Yjs endpoint; if it is yours, add it to `origins`", origin[:200])
+        return False
+
+    async def _right(self, scope: _Message, name: str) -> _Right:
+        right = self._authorize(scope, name)
+        right = await right if inspect.isawaitable(right) else right
+        if right and right not in ("read", "write"):
+            raise TypeError(f"`authorize` has returned {right!r}; return 'write', 'read' or None")
+        return right
+
+    async def _serve(self, scope: _Message, name: str, own: _Connection, receive: _Receive, send: _Send) -> None:
+        try:
+            stored, visitors = await self._space.aopen(Document, name), await self._space.aopen(_Visitors, name)
+        except Error as failure:
+            raise _Closed(_TRY_AGAIN, failure.code) from None
+        await send({"type": "websocket.accept"})
+        key = asyncio.get_running_loop(), name
+        room = self._rooms.get(key)
+        if not room or room.is_over:
+            room = self._rooms[key] = _Room(self._space, stored, visitors)
+        work = (self._receive_all(room, own, receive), own.send_all(send), self._check_right(scope, name, own), own.until_closed())
+        tasks = list(map(asyncio.create_task, work))
+        try:
+            room.greet(own)
+            done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            failures = [error for task in done if (error := task.exception()) and not isinstance(error, OSError)]
+            if failures:
+                raise failures[0]
+        finally:
+            for task in tasks:
+                task.cancel()
+            room.part_with(own)
+            if not room.connections:
+                room.close()
+                if self._rooms.get(key) is room:
+                    del self._rooms[key]
+
+    async def _check_right(self, scope: _Message, name: str, own: _Connection) -> None:
+        """A client whose right has changed connects again, and so sends the edits that were refused."""
+        while True:
+            await asyncio.sleep(_AUTHORIZE_EVERY)
+            if await self._right(scope, name) != ("write" if own.may_write else "read"):
+                raise _Closed(_NOT_ALLOWED, "the rights have changed")
+
+    async def _receive_all(self, room: _Room, own: _Connection, receive: _Receive) -> None:
+        free_at = time.monotonic()  # when the messages so far would have ended at the allowed rate
+        while (message := await receive())["type"] == "websocket.receive":
+            data = message.get("bytes") or b""
+            if len(data) > self._max_bytes:
+                raise _Closed(_TOO_LARGE, f"a message has at most {self._max_bytes} bytes")
+            try:
+                await self._space.aready()
+                work = len(data) + self._take(room, own, wire.Reader(data))
+            except (ValueError, RecursionError) as failure:
+                raise _Closed(_BAD_DATA, str(failure)) from None
+            except Error as failure:
+                raise _Closed(_TRY_AGAIN, failure.code) from None
+            now = time.monotonic()
+            free_at = max(free_at, now) + 1 / self._max_rate + work / self._max_bytes
+            await asyncio.sleep(max(0, free_at - now - 2))
+
+    def _take(self, room: _Room, own: _Connection, message: wire.Reader) -> int:
+        """Returns the size of the answer."""
+        kind = message.number()
+        if kind == wire.AWARENESS:
+            room.take_awareness(own, message.part())
+        if kind == wire.QUERY_AWARENESS:
+            room.tell_awareness(own)
+        if kind != wire.SYNC:
+            return 0
+        step, data = message.number(), message.part()
+        if step == wire.STEP_1:
+            wire.read_state_vector(data)
+            own.post(answer := wire.encoded(wire.SYNC, wire.STEP_2, room.replica.doc.get_update(data)))
+            return len(answer)
+        if not own.may_write:
+            if step == wire.UPDATE:
+                own.post(wire.encoded(wire.AUTH, 0, b"you may only read this document"))
+        elif data[:1] != b"\0" and self._is_full(room.replica):  # it may still delete
+            raise _Closed(_TOO_LARGE, f"a document has at most {self._max_bytes} bytes")
+        else:
+            room.replica.add(data, is_complete=step == wire.STEP_2)
+        return 0
+
+    def _is_full(self, replica: Replica) -> bool:
+        if replica.size() > self._max_bytes:
+            replica.drop_deleted()
+        return replica.size() > self._max_bytes

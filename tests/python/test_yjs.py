@@ -1,0 +1,208 @@
+"""The Yjs endpoint, with clients made of pycrdt. tests/web/yjs_test.mjs has real editors."""
+
+import asyncio
+import contextlib
+import os
+import random
+
+import dunlin
+import pycrdt
+import pytest
+from dunlin import _yjs_wire as wire
+from dunlin import yjs
+
+
+def by_query(scope, _name):
+    return scope["query_string"].decode() or None
+
+
+class Client:
+    def __init__(self, endpoint, right="write", name="doc", headers=()):
+        self.doc = pycrdt.Doc()
+        self.text = self.doc.get("text", type=pycrdt.Text)
+        self.others, self.closed, self.is_synced, self.refusals = {}, None, False, 0
+        self._outbox, self._is_remote = asyncio.Queue(), False
+        self._subscription = self.doc.observe(lambda event: self._is_remote or self.send(wire.SYNC, wire.UPDATE, event.update))
+        self._outbox.put_nowait({"type": "websocket.connect"})
+        self.send(wire.SYNC, wire.STEP_1, self.doc.get_state())
+        scope = {"type": "websocket", "path": f"/yjs/{name}", "root_path": "/yjs", "query_string": right.encode(), "headers": headers}
+        self.task = asyncio.create_task(endpoint(scope, self._outbox.get, self._take))
+
+    def send(self, *items):
+        self._outbox.put_nowait({"type": "websocket.receive", "bytes": wire.encoded(*items)})
+
+    def announce(self, client, clock, json):
+        self._outbox.put_nowait({"type": "websocket.receive", "bytes": wire.awareness_message([wire.Awareness(client, clock, json)])})
+
+    async def leave(self):
+        self._outbox.put_nowait({"type": "websocket.disconnect"})
+        await self.task
+
+    async def _take(self, message):
+        self.closed = message.get("code")
+        source = wire.Reader(message.get("bytes", b"\x7f"))
+        kind = source.number()
+        self.refusals += kind == wire.AUTH
+        if kind == wire.AWARENESS:
+            self.others |= {one.client: one.json for one in wire.read_awareness(source.part())}
+        if kind == wire.SYNC:
+            step, data = source.number(), source.part()
+            if step == wire.STEP_1:
+                return self.send(wire.SYNC, wire.STEP_2, self.doc.get_update(data))
+            self._is_remote = True
+            self.doc.apply_update(data)
+            self._is_remote, self.is_synced = False, self.is_synced or step == wire.STEP_2
+        return None
+
+
+async def until(is_done):
+    async with asyncio.timeout(60):
+        while not is_done():
+            await asyncio.sleep(0.005)
+
+
+def edit(text, chance):
+    if len(text) > 20 and chance.random() < 0.35:
+        at = chance.randrange(len(text) - 2)
+        del text[at : at + 2]
+    else:
+        text.insert(chance.randint(0, len(text)), chance.choice("abcdef"))
+
+
+def stored_bytes(node):
+    return sum(map(len, node.open(yjs.Document, "doc").updates.values()))
+
+
+def test_editors_at_two_nodes_end_equal_and_the_document_stays_small(pair):
+    async def work():
+        chance, oracle = random.Random(1), pycrdt.Doc()
+        endpoints = [yjs.Endpoint(node, authorize=by_query, max_rate=100_000) for node in pair]
+        clients = [Client(endpoints[k % 2]) for k in range(4)]
+        for _ in range(6000):
+            edit(chance.choice(clients).text, chance)
+            await asyncio.sleep(0)
+        for one in clients:
+            oracle.apply_update(one.doc.get_update())
+        wanted = str(oracle.get("text", type=pycrdt.Text))
+        clients += [Client(one) for one in endpoints]
+        await until(lambda: all(str(one.text) == wanted for one in clients))
+        for one in clients:
+            await one.leave()
+        assert not any(one._rooms for one in endpoints)
+        return wanted, len(oracle.get_update())
+
+    wanted, size = asyncio.run(work())
+    for node in pair:
+        assert str(yjs.load(node, "doc").get("text", type=pycrdt.Text)) == wanted
+        assert len(node.open(yjs.Document, "doc").updates) < 200
+        assert stored_bytes(node) < 4 * size
+
+
+def test_large_updates_and_those_that_come_too_early_are_kept():
+    doc, updates = pycrdt.Doc(), []
+    text = doc.get("text", type=pycrdt.Text)
+    subscription = doc.observe(lambda event: updates.append(event.update))
+    text += "abc"
+    text += "def"
+    del text[1:4]
+    doc.unobserve(subscription)
+    other = pycrdt.Doc()
+    large = other.get("large", type=pycrdt.Text)
+    with dunlin.Node(data="state") as node:
+        for update in updates[1:]:
+            yjs.save(node, "doc", update)
+        for _ in range(4):
+            state = other.get_state()
+            large += os.urandom(600_000).hex()
+            yjs.save(node, "doc", other.get_update(state))
+        yjs.save(node, "doc", updates[0])
+        with pytest.raises(ValueError, match="no valid update"):
+            yjs.save(node, "doc", b"\x05garbage")
+    with dunlin.Node(data="state") as node:
+        found = yjs.load(node, "doc")
+        assert str(found.get("text", type=pycrdt.Text)) == "aef"
+        assert str(found.get("large", type=pycrdt.Text)) == str(large)
+
+
+def test_awareness_crosses_nodes_and_ends_with_its_connection(pair):
+    async def work():
+        ada, bob = (Client(yjs.Endpoint(node, authorize=by_query), "read") for node in pair)
+        ada.announce(1, 1, b'{"name":"ada"}')
+        await until(lambda: bob.others.get(1) == b'{"name":"ada"}')
+        bob.announce(1, 1, b'{"name":"ada"}')  # as y-websocket repeats it
+        await bob.leave()
+        late = Client(yjs.Endpoint(pair[1], authorize=by_query))
+        await until(lambda: late.others.get(1) == b'{"name":"ada"}')
+        await ada.leave()
+        await until(lambda: late.others[1] == b"null")
+        await late.leave()
+
+    asyncio.run(work())
+    assert not pair[0].all(yjs.Document).count()
+
+
+def test_rights_origins_and_limits(node, monkeypatch):
+    async def work():
+        rights = {"write": "write", "read": "read"}
+        endpoint = yjs.Endpoint(node, authorize=lambda scope, name: rights.get(by_query(scope, name)), max_bytes=10_000)
+        own_site = [(b"host", b"shop.test"), (b"origin", b"https://shop.test")]
+        refused = [Client(endpoint, ""), Client(endpoint, name=""), Client(endpoint, headers=[own_site[0], (b"origin", b"https://other.test")])]
+        writer, reader, flooder = Client(endpoint, headers=own_site), Client(endpoint, "read"), Client(endpoint)
+        await until(lambda: all(one.closed == 1008 for one in refused) and reader.is_synced)
+        reader.text += "forbidden"
+        flooder.text += "x" * 20_000
+        writer.text += "allowed"
+        await until(lambda: reader.refusals and flooder.closed == 1009 and "allowed" in str(reader.text))
+        assert str(yjs.load(node, "doc").get("text", type=pycrdt.Text)) == "allowed"
+        del rights["write"]
+        await until(lambda: writer.closed == 1008)
+        dunlin.erase(node.open(yjs.Document, "doc"))
+        await until(lambda: reader.closed == 1001)
+
+    monkeypatch.setattr(yjs, "_AUTHORIZE_EVERY", 0.05)
+    asyncio.run(work())
+
+
+def test_bad_messages_close_only_their_own_connection(node):
+    async def work():
+        chance, endpoint = random.Random(2), yjs.Endpoint(node, authorize=by_query)
+        good = Client(endpoint)
+        good.text += "hello"
+        sample = pycrdt.Doc()
+        sample.get("other", type=pycrdt.Text).insert(0, "world", {"bold": True})
+        closed = 0
+        for _ in range(300):
+            bad, data = Client(endpoint), bytearray(sample.get_update())
+            data[chance.randrange(len(data))] = chance.randrange(256)
+            bad.send(*chance.choice([(wire.SYNC, wire.UPDATE), (wire.SYNC, wire.STEP_1), (wire.AWARENESS,)]), bytes(data))
+            with contextlib.suppress(asyncio.CancelledError):
+                await bad.leave()
+            closed += bad.closed == 1007
+        good.text += "!"
+        late = Client(endpoint)
+        await until(lambda: str(late.text) == "hello!")
+        assert closed > 50
+        assert good.closed is None
+
+    asyncio.run(work())
+
+
+def test_deleted_text_leaves_and_makes_room(node):
+    async def work():
+        endpoint = yjs.Endpoint(node, authorize=by_query, max_bytes=10_000)
+        one, other = Client(endpoint), Client(endpoint)
+        one.announce(7, 1, b'"' + b"x" * 9000 + b'"')  # left out, but no reason to close
+        for _ in range(2):
+            one.text += "PRIVATE" * 800
+            await until(lambda: len(other.text) == len(one.text))
+        del one.text[:]
+        one.text += "hello PRIVATE"
+        del one.text[5:]
+        await until(lambda: str(other.text) == "hello")
+        assert not other.others
+        await one.leave()
+        await other.leave()
+
+    asyncio.run(work())
+    assert b"PRIVATE" not in b"".join(node.open(yjs.Document, "doc").updates.values())
+    assert str(yjs.load(node, "doc").get("text", type=pycrdt.Text)) == "hello"
