@@ -3,10 +3,12 @@
 import ast
 import inspect
 import itertools
+import runpy
 from pathlib import Path
 
 import dunlin
 import pytest
+from conftest import TOP
 
 
 def documented_variables():
@@ -36,3 +38,11 @@ def test_it_has_docstrings(name):
     assert not public.__doc__.startswith(f"{name}("), "this one was made by NamedTuple or dataclass"
     if inspect.isclass(public):
         assert [member for member, function in members(public) if not function.__doc__] == []
+
+
+def test_the_reference_shows_the_present_docstrings():
+    pytest.importorskip("pycrdt")
+    script = runpy.run_path(TOP / "docs/site/python_reference.py")
+    written = script["PAGE"].read_text()
+    assert written == script["page"](), "run build/python/bin/python docs/site/python_reference.py"
+    assert [name for name in dunlin.__all__ if f"`{name}" not in written and f"`dunlin.{name}`" not in written] == []
