@@ -14,10 +14,10 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
 import psycopg
-from sides import HERE, Side, print_table, servers, side_of
+from sides import HERE, WITHOUT_SERVER, Side, print_table, servers, side_of
 
 EXAMPLE = HERE.parents[1] / "examples/python/conduit"
-APPS = {"dunlin": "main:app", "asyncpg": "blog_on_asyncpg:app", "SQLAlchemy": "blog_on_sqlalchemy:app"}
+APPS = {"dunlin": "main:app", "asyncpg": "blog_on_asyncpg:app", "SQLAlchemy": "blog_on_sqlalchemy:app", "no store": "blog_without_store:app"}
 USERS, TAGS, CONNECTIONS = 50, 20, 16
 
 
@@ -49,7 +49,7 @@ class Blog:
         self.side, self.articles, self.sent = side, articles, 0
         self.tokens: list[str] = []
         self.ports: list[int] = []
-        if side.name != "dunlin":
+        if side.name not in WITHOUT_SERVER:
             self.sql((HERE / "blog.sql").read_text())
         self.start(1)
         for k in range(USERS):
@@ -57,7 +57,7 @@ class Blog:
             self.tokens.append(json.loads(self.ask(Request(None, "/users", {"user": user})))["user"]["token"])
         for k in range(articles):
             self.ask(publishing(k))
-        if side.name != "dunlin":
+        if side.name not in WITHOUT_SERVER:
             self.sql("analyze")
 
     def sql(self, text: Any) -> None:
@@ -121,12 +121,14 @@ def compare(folder: str, options: argparse.Namespace) -> None:
         for workers in 1, 4:
             for blog in blogs:
                 blog.start(workers)
-            for answers in zip(*[blog.warm_up() for blog in blogs], strict=True):
+            for *answers, _fixed in zip(*[blog.warm_up() for blog in blogs], strict=True):
                 if workers == 1 and answers.count(answers[0]) != len(answers):  # later, concurrent writes have any order
                     raise servers.Failed(f"The sides answer differently: {answers}")
             rounds = [[blog.load(options.rate, options.seconds) for blog in blogs] for _ in range(options.rounds)]
+            floor = statistics.median(one[-1][0] for one in rounds)
             for name, found in zip(APPS, zip(*rounds, strict=True), strict=True):
                 parts = statistics.quantiles([one for _, some in found for one in some], n=1000, method="inclusive")
-                figures = statistics.median(spent for spent, _ in found), parts[499], parts[989], parts[998]
+                cost = statistics.median(spent for spent, _ in found)
+                figures = cost, cost - floor, parts[499], parts[989], parts[998]
                 rows.append([name, workers, *(one * 1e3 for one in figures)])
-    print_table(["The blog, ms", "Workers", "CPU time of a request", "p50", "p99", "p99.9"], rows)
+    print_table(["The blog, ms", "Workers", "CPU time of a request", "Of that, the store", "p50", "p99", "p99.9"], rows)

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 HERE = Path(__file__).resolve().parent
+WITHOUT_SERVER = ("dunlin", "SQLite", "no store")
 sys.path += [str(HERE.parent / "stack"), str(HERE.parent / "cluster")]
 import servers
 from usage import cpu_seconds
@@ -107,8 +108,7 @@ def empty_side(name: str, parent: str) -> Iterator[Side]:
 @contextlib.contextmanager
 def side_of(name: str, parent: str) -> Iterator[Side]:
     with empty_side(name, parent) as side:
-        is_embedded = name in ("dunlin", "SQLite")
-        side.place = f"{side.folder}/data" if is_embedded else servers.start_postgres(side, by_socket=True)
+        side.place = f"{side.folder}/data" if name in WITHOUT_SERVER else servers.start_postgres(side, by_socket=True)
         yield side
 
 

@@ -16,6 +16,7 @@ import time
 from pathlib import Path
 
 import machine
+import summary
 from rows import TABLES, Counters, Row
 
 TOP = Path(__file__).resolve().parents[2]
@@ -258,7 +259,7 @@ def main() -> int:
     wanted = read_arguments()
     if not wanted.page.is_file():
         sys.exit(f"There is no page {wanted.page}.")
-    for name in ("machine", *PART_SECONDS):
+    for name in ("summary", "machine", *PART_SECONDS):
         place_of(name, wanted.page.read_text())
     if not wanted.programs.is_dir():
         sys.exit(f"There is no folder {wanted.programs}.")
@@ -290,6 +291,7 @@ def main() -> int:
         before, busy = busy, machine.busy_cores(2)
         write(page, name, f"{markdown}\n\nMeasured at {begun}. Other programs used {before:.0%} of a core before, "
                           f"and {busy:.0%} after.{what_differs(page, description)}")
+    write(page, "summary", summary.table(page.read_text()))
     say(f"Wrote {page}. Problems: {len(run.problems)}")
     for text in run.problems:
         say(f"- {text}")
