@@ -31,23 +31,6 @@ plugins:
   - search:
       separator: '[\s\-,:!=\[\]()"`/<>]+|\.(?!\d)'
   - offline
-  - mkdocstrings:
-      handlers:
-        python:
-          paths: [python]
-          options:
-            allow_inspection: false
-            extensions: [docs/site/python.py]
-            filters: ["!^_"]
-            inherited_members: true
-            members_order: source
-            merge_init_into_class: true
-            separate_signature: true
-            show_bases: false
-            show_if_no_docstring: true
-            show_root_toc_entry: false
-            show_signature_annotations: true
-            show_source: false
 
 markdown_extensions:
   - mdx_truly_sane_lists # lists are indented as on GitHub
@@ -63,9 +46,14 @@ markdown_extensions:
 not_in_nav: |
   /docs/*.md
   !/docs/architecture.md
+  !/docs/caveats.md
+  !/docs/README.md
 
 nav:
-  - Home: README.md
+  - Home:
+      - README.md
+      - docs/README.md
+      - docs/caveats.md
   - Tutorials:
       - docs/tutorials/concepts.md
       - docs/tutorials/python.md
@@ -136,6 +124,16 @@ nav:
       - C++:
           - C++ reference: cpp/index.html
           - docs/reference/types.md
+          - docs/reference/cpp_calls.md
+      - Details of the guides:
+          - docs/reference/objects.md
+          - docs/reference/rules.md
+          - docs/reference/queries.md
+          - docs/reference/transactions.md
+          - docs/reference/coordination.md
+          - docs/reference/python_hosts.md
+          - docs/reference/javascript.md
+          - docs/reference/building.md
       - All languages:
           - docs/reference/options.md
           - docs/reference/commands.md
