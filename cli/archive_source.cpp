@@ -88,7 +88,8 @@ private:
         std::ranges::copy(report->warnings, std::back_inserter(findings.warnings));
         if (report->left_out)
             std::cerr << "dunlin: " << report->left_out
-                      << " changes were left out, because they follow changes that the archive lacks at that time\n";
+                      << " changes were left out, because they follow changes that the archive lacks at that time. "
+                         "That is usual for the last second before a crash, and no damage\n";
     }
 };
 } // namespace

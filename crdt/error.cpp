@@ -32,7 +32,7 @@ public:
             return "dunlin.crdt.bad_amount: deposit() and try_spend() take 0 or more, and spend() takes 1 or more, so "
                    "nothing was changed; check amounts that come from users";
         case crdt_errc::invalid_value:
-            return "dunlin.crdt.invalid_value: the declaration of the field does not allow this, so nothing was "
+            return "dunlin.crdt.invalid_value: the field does not allow this, so nothing was "
                    "changed";
         case crdt_errc::bad_struct:
             return "dunlin.crdt.bad_struct: this struct cannot be used as it is declared";

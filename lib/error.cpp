@@ -80,7 +80,8 @@ constexpr std::pair<node_errc, char const*> messages[] = {
                                  "if running twice does no harm"},
     {node_errc::call_failed, "dunlin.node.call_failed: the function has thrown an exception; the changes that it made "
                              "before the exception are kept"},
-    {node_errc::not_found, "dunlin.node.not_found: there is no such object; it was erased, or must be created first"},
+    {node_errc::not_found, "dunlin.node.not_found: there is no such object; it was erased, has not reached this node "
+                           "yet, or must be created first"},
     {node_errc::taken, "dunlin.node.taken: another object has this value; choose a different one"},
     {node_errc::conflict, "dunlin.node.conflict: another transaction has changed what this one has read, so it has "
                           "changed nothing; try again"},

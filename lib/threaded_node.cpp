@@ -1,6 +1,7 @@
 #include "threaded_node.hpp"
 #include "../net/explain.hpp"
 #include "call/context_watch.hpp"
+#include "node/node_body.hpp"
 #include "service/rules/places.hpp"
 #include "space/space_body.hpp"
 #include "threads/node_thread.hpp"
@@ -278,19 +279,41 @@ void threaded_node::repeat(std::string name, std::chrono::milliseconds period, s
     });
 }
 
+namespace {
+template <class Wait> awaitable<void> wait_for_each(std::vector<receipt> all, Wait wait) {
+    for (auto const& one : all) co_await wait(one);
+}
+
+/// Awaits wait(receipt) for `main`, and for each named space that this node has changed.
+template <class Wait> awaitable<void> wait_in_all_spaces(node& n, Wait wait) {
+    std::vector<receipt> all{n.seal()};
+    auto& spaces = n.body()->spaces;
+    for (auto const& [name, body] : spaces.all()) {
+        if (name == "main" || name.starts_with("dunlin") || spaces.is_shard(name)) continue;
+        if (body->executor() != n.executor() || body->context().ended()) continue;
+        auto made = space(body, n.body()).seal();
+        if (body->last_own_entry() != dot()) all.push_back(std::move(made));
+    }
+    return all.size() == 1 ? wait(all[0]) : wait_for_each(std::move(all), wait);
+}
+} // namespace
+
 void threaded_node::saved() const {
     refuse_in_transaction("saved()");
-    node_->wait([](node& n) { return n.seal().saved(use_awaitable); }, {.uses_disk = true, .outlasts_stop = true});
+    auto const wait = [](receipt const& r) { return r.saved(use_awaitable); };
+    node_->wait([&](node& n) { return wait_in_all_spaces(n, wait); }, {.uses_disk = true, .outlasts_stop = true});
 }
 
 void threaded_node::replicated(time_span<std::chrono::nanoseconds> deadline) const {
     refuse_in_transaction("replicated()");
-    node_->wait([&](node& n) { return n.seal().replicated(deadline, use_awaitable); });
+    auto const wait = [deadline](receipt const& r) { return r.replicated(deadline, use_awaitable); };
+    node_->wait([&](node& n) { return wait_in_all_spaces(n, wait); });
 }
 
 void threaded_node::archived(time_span<std::chrono::nanoseconds> deadline) const {
     refuse_in_transaction("archived()");
-    node_->wait([&](node& n) { return n.seal().archived(deadline, use_awaitable); });
+    auto const wait = [deadline](receipt const& r) { return r.archived(deadline, use_awaitable); };
+    node_->wait([&](node& n) { return wait_in_all_spaces(n, wait); });
 }
 
 std::string threaded_node::address() const {

@@ -194,7 +194,7 @@ public:
     template <class... T> void declare() const {
         run([](node& n) { n.declare<T...>(); });
     }
-    /// Waits until all changes that were made so far in the space `main` are on the disk.
+    /// Waits until all changes that were made so far, in `main` and in named spaces, are on the disk.
     void saved() const;
     /// The same for the disk of a second machine too, see receipt::replicated().
     void replicated(time_span<std::chrono::nanoseconds> deadline = std::chrono::seconds(10)) const;

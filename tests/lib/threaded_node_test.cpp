@@ -93,6 +93,21 @@ TEST(threaded_node, takes_the_calls_of_many_threads_and_saves_at_its_end) {
     });
 }
 
+TEST(threaded_node, waits_for_the_changes_of_named_spaces_too) {
+    dunlin::test::temporary_folder const folder;
+    threaded_node const db(dunlin::options().data(folder.file()).save_delay(10s));
+    db.run([](auto& n) { return n.space("match").template open<satchel>("a"); });
+    for (bool const is_replicated : {false, true}) {
+        std::optional<dunlin::receipt> made;
+        db.run([&](dunlin::node& n) {
+            n.space("match").open_now<satchel>("a")->uses += 1;
+            made = n.space("match").seal();
+        });
+        is_replicated ? db.replicated() : db.saved();
+        EXPECT_TRUE(db.run([&](auto&) { return std::exchange(made, {})->is_saved(); }));
+    }
+}
+
 TEST(threaded_node, undoes_what_fails_and_never_waits_for_itself) {
     EXPECT_TRUE(error_from([] { threaded_node const db(dunlin::options().listen("no address")); }));
     threaded_node const db;

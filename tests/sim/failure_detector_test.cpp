@@ -92,7 +92,9 @@ TEST(presence_timeout, ends_the_presence_of_a_killed_run_although_its_node_is_ba
     c.kill(2);
     c.advance(1s);
     c.restart(2);
-    c.advance(4300ms);
+    c.advance(1s);
+    EXPECT_EQ(present(c, 2), 1U) << "it knows that its earlier run has ended";
+    c.advance(3300ms);
     EXPECT_EQ(present(c, 0), 1U);
     c.advance(1s);
     EXPECT_EQ(present(c, 2), 1U);

@@ -116,6 +116,9 @@ void founding::stop_waiting() {
 
 std::string founding::expected_obstacle() const {
     auto const now = verdict();
+    if (now.founds && !node_.settings.archive().empty())
+        return "no peer belongs to a cluster yet. If that is still so after a minute, the archive is restored, or a "
+               "new cluster is created if it is empty";
     if (now.founds)
         return "no peer belongs to a cluster yet. A new cluster is created if that is still so after a minute";
     if (!now.missing.empty())

@@ -50,6 +50,8 @@ void silent_runs::look_soon() {
 /// release never names its run, so there any link counts.
 std::optional<instant> silent_runs::silent_since(std::uint32_t slot) const {
     auto& run = context_.table.id(slot);
+    bool const is_own_earlier_run = run.node == context_.writer().node && run != context_.writer();
+    if (is_own_earlier_run) return context_.now() - context_.setup.presence_timeout;
     auto const before = silent_.find(slot);
     auto since = before == silent_.end() ? context_.now() : before->second;
     for (auto& [number, p] : peers_) {
