@@ -89,8 +89,9 @@ def section(module: ModuleType) -> Iterator[str]:
         if bases := [f"`{one.__name__}`" for one in cls.__bases__ if one in classes.values()]:
             yield f"It also has the members of {' and '.join(bases)}."
         yield "\n".join(members(cls, list(classes.values())))
+    functions = {name: one for name, one in names.items() if inspect.isfunction(one)}
     groups = {
-        "Functions": [item(name + signature(one), inspect.getdoc(one)) for name, one in names.items() if inspect.isfunction(one)],
+        "Functions": [item(name + signature(one), inspect.getdoc(one)) for name, one in functions.items() if name[1:] not in functions],
         "Further field types": [item(name, ALIASES[name]) for name in names if name in ALIASES],
         "Exceptions": [item(f"{name}({public_bases(one)})", inspect.getdoc(one)) for name, one in errors.items()],
     }

@@ -2,7 +2,7 @@
 
 import operator
 from collections.abc import Iterator, Mapping
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic, NoReturn, TypeVar
 
 from . import _native
 from ._arguments import SECRET, shown
@@ -96,9 +96,9 @@ class Tree(View, Generic[T]):
         """The value of an item, or `default` if the tree does not have it."""
         return self._value(self._stored(), key) if key in self else default
 
-    def keys(self) -> list[str]:
-        """The keys of all items, in the order of `walk()`."""
-        return list(self)
+    def keys(self) -> NoReturn:
+        """Raises TypeError, because `dict()` and FastAPI would otherwise drop the parents."""
+        raise TypeError("a Tree is no dict; loop over it for its keys, or use dunlin.plain() for a copy with the parents")
 
     def clear(self) -> None:
         """Erases all items that this node has."""

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable
 import pycrdt
 
 from ._collections import Map
-from ._object import Object
+from ._object import Flag, Object
 from ._yjs_wire import only_deletes_known, read_state_vector
 
 log = logging.getLogger("dunlin")
@@ -24,10 +24,12 @@ _SMALL_REST = 16 << 10  # the updates beside the largest are left alone up to th
 
 
 class Document(Object, name="yjs_document"):
-    """A stored document. Its key is its name. Use it to list or erase documents."""
+    """A stored document. Its key is its name. Use it to list or watch documents."""
 
     updates: Map[bytes, bytes]
     """By the digest of an update, the number of its parts, and the number of this part."""
+    is_erased: Flag
+    """Set by `dunlin.yjs.erase`."""
 
 
 def _guarded(work: Callable[[], object]) -> None:
@@ -44,7 +46,7 @@ class Replica:
     """A pycrdt.Doc that follows a stored document. `on_news` gets what is new to it."""
 
     def __init__(self, stored: Document, on_news: Callable[[bytes], None] = lambda _: None) -> None:
-        self._parts, self._on_news = stored.updates, on_news
+        self._stored, self._parts, self._on_news = stored, stored.updates, on_news
         self._updates_max = random.randrange(48, 80)  # so that nodes seldom merge at once
         self._load()
 
@@ -73,6 +75,10 @@ class Replica:
 
     def follow(self) -> None:
         """Takes the changes of other nodes and workers."""
+        if self._stored.is_erased:
+            self.is_erased = True
+            if self._parts:  # from a node that had not heard of the erase
+                self._parts.clear()
         counts = collections.Counter(key[:-1] for key in self._parts)
         self.is_erased = self.is_erased or (bool(self._updates) and not counts)
         before, self._updates = self._updates, {name: self._updates[name] for name in self._updates.keys() & counts.keys()}

@@ -1,6 +1,6 @@
 """Serves Yjs documents to editors such as Tiptap, at any node and worker. docs/guides/collaboration.md is the guide.
 
-It needs pycrdt: pip install 'dunlin[yjs]'.
+It needs pycrdt, which the extra `yjs` installs.
 """
 
 import asyncio
@@ -17,17 +17,17 @@ from urllib.parse import urlsplit
 try:
     import pycrdt
 except ImportError as lack:
-    raise ImportError("dunlin.yjs needs pycrdt; run: pip install 'dunlin[yjs]'") from lack
+    raise ImportError("dunlin.yjs needs pycrdt; run: pip install pycrdt") from lack
 
 from . import _yjs_wire as wire
 from ._collections import Map
 from ._errors import Error
-from ._object import Ephemeral, Object
+from ._object import Ephemeral, Object, key
 from ._space import Space
 from ._watch import Change, Watch
 from ._yjs_store import Document, Replica
 
-__all__ = ["Document", "Endpoint", "load", "save"]
+__all__ = ["Document", "Endpoint", "aerase", "aload", "asave", "erase", "load", "save"]
 
 log = logging.getLogger("dunlin")
 
@@ -44,18 +44,52 @@ _AUTHORIZE_EVERY = 30
 _GOING_AWAY, _BAD_DATA, _NOT_ALLOWED, _TOO_LARGE, _TRY_AGAIN = 1001, 1007, 1008, 1009, 1013
 
 
+def _load(stored: Document) -> "pycrdt.Doc[Any]":
+    with contextlib.closing(Replica(stored)) as replica:
+        return replica.doc
+
+
+def _save(stored: Document, update: bytes) -> None:
+    with contextlib.closing(Replica(stored)) as replica:
+        if replica.is_erased:
+            raise ValueError(f"the document {key(stored)!r} was erased for good; use another name")
+        replica.add(update)
+        replica.drop_deleted()
+
+
+def _erase(stored: Document) -> None:
+    stored.is_erased = True
+    stored.updates.clear()
+
+
 def load(space: Space, name: str) -> "pycrdt.Doc[Any]":
     """A copy of the document, for example to index its text. It is empty if there is none."""
-    replica = Replica(space.open(Document, name))
-    replica.close()
-    return replica.doc
+    return _load(space.open(Document, name))
 
 
 def save(space: Space, name: str, update: bytes) -> None:
     """Adds an update to the document, such as `doc.get_update()` of a changed copy. Its editors get it at once."""
-    with contextlib.closing(Replica(space.open(Document, name))) as replica:
-        replica.add(update)
-        replica.drop_deleted()
+    _save(space.open(Document, name), update)
+
+
+def erase(space: Space, name: str) -> None:
+    """Erases the document for good. A marker stays, so that no editor can bring it back."""
+    _erase(space.open(Document, name))
+
+
+async def aload(space: Space, name: str) -> "pycrdt.Doc[Any]":
+    """`load` for asyncio."""
+    return _load(await space.aopen(Document, name))
+
+
+async def asave(space: Space, name: str, update: bytes) -> None:
+    """`save` for asyncio."""
+    _save(await space.aopen(Document, name), update)
+
+
+async def aerase(space: Space, name: str) -> None:
+    """`erase` for asyncio."""
+    _erase(await space.aopen(Document, name))
 
 
 class _Visitors(Object, name="yjs_awareness"):
@@ -273,10 +307,12 @@ class Endpoint:
         except Error as failure:
             raise _Closed(_TRY_AGAIN, failure.code) from None
         await send({"type": "websocket.accept"})
-        key = asyncio.get_running_loop(), name
-        room = self._rooms.get(key)
+        if stored.is_erased:
+            raise _Closed(_GOING_AWAY, "the document was erased")
+        place = asyncio.get_running_loop(), name
+        room = self._rooms.get(place)
         if not room or room.is_over:
-            room = self._rooms[key] = _Room(self._space, stored, visitors)
+            room = self._rooms[place] = _Room(self._space, stored, visitors)
         work = (self._receive_all(room, own, receive), own.send_all(send), self._check_right(scope, name, own), own.until_closed())
         tasks = list(map(asyncio.create_task, work))
         try:
@@ -291,8 +327,8 @@ class Endpoint:
             room.part_with(own)
             if not room.connections:
                 room.close()
-                if self._rooms.get(key) is room:
-                    del self._rooms[key]
+                if self._rooms.get(place) is room:
+                    del self._rooms[place]
 
     async def _check_right(self, scope: _Message, name: str, own: _Connection) -> None:
         """A client whose right has changed connects again, and so sends the edits that were refused."""

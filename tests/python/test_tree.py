@@ -144,14 +144,16 @@ def test_a_transaction_frees_what_it_erases():
         assert "PRIVATE" not in repr(node.get(Ledger, "l")._field.state())
 
 
-def test_a_tree_of_trees_is_copied_and_reads_like_a_dict(alone):
+def test_a_tree_of_trees_is_copied_and_is_no_dict(alone):
     class Forest(dunlin.Object):
         trees: dunlin.Tree[dunlin.Tree[int]]
 
     first = alone.open(Forest, "a")
     first.trees.add("oak").add("leaf", 3)
     oak = alone.create(Forest, "b", **dunlin.plain(first)).trees["oak"]
-    assert (dict(oak), oak.get("leaf"), oak.get("root", 0)) == ({"leaf": 3}, 3, 0)
+    assert (oak.get("leaf"), oak.get("root", 0)) == (3, 0)
+    with pytest.raises(TypeError, match="plain"):
+        dict(oak)
 
 
 def test_the_tool_shows_no_erased_item():

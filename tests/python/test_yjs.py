@@ -206,3 +206,23 @@ def test_deleted_text_leaves_and_makes_room(node):
     asyncio.run(work())
     assert b"PRIVATE" not in b"".join(node.open(yjs.Document, "doc").updates.values())
     assert str(yjs.load(node, "doc").get("text", type=pycrdt.Text)) == "hello"
+
+
+def test_an_erased_document_does_not_come_back(node):
+    async def work():
+        endpoint = yjs.Endpoint(node, authorize=by_query)
+        one = Client(endpoint)
+        one.text += "PRIVATE"
+        await until(lambda: node.open(yjs.Document, "doc").updates)
+        await yjs.aerase(node, "doc")
+        await until(lambda: one.closed == 1001)
+        again = Client(endpoint)
+        again.doc.apply_update(one.doc.get_update())
+        await until(lambda: again.closed == 1001)
+        with pytest.raises(ValueError, match="erased for good"):
+            await yjs.asave(node, "doc", one.doc.get_update())
+        node.open(yjs.Document, "doc").updates[b"late\1\0"] = one.doc.get_update()  # as from a node that was cut off
+        assert str((await yjs.aload(node, "doc")).get("text", type=pycrdt.Text)) == ""
+
+    asyncio.run(work())
+    assert node.open(yjs.Document, "doc").updates == {}

@@ -14,7 +14,7 @@ app = FastAPI(lifespan=node.lifespan)
 
 def authorize(_scope: Any, name: str) -> Literal["write"] | None:
     """A real application reads its session cookie from the scope."""
-    return "write" if name.isalnum() else None
+    return "write" if name.replace("-", "").isalnum() else None
 
 
 app.mount("/yjs", dunlin.yjs.Endpoint(node, authorize=authorize))
