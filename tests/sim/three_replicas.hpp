@@ -5,7 +5,8 @@
 //   bring(w, x)     node x gets the next entry of writer w that it lacks; ahead(w): node 2 gets the one after that
 //   begin           node 2 asks node 0 for its state       give   node 0 answers with a piece
 //   take            node 2 takes the piece; after the last one it joins
-//   cut             their link breaks; give_up: node 2 times out, and the piece in flight may still arrive
+//   cut             their link breaks, and the transfer goes on or begins again
+//   give_up         node 2 times out, and the piece in flight may still arrive
 //   late            the piece that was in flight at give_up arrives
 //   again(w, x)     node x gets its latest entry of writer w a second time
 //   pull(y), range  node 2 pulls what it lacks from node y; the range arrives
@@ -123,6 +124,10 @@ struct rig {
         nodes[i]->body->gossip().peer_up(dunlin::peer_number(k), nodes[k]->writer.node, true);
     }
     void run() { world.run_until_idle(); }
+    void say(std::size_t from, std::size_t to, dunlin::space_message what) {
+        nodes[to]->body->receive(dunlin::peer_number(from), std::move(what));
+        run();
+    }
     void forget_words() {
         for (auto& n : nodes) n->said.clear();
     }
@@ -242,10 +247,6 @@ struct rig {
     /// The taker pulls from node y. The two nodes compare their heads first.
     void pull(std::size_t y) {
         ++pulls, range_from = y;
-        auto say = [&](std::size_t from, std::size_t to, auto const& what) {
-            nodes[to]->body->receive(dunlin::peer_number(from), what);
-            run();
-        };
         say(taker, y, word::digest{1, 1, true});
         auto heads = said_to<word::heads>(taker, y);
         if (!heads) return;
@@ -273,6 +274,8 @@ struct rig {
         asked.reset();
         for (auto& [to, said] : nodes[taker]->said)
             if (auto s = std::get_if<word::state_pull>(&said); s && to == giver) asked = *s;
+        if (auto const paced = asked ? dunlin::paced_request::read(*asked) : std::nullopt; paced && !paced->slice_bytes)
+            say(taker, giver, *std::exchange(asked, {})); // it only ends the transfer
         forget_words();
         if (asked || piece) return;
         active = false, joined = true;
@@ -286,6 +289,11 @@ struct rig {
         run();
         for (auto& [to, said] : nodes[giver]->said)
             if (auto c = std::get_if<word::state_chunk>(&said)) piece = *c;
+        // A giver keeps a transfer only once the taker has asked for a second piece.
+        if (auto const busy = said_to<word::busy>(taker, giver); busy && cuts && given.size() == 1) {
+            say(giver, taker, *busy);
+            return end_transfer();
+        }
         if (given.empty())
             for (auto w : {0, 1}) given_first[w] = nodes[giver]->number_of(writer(std::size_t(w)).writer);
         given.push_back(nodes[giver]->body->known().digest());
@@ -303,19 +311,30 @@ struct rig {
         nodes[taker]->body->gossip().peer_down(giver), nodes[giver]->body->gossip().peer_down(taker);
         run();
         link(taker, giver), link(giver, taker);
-        end_transfer();
+        run();
+        for (auto const& [to, said] : std::exchange(nodes[giver]->said, {}))
+            if (to == taker && std::holds_alternative<word::heads>(said))
+                say(giver, taker, std::get<word::heads>(said));
+        go_on_or_end();
     }
     void give_up() {
         ++cuts;
         stale = piece, stale_given = given;
         nodes[taker]->clock.now += 11s;
         nodes[taker]->clock.ring_all();
+        go_on_or_end();
+    }
+    /// Once a piece has come, the taker asks for the rest again.
+    void go_on_or_end() {
+        run();
+        piece.reset();
+        for (auto const& [to, said] : nodes[taker]->said)
+            if (auto const* const s = std::get_if<word::state_pull>(&said); s && s->token) return hear_taker();
         end_transfer();
     }
     void end_transfer() {
-        run();
         forget_words();
-        asked.reset(), piece.reset(), given.clear();
+        asked.reset(), given.clear();
         active = false, taken = 0;
     }
     void take_late() {

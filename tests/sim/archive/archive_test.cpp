@@ -233,6 +233,7 @@ TEST(an_archive, keeps_each_time_within_its_limit_and_deletes_the_rest) {
     EXPECT_LE(files_in(c, "manifests/"), 3u);
     for (std::size_t k = 101; k < 120; k += 6) EXPECT_EQ(score(c, restored(c, times[k]), "p"), long(k + 1));
     EXPECT_CONTAINS(failure_of([&] { restored(c, times[10]); }), "the earliest time that it can restore");
+    expect_paths_reached("archive: old files");
 }
 
 TEST(an_archive, names_a_missing_or_damaged_file) {

@@ -282,7 +282,9 @@ TEST(archive_histories, restore_each_time) { play_seeds(seed(1), 3); }
 TEST(heavy_archive_histories, restore_each_time) {
     char const* const wanted = std::getenv("DUNLIN_ARCHIVE_HISTORIES");
     play_seeds(seed(100), wanted ? std::stoull(wanted) : 150);
-    if (!wanted) expect_paths_reached("archive:");
+    if (wanted) return;
+    for (auto const* const path : {"a base lacks", "a mark has", "a space ends", "the log lacks"})
+        expect_paths_reached(std::string("archive: ") + path);
 }
 
 } // namespace
