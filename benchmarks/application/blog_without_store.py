@@ -7,7 +7,7 @@ from fastapi import Depends, FastAPI
 
 TIMES = dict.fromkeys(["createdAt", "updatedAt"], "2026-01-01T00:00:00.000Z")
 PROFILE = {"username": "user10", "bio": "", "image": "", "following": False}
-SUMMARY = {"slug": "article-100", "title": "Article 100", "description": "About", "tagList": ["tag1", "tag8"], "author": PROFILE}
+SUMMARY: Json = {"slug": "article-100", "title": "Article 100", "description": "About", "tagList": ["tag1", "tag8"], "author": PROFILE}
 SUMMARY |= TIMES | {"favorited": False, "favoritesCount": 0}
 ARTICLE = SUMMARY | {"body": "x" * 2000}
 COMMENT = TIMES | {"id": 1, "body": "x" * 100, "author": PROFILE}
