@@ -156,7 +156,7 @@ void sequence_state_to_text(benchmark::State& state) {
     play(r, *t);
     auto saved = r.save();
     for (auto _ : state) {
-        std::string text(seq::body<seq::code_points>::content_of(saved.state));
+        std::string text(dunlin::decoder(saved.state).bytes()); // a state begins with its content
         benchmark::DoNotOptimize(text.data());
     }
     other.load(saved);
