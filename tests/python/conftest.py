@@ -68,6 +68,29 @@ def _alone(monkeypatch, tmp_path):
         monkeypatch.delenv(name)
 
 
+@contextlib.contextmanager
+def _forgetting_local_classes():
+    """The package ignores classes that share a name, and the garbage collector may keep those of an earlier test."""
+    known = dunlin._object.classes
+    before = set(known)
+    yield
+    for cls in set(known) - before:
+        if getattr(sys.modules.get(cls.__module__), cls.__name__, None) is not cls:
+            known.discard(cls)
+
+
+@pytest.fixture(autouse=True)
+def _own_classes():
+    with _forgetting_local_classes():
+        yield
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _own_classes_of_module():
+    with _forgetting_local_classes():
+        yield
+
+
 @pytest.fixture
 def node():
     with dunlin.Node() as started:

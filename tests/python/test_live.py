@@ -92,6 +92,7 @@ def test_an_ephemeral_reaches_the_others_and_no_disk(pair):
             changes.next(60)
     assert a.receipt().token == token
     assert dunlin.plain(theirs)["pointers"] == {"ada": 99}
+    eventually(lambda: theirs.notes == "kept")  # an ephemeral value can overtake a stored change
     assert dunlin.snapshot(theirs).ball is None  # as in C++, a snapshot has what is stored
     mine.pointers["zero"] = 0
     mine.ball = None
