@@ -6,7 +6,7 @@ import json
 import re
 import subprocess
 import sys
-import threading
+from concurrent.futures import ThreadPoolExecutor
 from datetime import date
 from decimal import Decimal
 from pathlib import Path
@@ -272,6 +272,7 @@ def test_the_wait_for_a_second_machine_covers_shards(pair, monkeypatch):
     first, second = pair
     meter, _ = class_at(first), class_at(second)
     wrapped = dunlin.WsgiMiddleware(app, first, replicated=True)
+    await_members(first)
     first.create(meter)
     first.receipt().copies(2, 60)
     wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
@@ -280,7 +281,7 @@ def test_the_wait_for_a_second_machine_covers_shards(pair, monkeypatch):
     monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
     with pytest.raises(dunlin.TimedOut):
         wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
-    first.receipt().copies(1)
+    first.receipt().copies(1, 60)
     with pytest.raises(dunlin.TimedOut):
         first.receipt().replicated(0.1)
     wrapped({"REQUEST_METHOD": "GET"}, lambda *_: None)
@@ -332,6 +333,7 @@ def test_the_wait_for_a_second_machine_covers_each_route_into_a_shard(pair_with_
     first, second = pair_with_one_voter
     routes, _ = routes_at(first), routes_at(second)
     wrapped = dunlin.WsgiMiddleware(app, first, replicated=True)
+    await_members(first)
     first.receipt().copies(2, 60)
     wrapped({"REQUEST_METHOD": "POST", "PATH_INFO": route}, lambda *_: None)
     second.stop()
@@ -371,18 +373,27 @@ def test_an_atomic_of_a_new_node_waits_for_the_cluster_as_open_does():
 
 
 def test_atomics_with_cold_objects_lose_nothing_while_a_peer_changes_them():
-    def add(node):
-        for step in range(3000):
+    def like(node, key):
+        try:
             with node.atomic():
-                article = node.open(Article, str(step * 7 % 1000))
+                article = node.open(Article, key)
                 article.likes += 1
                 article.options = "x" * 300
+        except (dunlin.Overloaded, dunlin.TimedOut) as refusal:  # an atomic cannot wait for a merge or a slow disk
+            if "open it before the atomic" not in str(refusal):
+                raise
+            return False
+        return True
+
+    def add(node):
+        for step in range(3000):
+            eventually(lambda step=step: like(node, str(step * 7 % 1000)))
 
     with dunlin.Node(data="state", memory=200_000) as a, dunlin.Node(data="state", memory=200_000) as b:
-        other = threading.Thread(target=add, args=(a,))
-        other.start()
-        add(b)
-        other.join()
+        with ThreadPoolExecutor(1) as pool:
+            other = pool.submit(add, a)
+            add(b)
+            other.result()
         for node, peer in (a, b), (b, a):
             node.reach(peer.receipt().token, 60)
             assert {node.open(Article, str(key)).likes for key in range(1000)} == {6}

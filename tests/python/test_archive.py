@@ -136,11 +136,15 @@ def test_a_revert_minds_unique_values_references_and_deadlines(archive):
         ada, bob, eve = (node.create(Author, name, email=name) for name in ("ada", "bob", "eve"))
         node.create(Comment, "first", author=eve)
         session = node.open(Session, "s")
-        session.ends.after(2)
-        session.value = "old"
-        node.receipt().archived(60)
-        good = now()
-        session.ends.after(1000)
+        for seconds in 2, 8, 32:  # a slow machine can take so long that the session expires before it is extended
+            began = time.monotonic()
+            session.ends.after(seconds)
+            session.value = "old"
+            node.receipt().archived(60)
+            good = now()
+            session.ends.after(1000)
+            if time.monotonic() < began + seconds:
+                break
         for author, email in (ada, "free"), (bob, "ada"), (ada, "bob"):
             node.update(author, email=email)
         node.erase(eve)

@@ -193,6 +193,7 @@ def test_a_log_in_can_wait_for_a_second_machine(worker, setting, variable, waits
     eventually(lambda: a("sum(one['member'] for one in engine._node().status()['roster'])") == 2)
     assert a("user(log_in())") == "ada"
     b.send_signal(signal.SIGSTOP)
+    os.waitpid(b.pid, os.WUNTRACED)  # its threads can run on for a moment
     assert a(f"engine._SAVE_WITHIN = {0.2 if waits else 60}; user(log_in())").startswith("TimedOut" if waits else "ada")
 
 
@@ -201,6 +202,7 @@ def test_a_request_that_overtakes_its_log_in_waits_for_it(worker):
     a, b = worker(DUNLIN_DATA="a", DUNLIN_LISTEN=address), worker(DUNLIN_DATA="b", DUNLIN_JOIN=address)
     first = a("log_in()")
     eventually(lambda: b(f"user({first!r})") == "ada")
+    assert b("engine.USUAL_WAIT = 60; None") is None
     for count in range(30):  # the log-in and the request arrive together
         key = f"{count:032}"
         b.send_signal(signal.SIGSTOP)

@@ -30,7 +30,10 @@ class Room(dunlin.Object):
 
 
 def settle(*nodes):
+    """A purge covers only members, and the roster travels apart from the changes of `main`."""
+    ids = {one.id for one in nodes}
     for one in nodes:
+        eventually(lambda one=one: ids <= {peer["node"] for peer in one.status()["roster"] if peer["member"]})
         for other in nodes:
             other.reach(one.receipt().token, 60)
 

@@ -41,7 +41,7 @@ def test_get_or_create_at_two_nodes_keeps_the_writes_of_both_and_the_defaults_of
         return basket
 
     with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
-        b.reach(a.receipt().token)
+        b.reach(a.receipt().token, 60)
         eventually(lambda: len(json.loads(b._life.node.status())["roster"]) == 2)
     with dunlin.Node(data="a", sync_deadline=0) as a:
         fill(a, "tea").state = "paid"

@@ -400,6 +400,7 @@ def test_a_copy_that_joins_cannot_leave_and_has_stand_ins_only_without_its_origi
 def test_a_copy_of_a_folder_that_is_in_use_does_not_join(worker, caplog, is_copied_live):
     stays = worker("a", listen="127.0.0.1:0")
     real = worker(join=stays.address)
+    eventually(lambda: not Path("state/0.new").exists())  # cp fails if a file vanishes
     real.ready()
     if not is_copied_live:
         real.stop()
