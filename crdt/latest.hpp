@@ -38,8 +38,8 @@ public:
                                             : static_cast<register_body&&>(other)),
           value_(other.is_attached() ? T(other.value_) : T(std::move(other.value_))) {}
 
-    latest& operator=(T v) {
-        write_to(value_, std::move(v));
+    latest& operator=(value_to_write<T> v) {
+        write_to(value_, T(v));
         return *this;
     }
     latest& operator=(latest const& other) { return *this = other.value_; }

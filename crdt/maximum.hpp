@@ -31,9 +31,9 @@ public:
 
     maximum& operator=(T) = delete; // a maximum is not assigned: use raise(x), and reset() to forget all
     /// Returns true if v is a new maximum. NaN never is.
-    bool raise(T v) {
+    bool raise(value_to_write<T> v) {
         if (!(holds_nothing() ? v == v : value_ < v)) return false;
-        write_to(value_, std::move(v));
+        write_to(value_, T(v));
         return true;
     }
     /// Removes all values that this node has seen.
@@ -63,9 +63,9 @@ public:
 
     minimum& operator=(T) = delete; // a minimum is not assigned: use lower(x), and reset() to forget all
     /// Returns true if v is a new minimum. NaN never is.
-    bool lower(T v) {
+    bool lower(value_to_write<T> v) {
         if (!(holds_nothing() ? v == v : v < value_)) return false;
-        write_to(value_, std::move(v));
+        write_to(value_, T(v));
         return true;
     }
     /// Removes all values that this node has seen.

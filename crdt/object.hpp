@@ -54,7 +54,8 @@ struct sequence_key {};
 template <class T, class Key>
 concept has_key_type = std::same_as<typename T::key_type, Key>;
 /// create() makes such keys, and refuses others. Specialise this variable for a struct without a key_type.
-template <class T> inline constexpr key_form keys_of_type = has_key_type<T, std::int64_t>   ? key_form::integer
+template <class T> inline constexpr key_form keys_of_type = has_key_type<T, std::int64_t> || has_key_type<T, long long>
+                                                                ? key_form::integer
                                                             : has_key_type<T, uuid_key>     ? key_form::uuid
                                                             : has_key_type<T, sequence_key> ? key_form::sequence
                                                                                             : key_form::string;

@@ -19,8 +19,8 @@ public:
     siblings(siblings&&) = default;
 
     /// Replaces all values that this node has seen.
-    siblings& operator=(T v) {
-        write_to(value_, std::move(v));
+    siblings& operator=(value_to_write<T> v) {
+        write_to(value_, T(v));
         return *this;
     }
     /// Removes all values that this node has seen.

@@ -27,8 +27,8 @@ public:
     part_of_name& operator=(part_of_name const&) = delete;
     ~part_of_name() = default;
 
-    part_of_name& operator=(value_of_field<F> v) {
-        F::operator=(std::move(v));
+    part_of_name& operator=(value_to_write<value_of_field<F>> v) {
+        F::operator=(v);
         return *this;
     }
     /// For the object that a reference names.

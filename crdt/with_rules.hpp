@@ -63,8 +63,8 @@ public:
     field_with_rules& operator=(field_with_rules&&) = delete;
     ~field_with_rules() = default;
 
-    field_with_rules& operator=(value_in_field v) requires has_one_value {
-        F::operator=(std::move(v));
+    field_with_rules& operator=(value_to_write<value_in_field> v) requires has_one_value {
+        F::operator=(v);
         return *this;
     }
     /// For a text, a flag, or the object that a reference names.

@@ -95,11 +95,11 @@ std::string dynamic_query::bytes_of(dynamic_value const& v) const {
 }
 
 dynamic_query dynamic_query::at_least(dynamic_value const& v) const {
-    return with([&](query_builder& q) { q.wish.page.from = bytes_of(v); });
+    return with([&](query_builder& q) { q.keep_within("gte", bytes_of(v)); });
 }
 
 dynamic_query dynamic_query::at_most(dynamic_value const& v) const {
-    return with([&](query_builder& q) { q.wish.page.to = bytes_of(v); });
+    return with([&](query_builder& q) { q.keep_within("lte", bytes_of(v)); });
 }
 
 dynamic_query dynamic_query::within(std::string_view lookup, char kind, std::string_view number) const {

@@ -22,7 +22,7 @@ boost::system::error_code check_job(std::string const& payload, std::chrono::mil
     if (payload.size() > payload_bytes_max)
         return bad_call("the payload of a job has more than 512 KiB; keep it in an object, and pass the key");
     if (time < time.zero() || time > longest_job_time)
-        return bad_call("the delay or the period of a job is negative, or longer than 100 years");
+        return bad_call("the period of a job is negative, or its period or delay is longer than 100 years");
     return {};
 }
 
@@ -103,6 +103,7 @@ call_start<receipt> changing_job(space const& main, std::string const& queue, st
 ref<job_entry> new_job(std::shared_ptr<space_body> const& main, transaction_view* within, std::string const& key,
                        std::uint64_t serial, std::string payload, std::chrono::milliseconds delay) {
     auto const& type = struct_of<job_entry>();
+    delay = std::max(delay, delay.zero()); // as for a deadline that has just passed
     ref<job_entry> job(within ? within->add(type, key)
                               : pinned(main, &main->objects().create(main->type_of(type, true), key)));
     job->order = job_order{serial, std::move(payload), main->context().now_ms() + delay.count(), 0, delay.count() > 0};
@@ -144,7 +145,7 @@ job_queue job_queue::within(std::shared_ptr<transaction_view> of) const {
 
 /// Throws if the job cannot be pushed.
 std::uint64_t job_queue::stamp_for_push(std::string const& payload, std::chrono::milliseconds delay) const {
-    if (auto const why = check_job(payload, delay)) throw boost::system::system_error(why);
+    if (auto const why = check_job(payload, std::max(delay, delay.zero()))) throw boost::system::system_error(why);
     auto& context = main_.body()->context();
     auto const node = node_.lock();
     if (auto const why = node ? context.ended() : node_errc::stopped) throw boost::system::system_error(why);
@@ -158,16 +159,16 @@ std::uint64_t job_queue::stamp_for_push(std::string const& payload, std::chrono:
 }
 
 /// An id begins with the time, so that jobs run about in the order of their pushes. The rest is random.
-std::string job_queue::push(std::string payload, duration delay) const {
+std::string job_queue::push(std::string const& payload, duration delay) const {
     encoder unique;
     unique.u64(stamp_for_push(payload, delay));
     unique.u64(main_.body()->context().setup.chance->next());
     auto id = to_hex(unique.view());
-    new_job(main_.body(), transaction_.get(), name_ + "/" + id, 1, std::move(payload), delay);
+    new_job(main_.body(), transaction_.get(), name_ + "/" + id, 1, payload, delay);
     return id;
 }
 
-std::string job_queue::push(std::string payload, unique_job_id const& id, duration delay) const {
+std::string job_queue::push(std::string const& payload, unique_job_id const& id, duration delay) const {
     constexpr std::size_t random_bytes = 5; // with the longest names, the key has 512 bytes
     deciding::require_name("the job", id.text);
     if (id.unique_for.count() < 1 || id.unique_for > std::chrono::hours(24 * 365))
@@ -178,7 +179,7 @@ std::string job_queue::push(std::string payload, unique_job_id const& id, durati
     encoder ending;
     ending.u64(serial);
     auto const key = prefix_of_pushes(name_, id.text) + to_hex(ending.view().substr(0, random_bytes));
-    auto const job = new_job(main_.body(), transaction_.get(), key, serial, std::move(payload), delay);
+    auto const job = new_job(main_.body(), transaction_.get(), key, serial, payload, delay);
     job->given = given_job_id{id.text, stamp, id.unique_for.count()};
     return id.text;
 }

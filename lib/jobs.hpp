@@ -101,9 +101,10 @@ public:
 
     /// Adds a job that is due after `delay`, and returns its id. It never waits, and may be part of an atomic. The
     /// payload has at most 512 KiB. Throws bad_call before the node has started.
-    std::string push(std::string payload, duration delay = std::chrono::milliseconds(0)) const;
+    std::string push(std::string const& payload, duration delay = std::chrono::milliseconds(0)) const;
     /// The same with an id, which it returns. Of its repeats at any nodes, only one runs, even if that is done already.
-    std::string push(std::string payload, unique_job_id const& id, duration delay = std::chrono::milliseconds(0)) const;
+    std::string push(std::string const& payload, unique_job_id const& id,
+                     duration delay = std::chrono::milliseconds(0)) const;
     ///@{
     /// Sets a reminder: a job with an id of your choice. It replaces the one with that id. With a `period`, it is due
     /// again and again until it is cancelled, and missed periods become one run. Returns the receipt of the change.

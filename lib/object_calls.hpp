@@ -4,6 +4,7 @@
 // returns its private copies, and snapshots of ordinary types, which it does not check.
 // Threads  Await these on executor(). With g++ 12, a lambda that is written into the call must capture by reference.
 #pragma once
+#include "any_number.hpp"
 #include "call/with_token.hpp"
 #include "object_key.hpp"
 #include "ref.hpp"
@@ -48,13 +49,13 @@ public:
     /// name the type: get<admin>(&admin::email, ...).
     template <class T> awaitable<ref<T>> get(object_key key) const;
     template <class T = void, class M, class B>
-    awaitable<ref<named_or<T, B>>> get(M B::*member, typename M::value_type value) const;
+    awaitable<ref<named_or<T, B>>> get(M B::*member, sought_in<M> value) const;
     ///@}
     ///@{
     /// Like get(), but a missing object gives an empty ref.
     template <class T> awaitable<ref<T>> find(object_key key) const;
     template <class T = void, class M, class B>
-    awaitable<ref<named_or<T, B>>> find(M B::*member, typename M::value_type value) const;
+    awaitable<ref<named_or<T, B>>> find(M B::*member, sought_in<M> value) const;
     ///@}
     /// Snapshots of the objects with these keys, which are loaded together. A missing object gives an empty ref.
     template <class T> awaitable<std::vector<ref<T>>> load(std::vector<std::string> keys) const;
@@ -78,14 +79,14 @@ public:
         return with(get<T>(std::move(key)), std::forward<Token>(token));
     }
     template <class T = void, class M, class B, class Token>
-    auto get(M B::*member, typename M::value_type value, Token&& token) const {
+    auto get(M B::*member, sought_in<M> value, Token&& token) const {
         return with(get<T>(member, std::move(value)), std::forward<Token>(token));
     }
     template <class T, class Token> auto find(object_key key, Token&& token) const {
         return with(find<T>(std::move(key)), std::forward<Token>(token));
     }
     template <class T = void, class M, class B, class Token>
-    auto find(M B::*member, typename M::value_type value, Token&& token) const {
+    auto find(M B::*member, sought_in<M> value, Token&& token) const {
         return with(find<T>(member, std::move(value)), std::forward<Token>(token));
     }
     template <class T, class Token> auto load(std::vector<std::string> keys, Token&& token) const {

@@ -400,8 +400,7 @@ template <class T, class F> class query : public basic_object_group<T> {
     }
 
     template <class V> query within(std::string_view lookup, V const& v) const {
-        return with(
-            [&](query_builder& q) { (lookup == "gte" ? q.wish.page.from : q.wish.page.to) = index_bytes_of<F>(v); });
+        return with([&](query_builder& q) { q.keep_within(lookup, index_bytes_of<F>(v)); });
     }
     template <class V> query within(std::string_view lookup, any_number<V> const& n) const {
         if (n.other.empty()) return within(lookup, n.value);
@@ -566,7 +565,7 @@ public:
     /// The object with this key, or with this value of a unique field, and true if this call has created it.
     template <class F> awaitable<std::pair<ref<T>, bool>> get_or_create(object_key key, F fill) const;
     template <class M, base_of<T> B, class F>
-    awaitable<std::pair<ref<T>, bool>> get_or_create(M B::*member, typename M::value_type value, F fill) const;
+    awaitable<std::pair<ref<T>, bool>> get_or_create(M B::*member, sought_in<M> value, F fill) const;
     ///@}
 };
 

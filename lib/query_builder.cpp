@@ -1,7 +1,9 @@
 #include "query_builder.hpp"
+#include "call/run_on.hpp"
 #include "service/calls/joins.hpp"
 #include "service/joining.hpp"
 #include "service/rules/places.hpp"
+#include "service/rules/references.hpp"
 #include "space/core/index/index_shape.hpp"
 #include "space/core/index/integer_keys.hpp"
 
@@ -40,6 +42,11 @@ void query_builder::also_where(query_expression condition) {
 void query_builder::keep_within(std::string_view lookup, char kind, std::string_view number) {
     if (!wish.value_field()) throw_bad_call("the rows of this query have no values: call order_by() first");
     wish.where.insert(wish.where.begin(), query_expression::number_test(*wish.value_field(), lookup, kind, number));
+}
+
+void query_builder::keep_within(std::string_view lookup, std::string value) {
+    auto& bound = lookup == "gte" ? wish.page.from : wish.page.to;
+    if (!bound || (lookup == "gte" ? value > *bound : value < *bound)) bound = std::move(value);
 }
 
 void query_builder::order_by(field_order const& by) {
@@ -221,7 +228,8 @@ awaitable<value_sums> read_extreme(query_builder of, indexed_field field, bool i
 }
 
 /// No change moves an object in the order of the keys.
-selected_objects::selected_objects(query_builder of, char const* call) : of_(std::move(of)) {
+selected_objects::selected_objects(query_builder of, char const* call)
+    : of_(std::move(of)), erases_(std::string_view(call).ends_with("erase()")) {
     of_.require_whole(call);
     of_.where({});
     of_.wish.orders.clear();
@@ -264,15 +272,75 @@ selection_test selected_objects::test() const {
     };
 }
 
+/// The offsets of the references of a type that the erase of its objects may clear, also through cascades.
+static awaitable<std::set<std::size_t>> cleared_by_erase(space home, std::string root) {
+    std::set<std::size_t> found;
+    std::set<std::string> seen{root};
+    for (std::vector<std::string> types{root}; !types.empty();) {
+        auto const children = co_await rules::followers_of(home, types.back());
+        types.pop_back();
+        for (auto const& one : children.known) {
+            auto const rule = one.member->rules->with_target;
+            if (rule == on_erase::set_none && one.type->name() == root) found.insert(one.member->offset);
+            if (rule == on_erase::cascade && seen.insert(one.type->name()).second) types.push_back(one.type->name());
+        }
+    }
+    co_return found;
+}
+
+/// Lets the tests of these references pass if the reference may have been cleared. Returns false if there are none.
+static bool allow_cleared(query_expression& e, std::set<std::size_t> const& cleared, bool is_negated = false) {
+    using enum query_expression::form;
+    if (e.is == child) return false;
+    if (!e.is_test() && e.is != target) {
+        bool has_some = false;
+        for (auto& part : e.parts) has_some = allow_cleared(part, cleared, is_negated != (e.is == none)) || has_some;
+        return has_some;
+    }
+    if (e.field.is_key() || !cleared.contains(e.field.offset)) return false;
+    query_expression const constant{is_negated ? any : all};
+    e = has_elements(*e.field.type)
+            ? constant
+            : query_expression{
+                  is_negated ? all : any, {}, {}, {e, query_expression::null_test(e.field, !is_negated, true)}};
+    return true;
+}
+
+/// An erase clears the references to its object, which the condition may read. Then all keys are selected before it.
+awaitable<void> selected_objects::begin() {
+    auto present = co_await service::with_all_commits(of_.scope(), of_.type());
+    auto first = of_;
+    first.move_to(std::move(present));
+    query_ = co_await rules::resolve_joins(first.body());
+    first_query_ = std::make_shared<query_body>(*query_);
+    auto const is_cleared = [](auto const& m) { return m.rules && m.rules->with_target == on_erase::set_none; };
+    if (!erases_ || std::ranges::none_of(of_.type().members(), is_cleared)) co_return;
+    auto const home = rules::space_beside(of_.scope());
+    auto finding = cleared_by_erase(home, of_.type().name());
+    if (home.executor() != of_.scope().executor()) finding = run_on(home.executor(), std::move(finding));
+    auto const cleared = co_await std::move(finding);
+    query_expression tolerant{.parts = of_.wish.where};
+    if (!allow_cleared(tolerant, cleared)) co_return;
+    std::vector<index_row> rows;
+    for (bool has_more = true; has_more;) {
+        query_->range().limit = query_->rows_at_once(rows.size());
+        auto const page = co_await rules::read_exactly(*query_);
+        rows.insert(rows.end(), page.rows.begin(), page.rows.end());
+        has_more = page.has_more() && !page.rows.empty();
+        if (has_more) query_->range().after = page.rows.back();
+    }
+    ahead_ = {.rows = std::move(rows), .total = 0};
+    for (auto* const one : {&of_, &first}) {
+        one->wish.where.assign(1, tolerant);
+        one->wish.origin = row_origin::scan; // it only tests objects, and needs no index
+    }
+    query_ = co_await rules::resolve_joins(first.body());
+    first_query_ = std::make_shared<query_body>(*query_);
+}
+
 awaitable<std::vector<pinned>> selected_objects::next() {
     constexpr std::size_t objects_at_once = 128;
-    if (!query_) {
-        auto present = co_await service::with_all_commits(of_.scope(), of_.type());
-        auto first = of_;
-        first.move_to(std::move(present));
-        query_ = co_await rules::resolve_joins(first.body());
-        first_query_ = std::make_shared<query_body>(*query_);
-    }
+    if (!query_) co_await begin();
     auto& query = *query_;
     std::vector<pinned> found;
     while (found.empty() && (taken_ < ahead_.rows.size() || ahead_.has_more())) {

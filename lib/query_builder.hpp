@@ -40,6 +40,8 @@ public:
     void also_where(query_expression condition);
     /// A bound for the values of the rows, see query_expression::number_test().
     void keep_within(std::string_view lookup, char kind, std::string_view number);
+    /// The same for a sortable value, with "gte" or "lte". An earlier bound still holds.
+    void keep_within(std::string_view lookup, std::string value);
     /// Replaces the order.
     void order_by(field_order const& by);
     void then_by(field_order const& by);
@@ -111,6 +113,9 @@ private:
     std::shared_ptr<query_body const> first_query_;
     index_page ahead_{.rows = {}, .total = 1};
     std::size_t taken_ = 0;
+    bool erases_;
+
+    awaitable<void> begin();
 };
 
 } // namespace dunlin

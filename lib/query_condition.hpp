@@ -11,8 +11,8 @@
 #pragma once
 #include "../crdt/decimal.hpp"
 #include "../crdt/indexed.hpp"
+#include "any_number.hpp"
 #include "space/core/index/expression.hpp"
-#include <charconv>
 #include <variant>
 
 namespace dunlin {
@@ -53,34 +53,6 @@ template <class V> V index_value_in(std::string const& bytes) {
 
 template <class M> using value_for_query = typename query_value<field_in<M>>::type;
 
-/// A number to compare with an integer field, whose values have the type V. It is never cut to that type.
-template <class V> struct any_number {
-    using whole = typename decltype(std::optional(std::declval<V>()))::value_type;
-    static constexpr char kind = value_codec<whole>::kind;
-    V value{};
-    std::string other{}; // the number as text, if `value` may not be able to hold it
-
-    any_number() = default;
-    template <std::convertible_to<V> X> any_number(X const& x) {
-        if constexpr (std::floating_point<X>) {
-            std::array<char, 64> text{};
-            other.assign(text.data(), std::to_chars(text.data(), text.data() + text.size(), x).ptr);
-        } else if constexpr (std::integral<X>) {
-            value = whole(x);
-            if (std::cmp_not_equal(+x, +whole(x))) other = std::to_string(+x);
-        } else if constexpr (requires { bool(x), *x + 0; }) {
-            if (x) *this = any_number(*x);
-        } else if constexpr (requires { x.value() + 0; }) {
-            *this = any_number(x.value());
-        } else {
-            value = x;
-        }
-    }
-};
-template <class V> constexpr bool is_whole_number = std::integral<V> && !std::same_as<V, bool>;
-template <class V> constexpr bool is_whole_number<std::optional<V>> = is_whole_number<V>;
-/// What can be compared with values of the type V.
-template <class V> using comparable_to = std::conditional_t<is_whole_number<V>, any_number<V>, V>;
 template <class M> using compared_with = comparable_to<value_for_query<M>>;
 
 template <class T, class M> std::size_t offset_in(M T::*member) {

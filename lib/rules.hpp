@@ -167,11 +167,9 @@ template <class T> awaitable<std::pair<ref<T>, bool>> as_ref(awaitable<std::pair
 /// Turns not_found into an empty object.
 awaitable<pinned> unless_missing(awaitable<pinned> getting);
 
-template <class T, class M> awaitable<pinned> get_by(query_scope in, M T::*member, typename M::value_type const& v) {
-    encoder bytes;
-    value_codec<typename M::value_type>::put(bytes, v);
+template <class T, class M> awaitable<pinned> get_by(query_scope in, M T::*member, sought_in<M> const& v) {
     auto const& field = struct_of<T>().at_offset(offset_in<T>(member));
-    return get(std::move(in), struct_of<T>(), field.name, bytes.take());
+    return get(std::move(in), struct_of<T>(), field.name, sought_bytes<M>(v));
 }
 
 } // namespace rules
@@ -195,7 +193,7 @@ template <class H> template <class T> awaitable<ref<T>> object_calls<H>::get(obj
     return rules::as_ref<T>(rules::get(scope_for<T>(), struct_of<T>(), std::move(key)));
 }
 template <class H> template <class T, class M, class B>
-awaitable<ref<named_or<T, B>>> object_calls<H>::get(M B::*member, typename M::value_type value) const {
+awaitable<ref<named_or<T, B>>> object_calls<H>::get(M B::*member, sought_in<M> value) const {
     using type = named_or<T, B>;
     return rules::as_ref<type>(rules::get_by<type, M>(scope_for<type>(), member, value));
 }
@@ -203,7 +201,7 @@ template <class H> template <class T> awaitable<ref<T>> object_calls<H>::find(ob
     return rules::as_ref<T>(rules::unless_missing(rules::get(scope_for<T>(), struct_of<T>(), std::move(key))));
 }
 template <class H> template <class T, class M, class B>
-awaitable<ref<named_or<T, B>>> object_calls<H>::find(M B::*member, typename M::value_type value) const {
+awaitable<ref<named_or<T, B>>> object_calls<H>::find(M B::*member, sought_in<M> value) const {
     using type = named_or<T, B>;
     return rules::as_ref<type>(rules::unless_missing(rules::get_by<type, M>(scope_for<type>(), member, value)));
 }
@@ -250,11 +248,12 @@ awaitable<std::pair<ref<T>, bool>> objects_of<T>::get_or_create(object_key key, 
         in, struct_of<T>(), [=] { return rules::get(in, struct_of<T>(), key); }, rules::given_key(key),
         rules::filler_of<T>(std::move(fill))));
 }
-template <class T> template <class M, base_of<T> B, class F> awaitable<std::pair<ref<T>, bool>>
-objects_of<T>::get_or_create(M B::*member, typename M::value_type value, F fill) const {
+template <class T> template <class M, base_of<T> B, class F>
+awaitable<std::pair<ref<T>, bool>> objects_of<T>::get_or_create(M B::*member, sought_in<M> value, F fill) const {
     auto const in = this->built_.scope();
     auto const make = rules::filler_of<T>([=, rest = std::move(fill)](T& object) mutable {
-        object.*member = value;
+        if (!exact_value(value)) throw_out_of_bound("get_or_create() got a number that its field cannot hold");
+        object.*member = *exact_value(value);
         return rest(object);
     });
     return rules::as_ref<T>(rules::get_or_create(

@@ -34,6 +34,11 @@ bool is_another_life(pinned const& object, std::optional<std::uint64_t> life) {
     return object.is_empty() || (life && object.life() != life);
 }
 
+/// The caller keeps its function, so that the captures are destroyed without the lock. They may call the node.
+rules::filler lent(rules::filler const& f) {
+    return [&f](pinned const& object) { f(object); };
+}
+
 void freeze_one(pinned* object) { blocking::freeze(*object); }
 
 /// A function that switches something off and returns the new value undoes its own change.
@@ -129,7 +134,7 @@ std::vector<pinned> threaded_node::load(named_type type, std::vector<std::string
 pinned threaded_node::create(named_type type, std::string key, rules::filler fill) const {
     auto& at = *node_;
     auto const creating = [&] {
-        return rules::create(in_transaction(at, scope_for(type.home)), type.ops, std::move(key), std::move(fill));
+        return rules::create(in_transaction(at, scope_for(type.home)), type.ops, std::move(key), lent(fill));
     };
     if (!at.is_in_atomic()) return at.result(creating, freeze_one);
     if (!existing(at.main(), type.ops, type.home, key).is_empty()) // the program may catch this, and go on
@@ -145,7 +150,7 @@ pinned threaded_node::update(named_type type, std::string_view key, rules::fille
                              std::optional<std::uint64_t> life) const {
     auto& at = *node_;
     auto const updating = [&] {
-        return rules::update(in_transaction(at, scope_for(type.home)), type.ops, std::string(key), std::move(f),
+        return rules::update(in_transaction(at, scope_for(type.home)), type.ops, std::string(key), lent(f),
                              {.life = life});
     };
     if (!at.is_in_atomic()) return at.result(updating, freeze_one);

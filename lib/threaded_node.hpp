@@ -28,8 +28,7 @@ public:
     ///@{
     /// The object with this key, or with this value of a unique field. Throws not_found.
     template <class T> ref<T> get(key_view key) const { return ref<T>(fetch(type_of<T>(), key, true)); }
-    template <class T = void, class M, class B>
-    ref<named_or<T, B>> get(M B::*member, typename M::value_type const& value) const {
+    template <class T = void, class M, class B> ref<named_or<T, B>> get(M B::*member, sought_in<M> const& value) const {
         return fetch_by<named_or<T, B>, M>(member, value, true);
     }
     ///@}
@@ -37,7 +36,7 @@ public:
     /// Like get(), but a missing object gives an empty ref.
     template <class T> ref<T> find(key_view key) const { return ref<T>(fetch(type_of<T>(), key, false)); }
     template <class T = void, class M, class B>
-    ref<named_or<T, B>> find(M B::*member, typename M::value_type const& value) const {
+    ref<named_or<T, B>> find(M B::*member, sought_in<M> const& value) const {
         return fetch_by<named_or<T, B>, M>(member, value, false);
     }
     ///@}
@@ -245,10 +244,8 @@ private:
         bool is_read_only;
     };
 
-    template <class T, class M> ref<T> fetch_by(M T::*member, typename M::value_type const& value, bool needed) const {
-        encoder bytes;
-        value_codec<typename M::value_type>::put(bytes, value);
-        return ref<T>(fetch(type_of<T>(), offset_in<T>(member), bytes.take(), needed));
+    template <class T, class M> ref<T> fetch_by(M T::*member, sought_in<M> const& value, bool needed) const {
+        return ref<T>(fetch(type_of<T>(), offset_in<T>(member), sought_bytes<M>(value), needed));
     }
 
     template <bool Keeps, class F> auto transacted(F&& f, transaction_terms const& terms) const {

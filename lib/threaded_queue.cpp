@@ -24,12 +24,12 @@ std::string threaded_queue::pushed(function_view<std::string(job_queue const&)> 
     return id;
 }
 
-std::string threaded_queue::push(std::string payload, duration delay) const {
-    return pushed([&](job_queue const& to) { return to.push(std::move(payload), delay); });
+std::string threaded_queue::push(std::string const& payload, duration delay) const {
+    return pushed([&](job_queue const& to) { return to.push(payload, delay); });
 }
 
-std::string threaded_queue::push(std::string payload, unique_job_id const& id, duration delay) const {
-    return pushed([&](job_queue const& to) { return to.push(std::move(payload), id, delay); });
+std::string threaded_queue::push(std::string const& payload, unique_job_id const& id, duration delay) const {
+    return pushed([&](job_queue const& to) { return to.push(payload, id, delay); });
 }
 
 void threaded_queue::offer(std::function<void(queued_job)> run, job_options const& o) const {

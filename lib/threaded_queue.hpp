@@ -20,8 +20,9 @@ public:
 
     ///@{
     /// Adds a job, and returns its id. Inside an atomic or a transaction, the job is a part of that.
-    std::string push(std::string payload, duration delay = std::chrono::milliseconds(0)) const;
-    std::string push(std::string payload, unique_job_id const& id, duration delay = std::chrono::milliseconds(0)) const;
+    std::string push(std::string const& payload, duration delay = std::chrono::milliseconds(0)) const;
+    std::string push(std::string const& payload, unique_job_id const& id,
+                     duration delay = std::chrono::milliseconds(0)) const;
     ///@}
 
     /// Calls run(queued_job) for each job, without the lock, on up to `concurrency` threads. So it may block, and call

@@ -191,15 +191,37 @@ struct subscription::state {
     blocking::link db;
     std::function<void(blocking::watch_report&)> f;
     boost::asio::cancellation_signal cancel{}; // it needs the lock
-    std::recursive_mutex calling{};
+    std::mutex calling{};
     std::atomic<bool> has_ended = false;
-    bool is_called = false;
+    state* awaited = nullptr; // its function waits for a call of that one; this needs `waits`
+    static inline std::mutex waits;
+    static inline thread_local state* here = nullptr; // whose function runs on this thread
+
+    /// Waits for the running call, and destroys the function, whose captures may call the node. If that call waits for
+    /// this thread, it does that itself.
+    void release() {
+        if (here) {
+            std::lock_guard const locked(waits);
+            for (auto const* one = this; one; one = one->awaited)
+                if (one == here) return;
+            here->awaited = this;
+        }
+        std::lock_guard const after_the_call(calling);
+        if (here) {
+            std::lock_guard const locked(waits);
+            here->awaited = nullptr;
+        }
+        f = nullptr;
+    }
 
     void call(blocking::watch_report& found) {
         std::lock_guard const one_at_a_time(calling);
         if (has_ended) return;
-        is_called = true;
-        auto const over = [](state* of) { of->is_called = false; };
+        here = this;
+        auto const over = [](state* of) {
+            if (of->has_ended) of->f = nullptr;
+            here = nullptr;
+        };
         std::unique_ptr<state, decltype(over)> const during(this, over);
         f(found);
     }
@@ -221,13 +243,17 @@ void subscription::end() {
     if (!ending) return;
     ending->has_ended = true;
     try {
-        ending->db.locked([&] { ending->cancel.emit(boost::asio::cancellation_type::terminal); });
+        ending->db.locked([&, had_lock = bool(thread_check::held)] {
+            ending->cancel.emit(boost::asio::cancellation_type::terminal);
+            if (!had_lock) return; // otherwise the running call may wait for that lock
+            auto const at = ending->db.get();
+            run_on(at->main().executor(), at->pool_for_watches().run([ending] { ending->release(); }),
+                   [](std::exception_ptr const&) {});
+        });
     } catch (boost::system::system_error const& e) { // otherwise the next change ends it
         if (e.code() == node_errc::forked) return;
     }
-    if (thread_check::held) return; // the running call may wait for that lock
-    std::lock_guard const after_the_call(ending->calling);
-    if (!ending->is_called) ending->f = nullptr; // the node's thread must not destroy what it has captured
+    if (!thread_check::held) ending->release();
 }
 
 namespace blocking {

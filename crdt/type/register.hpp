@@ -36,6 +36,9 @@
 
 namespace dunlin {
 
+/// The parameter of a write. It never moves the value away, because the function of a transaction may run again.
+template <class T> using value_to_write = std::conditional_t<std::is_trivially_copyable_v<T>, T, T const&>;
+
 /// The letter by which the schema names the kind of the register.
 enum class register_view : char {
     latest = 'R',
@@ -91,7 +94,7 @@ class register_body : public field {
         std::shared_ptr<void const> together{}; // for `joined`: the cached join of all writes
     };
     /// What the running turn has done to the register. Some CPUs store a single byte more slowly.
-    enum class change : std::uint16_t { none, written, added, erased };
+    enum class change : std::uint16_t { none, written, added, erased, loses_losers };
     change change_ = change::none;
     static constexpr std::uint16_t guarded = 1 << 15;
     std::uint16_t rules_ = 0; // that bit, and the number of its value_check

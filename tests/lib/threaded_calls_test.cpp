@@ -39,6 +39,15 @@ struct tour {
 };
 DUNLIN_OBJECT(tour, halls, next)
 
+struct ticket {
+    dunlin::unique<int> number;
+    dunlin::latest<std::string> note;
+    dunlin::indexed<dunlin::latest<std::string>> label;
+    dunlin::siblings<std::string> remark;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(ticket, number, note, label, remark, rule)
+
 struct probe {
     static constexpr dunlin::sharded_in home{"probes"};
     dunlin::latest<int> level;
@@ -142,6 +151,54 @@ TEST(a_plain_transaction, runs_without_the_lock_and_again_after_a_conflict) {
     EXPECT_EQ(result->coins, 11);
     EXPECT_EQ(error_from([&] { result->coins = 0; }), node_errc::bad_call);
     EXPECT_EQ(db.get<wallet>(7)->coins, 11);
+}
+
+TEST(a_plain_transaction, stores_what_its_first_run_has_moved) {
+    inbox<std::string> sent;
+    threaded_node const db;
+    auto const mails = db.queue("mails");
+    mails.work([&](dunlin::queued_job const& job) { sent.put(job.payload); });
+    db.create<ticket>("a", [](ticket& t) { t.number = 1; });
+    std::vector<std::string> texts(4, "a text that is too long for the string itself");
+    auto const text = texts[0];
+    int runs = 0;
+    db.transact([&] {
+        auto const own = db.get<ticket>("a");
+        // NOLINTBEGIN(performance-move-const-arg): programs write that
+        own->note = std::move(texts[0]);
+        own->label = std::move(texts[1]);
+        own->remark = std::move(texts[2]);
+        mails.push(std::move(texts[3]), -5ms);
+        // NOLINTEND(performance-move-const-arg)
+        if (++runs == 1) std::thread([&] { db.update<ticket>("a", [](ticket& t) { t.note = "rival"; }); }).join();
+    });
+    EXPECT_EQ(runs, 2);
+    EXPECT_EQ(texts, std::vector(4, text));
+    EXPECT_EQ(db.get<ticket>("a")->note, text);
+    EXPECT_EQ(sent.take(), text);
+}
+
+TEST(a_lookup, does_not_cut_a_number_to_its_field) {
+    threaded_node const db;
+    db.create<ticket>("a", [](ticket& t) { t.number = 1; });
+    auto const too_large = (std::int64_t(1) << 32) + 1;
+    EXPECT_TRUE(db.find(&ticket::number, std::int64_t(1)));
+    EXPECT_TRUE(db.find(&ticket::number, 1.0));
+    EXPECT_FALSE(db.find(&ticket::number, 1.5));
+    EXPECT_FALSE(db.find(&ticket::number, too_large));
+    EXPECT_FALSE(db.run([&](dunlin::node& n) { return n.find(&ticket::number, too_large); }));
+    EXPECT_EQ(error_from([&] { db.get(&ticket::number, 1e300); }), node_errc::not_found);
+    EXPECT_EQ(error_from([&] { db.all<ticket>().get_or_create(&ticket::number, too_large, [](ticket&) {}); }),
+              dunlin::crdt_errc::out_of_bound);
+}
+
+TEST(a_second_bound, narrows_a_query_and_never_widens_it) {
+    threaded_node const db;
+    for (int k = -2; k < 10; ++k) db.create<wallet>(k + 5, with_coins(k));
+    auto const by_coins = db.all<wallet>().order_by(&wallet::coins);
+    EXPECT_EQ(by_coins.at_least(8).at_least(-1).count(), 2U);
+    EXPECT_EQ(by_coins.at_least(-1).at_least(8).count(), 2U);
+    EXPECT_EQ(by_coins.at_most(-1).at_most(8).count(), 2U);
 }
 
 TEST(a_plain_transaction, is_joined_by_each_call) {
@@ -473,6 +530,42 @@ TEST(a_subscription, can_end_itself_amid_many_changes) {
         db.stop();
     }
     EXPECT_EQ(calls, 5);
+}
+
+TEST(the_captures_of_a_function, may_call_the_node_when_they_are_destroyed) {
+    inbox<bool> erased;
+    threaded_node const db;
+    auto const session = [&] {
+        db.change<hall>("session", add_guest);
+        return std::shared_ptr<void>(nullptr, [&](void*) { erased.put(db.erase<hall>("session")); });
+    };
+    db.create<gamer>("a", [own = session()](gamer& g) { g.nick = "ada"; });
+    EXPECT_TRUE(erased.take());
+    db.update<gamer>("a", [own = session()](gamer& g) { g.score += 1; });
+    EXPECT_TRUE(erased.take());
+
+    auto watching = db.watch<gamer>([own = session()](dunlin::snapshot<gamer> const&) {});
+    db.atomic([&] { watching.end(); });
+    EXPECT_TRUE(erased.take());
+    watching = db.watch<gamer>([&, own = session()](dunlin::snapshot<gamer> const&) { watching.end(); });
+    db.erase<gamer>("a");
+    EXPECT_TRUE(erased.take());
+}
+
+TEST(two_subscriptions, can_end_each_other) {
+    std::latch are_called(2), have_ended(2);
+    threaded_node const db;
+    std::array<dunlin::subscription, 2> both;
+    for (std::size_t const k : {0U, 1U})
+        both.at(k) = db.watch<hall>([&, k](dunlin::snapshot<hall> const&) {
+            are_called.arrive_and_wait();
+            both.at(1 - k).end();
+            have_ended.count_down();
+        });
+    db.change<hall>("a", add_guest);
+    have_ended.wait();
+    db.stop();
+    EXPECT_TRUE(have_ended.try_wait());
 }
 
 TEST(a_subscription, follows_a_sharded_object) {

@@ -295,7 +295,6 @@ TEST(jobs, refuse_wrong_calls) {
     EXPECT_THROW(c.node(0).queue("a/b"), system_error);
     EXPECT_THROW(c.node(0).queue(""), system_error);
     EXPECT_THROW(c.mails(0).push(std::string(600'000, 'x')), system_error);
-    EXPECT_THROW(c.mails(0).push("x", -1s), system_error);
     EXPECT_THROW(c.mails(0).push("x", std::chrono::hours::max()), system_error);
     EXPECT_THROW(c.mails(0).work(idle), system_error);
     EXPECT_THROW(c.node(0).queue("b").work(idle, dunlin::job_options().concurrency(0)), system_error);

@@ -22,6 +22,9 @@ awaitable<pinned> get(query_scope in, struct_ops const& type, std::string field,
     if (m == type.members().end() || !m->rules || !m->rules->is_unique || !m->rules->partners.empty())
         throw_bad_call("the field " + printable(field) + " of " + printable(type.name()) +
                        " is not unique, so several objects may have a value; use a query");
+    if (value.empty() && m->type->kind()[1] != 's') // see sought_bytes()
+        throw boost::system::system_error(node_errc::not_found,
+                                          printable(type.name() + "." + field) + " with a number that it cannot hold");
     bool const is_direct = in.is_direct();
     if (is_direct)
         if (auto object = get_at_once(in.in(), type, m->offset, value);
