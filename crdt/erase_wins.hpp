@@ -50,6 +50,7 @@ public:
     dot beginning() const { return beginning_; }
     /// The shown life and the hidden ones, the greatest first.
     std::vector<std::uint64_t> all() const;
+    bool has_hidden() const { return rare_ && !rare_->hidden.empty(); }
     bool is_barred(std::uint64_t life) const;
     /// The first shared life that is not barred.
     std::uint64_t next_shared() const;

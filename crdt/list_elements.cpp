@@ -317,9 +317,11 @@ void list_body::elements::fold(folded_runs const& d) {
 
 void list_body::elements::sweep(tombstone_walk& w) {
     for (auto& [unit, r] : records_) {
-        auto const trees = w.trees.size();
+        auto const trees = w.trees.size(), registers = w.with_losers.size();
         if (r->child) child->sweep(r->child_value(), w);
-        if (r->lives.empty()) w.trees.resize(trees); // a change would bring the element back
+        if (!r->lives.empty()) continue;
+        w.trees.resize(trees); // a change would bring the element back
+        w.with_losers.resize(registers);
     }
 }
 

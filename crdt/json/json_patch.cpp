@@ -1,4 +1,6 @@
 #include "json_patch.hpp"
+#include "../sequence/difference.hpp"
+#include "json_text.hpp"
 #include <boost/json/object.hpp>
 #include <boost/json/value.hpp>
 #include <string>
@@ -44,13 +46,35 @@ private:
     }
 
     void compare(boost::json::array const& before, boost::json::array const& after) {
-        auto old_end = before.size(), new_end = after.size();
-        while (old_end && new_end && before[old_end - 1] == after[new_end - 1]) --old_end, --new_end;
-        auto const common = std::min(old_end, new_end);
+        sequence::replacement rest{0, before.size(), 0, after.size()};
+        auto const has_both = [&] { return rest.from < rest.to && rest.new_from < rest.new_to; };
+        while (has_both() && before[rest.to - 1] == after[rest.new_to - 1]) --rest.to, --rest.new_to;
+        while (has_both() && before[rest.from] == after[rest.new_from]) ++rest.from, ++rest.new_from;
+        if (!has_both()) return replace(before, after, rest);
+        auto const old_texts = texts_of(before, rest.from, rest.to),
+                   new_texts = texts_of(after, rest.from, rest.new_to);
+        using views = std::vector<std::string_view>;
+        for (auto const& one :
+             sequence::difference(views(old_texts.begin(), old_texts.end()), views(new_texts.begin(), new_texts.end())))
+            replace(before, after,
+                    {rest.from + one.from, rest.from + one.to, rest.from + one.new_from, rest.from + one.new_to});
+    }
+
+    static std::vector<std::string> texts_of(boost::json::array const& of, std::size_t from, std::size_t to) {
+        std::vector<std::string> texts;
+        for (auto k = from; k < to; ++k) texts.push_back(json_text(of[k]));
+        return texts;
+    }
+
+    /// All that lies before the part has its new content already.
+    void replace(boost::json::array const& before, boost::json::array const& after, sequence::replacement const& part) {
+        auto const old_size = part.to - part.from, new_size = part.new_to - part.new_from;
+        auto const common = std::min(old_size, new_size);
+        auto const at = [&](std::size_t k, auto f) { below(std::to_string(part.new_from + k), f); };
         for (std::size_t k = 0; k < common; ++k)
-            if (before[k] != after[k]) below(std::to_string(k), [&] { compare(before[k], after[k]); });
-        for (auto k = old_end; k > common; --k) below(std::to_string(k - 1), [&] { add("remove", nullptr); });
-        for (auto k = common; k < new_end; ++k) below(std::to_string(k), [&] { add("add", &after[k]); });
+            at(k, [&] { compare(before[part.from + k], after[part.new_from + k]); });
+        for (auto k = old_size; k > common; --k) at(k - 1, [&] { add("remove", nullptr); });
+        for (auto k = common; k < new_size; ++k) at(k, [&] { add("add", &after[part.new_from + k]); });
     }
 };
 } // namespace

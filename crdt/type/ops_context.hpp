@@ -28,6 +28,7 @@
 namespace dunlin {
 
 class map_body;
+class register_body;
 
 class kind_registry;
 class struct_ops;
@@ -235,6 +236,8 @@ struct tombstone_walk {
     bool frees_erased_elements = false;
     /// They then also list the trees, as the three maps of each (tree_shape.hpp).
     std::vector<std::array<map_body*, 3>> trees{};
+    /// And each `latest` that keeps concurrent writes which it does not show.
+    std::vector<register_body*> with_losers{};
 };
 
 } // namespace dunlin

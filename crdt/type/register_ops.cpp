@@ -23,8 +23,26 @@ bool register_ops::shows(void const* v, std::int64_t now_ms) const {
     return live(v) && deadline_ms(v, nullptr) > now_ms;
 }
 
+void register_ops::sweep(void* v, tombstone_walk& w) const {
+    if (w.frees_erased_elements && view_ == register_view::latest && has_concurrent_writes(v))
+        w.with_losers.push_back(&at(v));
+}
+
+/// To write the shown value again would beat a concurrent assignment.
+void register_ops::drop_losers(body& x) {
+    x.touch();
+    x.change_ = change::loses_losers;
+}
+
 bool register_ops::flush(void* v, delta_writer& f) const {
     auto& x = at(v);
+    if (x.change_ == change::loses_losers) {
+        removal r;
+        for (auto const& l : std::exchange(x.make_beside().losers, {})) r.add(l.at);
+        f.out.u(r.size() * 2);
+        f.put(r);
+        return settle(x, true);
+    }
     bool written = says(x);
     if (x.change_ == change::none || (!written && !x.at_)) return settle(x, false);
     removal r;

@@ -87,6 +87,9 @@ public:
     bool shows(void const* v, std::int64_t now_ms) const override;
 
     bool flush(void* v, delta_writer& f) const override;
+    void sweep(void* v, tombstone_walk& w) const override;
+    /// Removes the writes that are not shown. Seal the turn before and after it.
+    static void drop_losers(body& x);
     std::size_t weigh(void const* v) const override;
     void rollback(void* v) const override {
         settle(at(v), false);

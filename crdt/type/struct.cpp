@@ -548,7 +548,11 @@ void struct_ops::fold(void* v, folded_runs const& d) const {
 
 void struct_ops::sweep(void* v, tombstone_walk& w) const {
     each(v, [&](type_ops const& p, void* x) { p.sweep(x, w); });
-    if (auto x = unknown(v)) x->tidy();
+    if (auto x = unknown(v)) {
+        for (auto const& one : *x)
+            if (*one.name == origin_line) std::erase(w.with_losers, one.value); // see origins.hpp
+        x->tidy();
+    }
     if (w.frees_erased_elements && name_.starts_with(tree_shape::name_prefix) && live(v))
         w.trees.push_back(maps_of_tree(v));
 }

@@ -86,6 +86,11 @@ public:
 std::unique_ptr<stream> stream_of(tcp::socket socket) {
     error_code ignored; // if the peer is gone already, the first read fails
     socket.set_option(tcp::no_delay(true), ignored);
+#ifdef TCP_NOTSENT_LOWAT
+    // Otherwise a slow link would count as idle, and old ephemeral values would pile up in the socket.
+    int const unsent_bytes = 8 << 10;
+    ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes, sizeof unsent_bytes);
+#endif
     auto remote = text_of(socket.remote_endpoint(ignored));
     return std::make_unique<socket_stream<tcp::socket>>(std::move(socket), std::move(remote));
 }

@@ -1,8 +1,11 @@
 // Origin mender: if several nodes have created one object with get_or_create(), it retracts all initial values but the
-// first as soon as they meet (crdt/type/origins.hpp). A cold object is mended when it is loaded.
+// first as soon as they meet (crdt/type/origins.hpp). A cold object is mended when it is loaded. Objects from create()
+// do not merge, so it warns of those.
 // Threads  Used only on the executor of the space.
 #pragma once
+#include "../../../crdt/erase_wins.hpp"
 #include "../../../crdt/type/origins.hpp"
+#include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
 #include "space_parts.hpp"
 
@@ -16,12 +19,20 @@ public:
         if (change.remote) object_loaded(o);
     }
     void object_loaded(object& o) override {
+        if (auto const* const life = o.made_by()->life_in(o.value()); life && life->has_hidden()) warn_of_rival(o);
         if (!o.undeclared() || !origins(*o.made_by(), o.value()).are_several()) return;
         space_.context.post([this, name = type_and_key{o.type(), o.key}] { mend(name); });
     }
 
 private:
     space_parts const space_;
+
+    void warn_of_rival(object const& o) const {
+        if (o.type()->name.starts_with("dunlin")) return;
+        space_.turns.warn_once("two nodes have called create() with the same key for '" + printable(o.type()->name) +
+                               "'. Only one of the objects is shown, without the changes of the other; call "
+                               "get_or_create(), which merges them");
+    }
 
     /// If the space takes no change now, the next change or load of the object tries again.
     void mend(type_and_key const& name) const {

@@ -1,5 +1,6 @@
 #include "tombstone_collector.hpp"
 #include "../../../crdt/tree_shape.hpp"
+#include "../../../crdt/type/register_ops.hpp"
 #include "../../../net/system/rare_path.hpp"
 
 namespace dunlin {
@@ -12,6 +13,10 @@ constexpr std::chrono::seconds collection_pause{30}, poll_time{30};
 bool has_garbage(object& o, tombstone_walk& walk) {
     o.fields().sweep(o.value(), walk);
     return walk.found || (!o.pins && o.fields().vacant(o.value()));
+}
+
+bool has_losers(object const& o, tombstone_walk const& walk) {
+    return !walk.with_losers.empty() && !o.type()->name.starts_with("dunlin");
 }
 
 std::uint64_t hash_of_item(object const& o, std::string const& key) {
@@ -52,7 +57,7 @@ bool tombstone_collector::has_all_nodes() const {
 
 bool tombstone_collector::mark_garbage(object& o) {
     tombstone_walk first{.frees_erased_elements = is_for_purge_};
-    bool has_some = has_garbage(o, first);
+    bool has_some = has_garbage(o, first) || has_losers(o, first);
     for (auto const& maps : first.trees)
         for (auto const& key : tree_shape(maps).erased_keys()) {
             erased_items_.insert(hash_of_item(o, key));
@@ -64,6 +69,11 @@ bool tombstone_collector::mark_garbage(object& o) {
 /// This is an ordinary change, which may leave tombstones for the next collection. Inner trees are listed first, so no
 /// change goes to one that is erased.
 void tombstone_collector::free_erased_items(object& o, tombstone_walk const& walk) try {
+    if (has_losers(o, walk)) {
+        for (auto* const one : walk.with_losers) register_ops::drop_losers(*one);
+        has_left_some_ = true;
+        return void(turns_.seal()); // that may move the trees, so they wait for the next collection
+    }
     for (auto const& maps : walk.trees)
         for (tree_shape tree(maps); auto const& key : tree.erased_keys()) {
             if (!erased_items_.contains(hash_of_item(o, key))) continue;
@@ -191,7 +201,7 @@ void tombstone_collector::sweep() {
         tombstone_walk walk{.seen_by = &informed_, .frees_erased_elements = is_for_purge_ && are_all_informed_};
         bool const can_walk = o && !o->in_turn;
         if (can_walk && has_garbage(*o, walk)) freed(*o);
-        if (!walk.trees.empty()) free_erased_items(*o, walk);
+        if (can_walk && (!walk.trees.empty() || has_losers(*o, walk))) free_erased_items(*o, walk);
         has_left_some_ = has_left_some_ || !can_walk || walk.kept;
     }
     if (!marked_.empty()) return context_.post([this] { sweep(); });
