@@ -83,6 +83,10 @@ private:
         head = {std::filesystem::file_size(file), order_.at == milliseconds::max() ? report->last_change : moment,
                 report->sharded};
         report_warnings(report->warnings, nullptr);
+        if (order_.at != milliseconds::max() && moment > report->last_change + std::chrono::seconds(1))
+            std::cerr << "dunlin: up to that time, the last change in the archive is from "
+                      << dunlin::time_text(report->last_change) << "\n";
+        findings.last_change = report->last_change;
         findings.earliest = report->earliest;
         findings.generation = report->newest_generation;
         std::ranges::copy(report->warnings, std::back_inserter(findings.warnings));

@@ -15,8 +15,8 @@ part_reader parts_of_source(call const& c, std::string const& source, std::strin
 
 /// What the restore of the archive has found. Empty before, and for a backup.
 struct archive_findings {
-    std::chrono::milliseconds earliest{};
-    std::uint64_t generation = 0; // the newest
+    std::chrono::milliseconds earliest{}, last_change{}; // the latter: up to the time of --at
+    std::uint64_t generation = 0;                        // the newest
     std::vector<std::string> warnings;
 };
 archive_findings const& found_in_archive();

@@ -229,23 +229,34 @@ private:
         made.is_set = true;
         made.is_optional = false;
         made.remarks.insert(made.remarks.begin(), "From the table " + python_string(t.name) + ".");
+        if (auto const& said = t.columns[ends[0] == join.names.owner ? ends[1] : ends[0]].on_delete;
+            !is_of_django_ && !said.empty() && said != "CASCADE")
+            made.guess("set_none, in place of ON DELETE " + said +
+                       ". To refuse such erases, make the table a class, with protect.");
         join.fields[join.names.owner].target->fields.push_back(std::move(made));
     }
 
     static void add_index(class_draft& to, database_table::index const& index) {
-        std::vector<field_draft*> fields;
+        std::vector<field_draft*> fields, caseless;
         std::vector<std::string> names;
         for (auto const k : index.columns) {
-            if (to.table->is_key(k) && index.is_unique) return;
+            if (to.table->is_key(k) && index.is_unique) {
+                if (index.caseless.contains(k)) to.remarks.emplace_back("Left out: its keys ignore case.");
+                return;
+            }
             if (!to.has_field(k) || std::ranges::count(fields, &to.fields[k])) continue;
             fields.push_back(&to.fields[k]);
+            if (index.caseless.contains(k) && fields.back()->type.name == "str" && !fields.back()->target)
+                caseless.push_back(fields.back());
             names.push_back(to.fields[k].name);
         }
         auto const has_order = [](field_draft const* f) {
             return f->type.name != "dunlin.Json" && f->type.name != "dunlin.Text";
         };
         auto const is_alone = [](field_draft const* f) { return f->is_unique && f->partners.empty(); };
-        auto const host = std::ranges::find(fields, false, &field_draft::is_unique); // a field carries one such rule
+        // A field carries one such rule, and only that field can ignore case.
+        auto host = std::ranges::find(fields, false, &field_draft::is_unique);
+        if (!caseless.empty() && !caseless[0]->is_unique) host = std::ranges::find(fields, caseless[0]);
         if (index.is_unique && std::ranges::any_of(fields, is_alone)) return;
         if (!std::ranges::all_of(fields, has_order) || (index.is_unique && host == fields.end()))
             return to.remarks.push_back(std::string("Left out: the ") + (index.is_unique ? "unique " : "") +
@@ -257,8 +268,9 @@ private:
         }
         if (!index.is_unique) return;
         (*host)->is_unique = true;
-        (*host)->ignores_case =
-            index.ignores_case && host == fields.begin() && (*host)->type.name == "str" && !(*host)->target;
+        (*host)->ignores_case = std::erase(caseless, *host) > 0;
+        for (auto* const f : caseless)
+            f->remarks.push_back("Left out: the unique index of " + with_commas(names) + " ignores its case.");
     }
 
     void add_value_rules(database_table::column const& c, field_draft& f) const {

@@ -182,6 +182,7 @@ std::vector<command> const& commands() {
          2, 2, import_objects,
          {type, space, {"--dry-run", nullptr, "checks the file and counts, but changes nothing"},
           {"--replace", nullptr, "also overwrites the objects that exist"},
+          {"--skip-existing", nullptr, "keeps an object that differs from its row, also if its keys come from a sequence"},
           {"--key", "COLUMN", "the column with the keys; the default is key, or else id"},
           {"--columns", "A,B,C", "the names of the columns, for a file without a header"},
           {"--ignore", "COLUMN", "leaves this column out, or in a database TABLE or TABLE.COLUMN; may be repeated"},

@@ -226,9 +226,9 @@ void database::read_indexes(database_table& t) {
             bool is_plain = r[2].text == "0";
             run("SELECT cid, upper(coll) FROM pragma_index_xinfo(?) WHERE key ORDER BY seqno", {r[0].text},
                 [&](database_row const& c) {
-                    if (made.columns.empty()) made.ignores_case = c[1].text == "NOCASE";
                     is_plain = is_plain && !c[0].text.starts_with('-'); // an expression
                     if (is_plain) made.columns.push_back(std::stoul(c[0].text));
+                    if (is_plain && c[1].text == "NOCASE") made.caseless.insert(made.columns.back());
                 });
             if (is_plain) return t.indexes.push_back(std::move(made));
             t.other_rules.push_back((made.is_unique ? "the unique index " : "the index ") + r[0].text);

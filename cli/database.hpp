@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,7 +30,8 @@ struct database_table {
     };
     struct index {
         std::vector<std::size_t> columns;
-        bool is_unique = false, ignores_case = false; // the latter for its first column
+        bool is_unique = false;
+        std::set<std::size_t> caseless{}; // of its columns
     };
     std::string name, sql{};
     std::vector<column> columns{};

@@ -139,6 +139,11 @@ class importer {
             throw bad_row(b.lines.at(wrong->to_number<std::size_t>()),
                           columns_.contains(field) ? columns_[field] : field, plain_text(answer.at("problem")));
         }
+        if (auto const* const stranger = answer.as_object().if_contains("stranger"); stranger && refuses_strangers)
+            throw bad_row(b.lines.at(stranger->to_number<std::size_t>()), "",
+                          "an object with this key exists, and has other values. If the program has created it, the "
+                          "references to this row would lead to it, so erase it. If it comes from this row, add "
+                          "--skip-existing to keep it, or --replace");
         if (auto const* const names = answer.as_object().if_contains("names")) {
             auto all =
                 json::value_to<std::vector<std::tuple<std::size_t, std::string, std::string, std::string>>>(*names);
@@ -167,6 +172,7 @@ class importer {
 
 public:
     std::map<std::string, std::uint64_t> counts;
+    bool refuses_strangers = false; // for types whose keys come from a sequence
 
     importer(call const& c, file_hints hints, bool is_verbatim)
         : node_(c.connect()), hints_(std::move(hints)), is_verbatim_(is_verbatim) {}
@@ -251,6 +257,7 @@ std::uint64_t import_exported(call const& c, std::string const& file, char const
 
 int import_objects(call const& c) {
     importer reader(c, hints_in(c), c.has("--unchecked"));
+    reader.refuses_strangers = !c.has("--replace") && !c.has("--skip-existing");
     auto const& path = c.words[1];
     catch_interrupts();
     // The copy cannot change between the check and the writing, and it can be read twice even if the input is a pipe.

@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/json/time_text.hpp>
+#include <dunlin/crdt/type/description.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>
 
@@ -97,7 +98,7 @@ bool has_all_parents(call const& c, connection& node, field_list const& fields, 
     constexpr std::size_t lines_max = 20;
     std::size_t orphans = 0;
     for (auto const& f : fields)
-        for (json::value cursor = ""; !f.parent.empty() && !written.empty() && !cursor.is_null();) {
+        for (json::value cursor = ""; !f.parent.empty() && f.kind[0] == 'R' && !written.empty() && !cursor.is_null();) {
             auto const page = node.json({"rules", c.space(), c.words[2], f.name, plain_text(cursor)});
             for (auto const& one : page.at("orphans").as_array())
                 if (written.contains(plain_text(one.at(0))) && ++orphans <= lines_max)
@@ -109,9 +110,48 @@ bool has_all_parents(call const& c, connection& node, field_list const& fields, 
     return !orphans;
 }
 
-void show_plan(std::vector<planned_change> const& plan) {
+bool has_secret(dunlin::struct_shapes const& shapes, dunlin::field_shape const& f, int levels_left = 16) {
+    if ((f.described && f.described->is_secret) || !levels_left) return true;
+    auto kind = std::string_view(f.kind);
+    while (!dunlin::child_kind(kind).empty()) kind = dunlin::child_kind(kind);
+    auto const inner = shapes.find(dunlin::struct_name(kind));
+    return inner != shapes.end() && std::ranges::any_of(inner->second, [&](auto const& member) {
+               return has_secret(shapes, member, levels_left - 1);
+           });
+}
+
+/// A name such as `token:Rs` is an earlier type of that field.
+std::string without_secrets(std::string const& object, dunlin::struct_shapes const& shapes, field_list const& fields) {
+    auto const stem = [](std::string_view name) { return name.substr(0, name.find(':')); };
+    auto value = json::parse(object, {}, {.max_depth = 256});
+    for (auto& member : value.as_object())
+        for (auto const& f : fields)
+            if (stem(f.name) == stem(member.key()) && has_secret(shapes, f)) member.value() = dunlin::secret_text;
+    return dunlin::json_text(value);
+}
+
+/// The archive cannot tell a quiet time from one in which it got nothing, so the node must confirm that.
+void require_archived_time(call const& c, connection& node) {
+    using namespace std::chrono;
+    auto const now = dunlin::machine_clock().wall_now(), at = read_time(c.option("--at"), now);
+    auto const last = ceil<seconds>(found_in_archive().last_change);
+    if (at <= last) return;
+    auto const status = node.json({"status", "quick"});
+    auto const* const archive = status.as_object().if_contains("archive");
+    if (archive &&
+        duration<double>(archive->at("lag_seconds").to_number<double>()) <= std::max<milliseconds>(now - at, 0s))
+        return;
+    throw std::runtime_error(std::string(archive ? "the archive lacks changes of this node from before that time"
+                                                 : "this node has no archive, so the archive may lack its changes") +
+                             ", and a revert would undo them too. Nothing was changed. To go back to the last change "
+                             "that the archive has, pass --at " +
+                             dunlin::time_text(last));
+}
+
+void show_plan(plan_steps const& plan, dunlin::struct_shapes const& shapes, field_list const& fields) {
     constexpr std::size_t lines_max = 20, value_max = 300;
-    auto const brief = [](std::string const& value) {
+    auto const brief = [&](std::string const& object) {
+        auto const value = without_secrets(object, shapes, fields);
         return shown_text(value.size() > value_max ? value.substr(0, value_max) + "..." : value);
     };
     std::map<std::string, std::size_t> counts;
@@ -132,7 +172,8 @@ int revert(call const& c) {
         throw wrong_arguments{"name the time with --at, such as --at 2027-01-05T14:30:00Z"};
     catch_interrupts();
     auto node = c.connect();
-    auto const fields = ask_fields(node, c.space(), type).at(type);
+    auto const shapes = ask_fields(node, c.space(), type);
+    auto const& fields = shapes.at(type);
     require_revertible(c, fields);
     transfer_order order{{parts_of_source(c, source, c.space()), only_space(c.space(), c.space()), type}, c.space()};
     order.keys = {c.words.begin() + 3, c.words.end()};
@@ -153,12 +194,13 @@ int revert(call const& c) {
         auto const lack = "'" + source + "' has no type '" + type + "' in the space '" + c.space() + "'";
         if (!has_type && !c.has("--prune")) throw std::runtime_error(lack + ", so nothing was changed");
         if (!has_type) std::cerr << shown_text(lack) << ".\n";
+        if (auto fresh = c.connect(); is_archive(source) && !plan.empty()) require_archived_time(c, fresh);
         has_swap = unique.check(plan);
         for (auto const& one : plan) {
             planned.push_back(json::object{{"change", verb_of(one.does)}, {"key", one.key}});
             if (one.does != planned_change::kind::erases) written.insert(one.key);
         }
-        if (!plan.empty()) show_plan(plan);
+        if (!plan.empty()) show_plan(plan, shapes, fields);
         if (auto fresh = c.connect(); written.size() < plan.size()) warn_of_cascades(fresh, type);
         if (!expired.empty())
             std::cerr << expired.size()

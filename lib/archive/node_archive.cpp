@@ -318,6 +318,7 @@ awaitable<void> node_archive::take_step() {
     if (node_.context.has_file() && (!node_.members.is_founded() || restore_ == restore_stage::partial))
         co_return co_await restore_as_founder();
     if (!parts_.uploads() || !node_.context.state.has_started()) co_return;
+    if (!generation_.id() && !node_.members.view().is_known) co_return; // the roster is still being read
     if (std::exchange(must_refresh_, false) || !generation_.newest()) co_await generation_.refresh();
     co_await check_base();
     if (is_base_due()) {
@@ -399,6 +400,20 @@ void node_archive::start_without_file() { begin_work({}); }
 awaitable<void> node_archive::start(std::string saved) {
     if (node_.file.is_alone()) co_await run(restore_alone());
     begin_work(restore_ == restore_stage::none ? bytes_view(saved) : bytes_view());
+}
+
+bool node_archive::may_begin_generation() const {
+    auto const* const links = node_.members.links();
+    return parts_.uploads() && node_.context.state.is(node_stage::running) && restore_ != restore_stage::partial &&
+           !generation_.id() && problem().empty() && !(links && links->roster.founding().is_newcomer());
+}
+
+awaitable<void> node_archive::await_generation() {
+    for (auto const until = parts_.now() + 5s; may_begin_generation() && parts_.now() < until;) {
+        next_try_ = {};
+        wake_.set();
+        co_await node_.context.tasks.sleep(20ms);
+    }
 }
 
 /// A store that is known to fail gets one more chance.

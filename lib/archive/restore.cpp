@@ -35,7 +35,7 @@ void withdraw_proposed_commits(ref<deciding::group_entry> const& group) {
 struct replay_step {
     enum class end : std::uint8_t { more, full, done } is = end::more;
     std::uint64_t last_stamp = 0;
-    std::string problem{};
+    std::optional<failure> problem{};
 };
 
 replay_step replay_some(space_body& s, replay_order& order) {
@@ -50,13 +50,14 @@ replay_step replay_some(space_body& s, replay_order& order) {
                 step.is = replay_step::end::full;
             } else if (auto const* const e = order.next(s.known())) {
                 if (!s.absorb(*e, order.body()))
-                    throw failure("an entry of '" + printable(s.name()) + "' is not valid");
+                    throw failure("an entry of '" + printable(s.name()) + "' is not valid",
+                                  failure::cause::damaged_log);
                 step.last_stamp = std::max(step.last_stamp, e->stamp);
             } else {
                 step.is = replay_step::end::done;
             }
         }
-    } catch (failure const& e) { step.problem = e.what(); }
+    } catch (failure const& e) { step.problem = e; }
     return step;
 }
 
@@ -202,7 +203,10 @@ private:
         for (replay_step step; step.is != replay_step::end::done;) {
             order_.on_progress("applying the changes of '" + printable(name) + "'", -1);
             step = co_await spaces_.ask(name, replay);
-            if (!step.problem.empty()) throw failure(step.problem);
+            if (step.problem) {
+                note_damage(*step.problem);
+                break;
+            }
             report_.last_change = std::max(report_.last_change, hybrid_clock::time_of(step.last_stamp));
             if (step.is == replay_step::end::full) co_await tasks_.sleep(milliseconds(2));
         }

@@ -98,10 +98,12 @@ awaitable<std::string> each_row_by_key(address in, import_request r) {
     }
     json::object sums{{"created", 0}, {"skipped", 0}, {"empty", 0}}, first_wrong;
     json::array names;
+    std::optional<std::size_t> stranger;
     for (auto const& [shard, one] : shares) {
         auto found = parse_json(answer_to_words(answers.at(shard)), no_json).as_object();
         if (!found.contains("row")) {
             for (auto& sum : sums) sum.value().as_int64() += found.at(sum.key()).to_number<std::int64_t>();
+            if (found.contains("stranger")) stranger = one.places.at(found["stranger"].to_number<std::size_t>());
             if (!found.contains("names")) continue;
             for (auto& name : found["names"].as_array()) {
                 name.at(0) = one.places.at(name.at(0).to_number<std::size_t>());
@@ -113,6 +115,7 @@ awaitable<std::string> each_row_by_key(address in, import_request r) {
         found["row"] = place;
         if (first_wrong.empty() || place < first_wrong["row"].to_number<std::size_t>()) first_wrong = std::move(found);
     }
+    if (stranger) sums["stranger"] = *stranger;
     if (!names.empty()) sums["names"] = std::move(names);
     co_return json_text(first_wrong.empty() ? sums : first_wrong);
 }

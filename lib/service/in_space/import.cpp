@@ -98,6 +98,7 @@ struct importer {
     std::vector<rules::guard_of_row> wanted{}; // by the rows that were checked, and make an object
     std::set<std::pair<void const*, std::string>> seen{};
     boost::json::array names{};
+    std::optional<std::size_t> stranger{}; // the first row whose key the sequence may have given to another object
 
     /// The schema of a new cluster lacks the earlier fields that an export may have.
     void add_earlier_field() {
@@ -147,6 +148,9 @@ struct importer {
                 if (!is_own_field(*other.name)) other.type->erase(other.value);
     }
 
+    bool has_sequence() const {
+        return rules::has_key_sequence(*type.ops) || type.schema->names(type.name, sequence_line);
+    }
     bool takes(bool exists) const { return how == "replace" || exists == (how == "release"); }
 
     void change(boost::json::value const& row, any_ref const& to, bool is_new) {
@@ -187,6 +191,9 @@ struct importer {
                                      "' exists, but has less than this row. If its node crashed during an import, "
                                      "erase it; otherwise delete the row");
         if (!is_verbatim && !o.exists()) check_new(*trial);
+        if (!stranger && o.exists() && has_sequence() &&
+            json_text(*type.ops, body.find(type, key)->value()) != json_text(trial->fields(), trial->value()))
+            stranger = k;
         for (auto const& one : rules::guards_of(*trial)) {
             if (!one.takes_name()) continue;
             auto const text = rules::name_text(*type.ops, *one.member, one.name).substr(0, 100);
@@ -352,8 +359,7 @@ awaitable<std::string> import_rows(space in, import_request r) {
     bool const writes = r.writes();
     auto rows = read_rows(r.rows);
     bool const reserves = r.how == "reserve";
-    if ((writes || reserves) &&
-        (rules::has_key_sequence(*to.type.ops) || to.type.schema->names(r.type, sequence_line))) {
+    if ((writes || reserves) && to.has_sequence()) {
         std::uint64_t greatest = 0;
         for (auto const& row : rows) greatest = std::max(greatest, rules::number_in_key(row.at(0).get_string()));
         co_await rules::raise_key_sequence(in, r.type, greatest);
@@ -397,6 +403,7 @@ awaitable<std::string> import_rows(space in, import_request r) {
     if (writes && to.created) co_await awaited(save);
     boost::json::object answer{{"created", to.created}, {"skipped", to.skipped}, {"empty", to.empty}};
     if (!to.names.empty()) answer["names"] = std::move(to.names);
+    if (to.stranger) answer["stranger"] = *to.stranger;
     co_return json_text(answer);
 }
 
