@@ -117,6 +117,7 @@ void pinned::linger() const {
     kept.keep(*this, __builtin_return_address(0), reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)));
 }
 
+std::string_view pinned::space_name() const { return space_ ? std::string_view(space_->name()) : std::string_view(); }
 std::string const& pinned::key() const { return held().key; }
 bool pinned::exists() const {
     return space_ ? used().shows() && !is_replaced() : snapshot_host::of(held()).exists(*object_);

@@ -65,6 +65,8 @@ public:
         return std::move(*this);
     }
     bool is_empty() const { return !object_; }
+    /// Empty for a snapshot. Any thread may call it.
+    std::string_view space_name() const;
     bool is_frozen() const { return object_ && !space_; }
     /// True for the private copy of a transaction whose function runs.
     bool is_in_transaction() const;

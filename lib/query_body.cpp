@@ -86,6 +86,19 @@ awaitable<index_page> read_by_name(query_body query) {
     co_return rows;
 }
 
+/// Each combination of conditions has an index of its own, so a search form can use up the room for them.
+awaitable<index_page> read_or_scan(query_body query, call_start<index_page> from_index) {
+    try {
+        co_return co_await wait_for<void(boost::system::error_code, index_page)>(default_token(),
+                                                                                 std::move(from_index));
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != node_errc::memory_full) throw;
+    }
+    sharding::index_query named{query.name(), query.range()};
+    named.index.origin = row_origin::scan;
+    co_return co_await service::ask(query.scope(), named);
+}
+
 /// For shards and scans, where no single index has all rows: reads the object, and counts the rows up to its own.
 awaitable<std::optional<std::size_t>> count_rank(query_body query, std::vector<std::string> keys) {
     query = co_await rules::resolve_joins(query);
@@ -249,7 +262,12 @@ call_start<index_page> query_body::reading() const {
                                      });
     if (name_ || with_json)
         return service::spawned_call<index_page>(scope_.executor(), [what = *this] { return read_by_name(what); });
-    return [what = *this](auto who) { what.read(nullptr, handler_of(std::move(who), what.scope_.executor())); };
+    auto const from_index = [](query_body const& of) -> call_start<index_page> {
+        return [what = of](auto who) { what.read(nullptr, handler_of(std::move(who), what.scope_.executor())); };
+    };
+    if (!indexes::shape_of(*index_).is_combined() || !indexes::is_one_too_many(*index_)) return from_index(*this);
+    return service::spawned_call<index_page>(scope_.executor(),
+                                             [=, what = *this] { return read_or_scan(what, from_index(what)); });
 }
 
 call_start<index_page> query_body::reading_exactly() const {

@@ -56,7 +56,7 @@ void decisions_body::refuse_waiting(error_code why) {
 void decisions_body::refuse(error_code why) {
     if (!refusal_) refusal_ = why;
     refuse_waiting(why);
-    if (why != node_errc::stopped && !duties_.empty())
+    if (why != node_errc::stopped && plan_ != intent::leaves && !is_stopping_ && !duties_.empty())
         context().setup.alarm({alarm_kind::job, "no job runs on this node: " + why.message(), severity::error});
 }
 

@@ -44,6 +44,7 @@ node_body::node_body(any_io_executor executor, options const& o, std::optional<s
     spaces.on_unique_field = [this] { decisions.foresee(); };
     context.commits = [this] { return spaces.has_transactions() ? decisions.feed() : nullptr; };
     decisions.keep_space = [this](std::string const& space) { return keeper.keep_commits(space); };
+    spaces.want_copies = [this](std::string const& space) { keeper.keep_at_least(space, 2); };
     if (archive && archive->writes()) purge.on_ended = [this] { archive->begin_renewal(false); };
     members.on_shards = [this] { shards_changed(); };
     members.voters = [this] { return decisions.figures().value_or(decision_stats()).voters; };
@@ -298,7 +299,9 @@ void node_body::stop(done_handler handler) {
     };
     if (must_outlast_lease(*this)) return context.tasks.spawn(end_service(false), context.guarded(go_on));
     bool const has_duties = announce_stop(*this);
-    if (!has_duties && !leave.has_work_at_stop() && !(sharded_ && sharded_->must_hand_over())) return go_on({});
+    bool const has_work = has_duties || leave.has_work_at_stop() || (sharded_ && sharded_->must_hand_over()) ||
+                          (archive && archive->may_begin_generation());
+    if (!has_work) return go_on({});
     context.tasks.spawn(end_service(has_duties), context.guarded(go_on));
 }
 
@@ -314,6 +317,7 @@ awaitable<void> node_body::end_service(bool has_duties) {
         co_await leave.before_stop(std::max<std::chrono::nanoseconds>(deadline, context.now() + 5s));
     }
     if (sharded_) co_await sharded_->hand_over();
+    if (archive) co_await archive->await_generation();
 }
 
 /// Each wait for peers or for the program has its own limit. The deadline is for a disk or a thread that hangs.

@@ -31,6 +31,7 @@ void space_ending::step() {
     if (w.at <= stage::securing)
         if (auto why = obstacle()) return refuse(why);
     if (w.at == stage::waiting && is_ready()) {
+        if (w.what.drops && !w.what.witnesses) pass_on_rights();
         if (w.what.drops && w.what.terms.copies_left()) {
             space_.seal();
             space_.context().stop_reason = node_errc::closed;
@@ -47,6 +48,14 @@ void space_ending::step() {
     }
     if (w.at == stage::saving) save();
     space_.context().now() < w.deadline ? step_later() : time_is_up();
+}
+
+/// Rights belong to runs, and the others know only those that have written in the space.
+void space_ending::pass_on_rights() {
+    if (space_.features().rights.give_all() || !work_->what.terms.copies_left()) return;
+    space_.turns().warn_once("this node drops the space '" + printable(space_.name()) +
+                             "' with rights of bounded counters, because no other holder has written in it so far; "
+                             "to let others spend them, open it here again");
 }
 
 /// The pause grows with the time that has passed, because most endings take only a few milliseconds.

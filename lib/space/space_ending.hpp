@@ -66,6 +66,7 @@ private:
 
     void step();
     void step_later();
+    void pass_on_rights();
     error_code obstacle() const;
     bool has_too_few_holders() const;
     bool is_ready() const;

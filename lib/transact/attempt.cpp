@@ -268,6 +268,8 @@ awaitable<pinned> attempt::open_copy(query_scope in, struct_ops const& type, std
 
 /// It does not check an object of an ordinary type.
 awaitable<pinned> attempt::find(query_scope in, struct_ops const& type, std::string key) {
+    if (auto const* const own = type.is_transactional() ? nullptr : own_ordinary(in, type.name(), key))
+        co_return own->object.exists() ? own->object : pinned();
     auto finding = type.is_transactional() ? open_copy(in, type, key) : in.storage().find(in, type, key);
     auto const found = co_await std::move(finding);
     if (found.is_empty() || !found.exists()) co_return pinned();

@@ -215,6 +215,8 @@ private:
     awaitable<std::vector<std::string>> keys_with_any(rules::scoped_field where, std::vector<std::string> values,
                                                       std::size_t limit);
 
+    /// The object of an ordinary type that this attempt has created, or null.
+    copy* own_ordinary(query_scope const& in, std::string const& type, std::string const& key);
     copy& add_ordinary(query_scope const& in, service::write_request const& r);
 
     awaitable<void> cascade();
@@ -228,6 +230,7 @@ private:
     /// It also fills the guarded fields that have no value.
     static bool needs_guards(copy const& one);
     awaitable<void> check_guards(copy& one);
+    awaitable<bool> erase_if_parent_has_expired(query_scope in, struct_ops const& type, std::string key);
     awaitable<binding> find_parent(copy& child, rules::guard wanted);
     awaitable<bool> is_left_for_later(query_scope in, pinned one, unsigned levels_left);
 

@@ -32,8 +32,13 @@ std::string reason_in(boost::system::error_code const& ec) {
     return text.starts_with("dunlin.") ? text.substr(text.find(' ') + 1) : text;
 }
 
-[[noreturn]] void rethrow_without_effect(system_error const& e) {
+/// The outage that ends a repeat may also have hidden the outcome of the first call.
+[[noreturn]] void rethrow_without_effect(system_error const& e, bool has_id) {
     if (e.code() != node_errc::no_majority && e.code() != node_errc::timed_out) throw;
+    if (has_id)
+        throw system_error(reworded(node_errc::unknown_outcome,
+                                    reason_in(e.code()) + ". An earlier call with this id may have taken effect; "
+                                                          "repeat the transaction until it has a result"));
     auto const bare = e.code() == node_errc::no_majority ? node_errc::no_majority
                                                          : node_errc::timed_out; // a code keeps its first text
     throw system_error(reworded(bare, reason_in(e.code()) + ". The transaction has changed nothing"));
@@ -124,7 +129,7 @@ awaitable<std::uint64_t> call::present_position() {
         co_await open_feed();
         auto const answer = co_await feed().ask(nothing_new, deadline_);
         co_return answer.number;
-    } catch (system_error const& e) { rethrow_without_effect(e); }
+    } catch (system_error const& e) { rethrow_without_effect(e, !key_.empty()); }
 }
 
 awaitable<std::optional<std::string>> call::begin() {
@@ -148,7 +153,8 @@ awaitable<std::optional<std::string>> call::begin() {
             query_scope const in(main_);
             if (!key_.empty()) kept_ = co_await attempt_->copy_of(in, kept_type.name(), &kept_type, key_);
         } catch (system_error const& e) {
-            if (e.code() != node_errc::conflict || !attempt_ || feed().now() >= deadline_) rethrow_without_effect(e);
+            if (e.code() != node_errc::conflict || !attempt_ || feed().now() >= deadline_)
+                rethrow_without_effect(e, !key_.empty());
             attempt_->close();
         }
     while (attempt_->lost());
@@ -179,7 +185,7 @@ awaitable<bool> call::end(std::optional<std::string> result) {
         co_await submit(result && !failure);
     } catch (system_error const& e) {
         attempt_->close();
-        if (e.code() != node_errc::conflict || !attempt_->lost()) rethrow_without_effect(e);
+        if (e.code() != node_errc::conflict || !attempt_->lost()) rethrow_without_effect(e, !key_.empty());
         co_return false;
     }
     if (failure) std::rethrow_exception(failure);

@@ -138,7 +138,9 @@ pinned attempt::schema_for(std::shared_ptr<copied_space> const& in, std::vector<
 
 void attempt::note_committed_types() {
     for (auto const& [in, type] : described_)
-        shared_->spaces[in->name].committed.emplace(in->common.value_or(writer_id()), type);
+        if (auto const common = in->common.value_or(writer_id());
+            common != writer_id()) // a space that is made again begins without one too
+            shared_->spaces[in->name].committed.emplace(common, type);
 }
 
 std::vector<attempt::copy const*> attempt::write_to(deciding::commit& to, flight& sent) {

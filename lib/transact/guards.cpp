@@ -101,6 +101,8 @@ awaitable<attempt::binding> attempt::find_parent(copy& child, rules::guard wante
             if (!is_gone && field.rules->with_target == on_erase::protect && !child.is_import)
                 is_gone = co_await is_left_for_later(parent->in, parent->object, 16);
             if (!is_gone) life = rules::holding{.key = key, .life = object_in(parent->object).life()};
+        } else if (auto const* const own = own_ordinary(*it, type, key)) {
+            if (own->object.exists()) life = rules::holding{.key = key, .life = object_in(own->object).life()};
         } else {
             life = co_await rules::find_life(main_, *it, type, key);
         }
@@ -129,7 +131,29 @@ bool attempt::needs_guards(copy const& one) {
                                [&](auto const& m) { return m.is_guarded() && !is_checked(one, m); });
 }
 
-/// It changes nothing before all checks have passed.
+/// The cascade comes only with the erase of the parent, a minute after its deadline.
+awaitable<bool> attempt::erase_if_parent_has_expired(query_scope in, struct_ops const& type, std::string key) {
+    auto const home = rules::space_beside(in);
+    for (auto const& m : type.members()) {
+        if (!m.is_guarded() || m.rules->cascade_from.empty() || m.rules->with_target != on_erase::cascade) continue;
+        auto const& target = m.rules->cascade_from;
+        auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, target));
+        auto const* const ops = co_await rules::run_at(main_, places[0].executor(), struct_in(places[0], target));
+        if (places.size() > 1 || !ops || !ops->is_transactional() || !ops->may_end()) continue;
+        auto* const child = co_await copy_of(in, type.name(), &type, key);
+        auto const parent_key = rules::target_key(m, rules::value_in((*child)->get().value(), m));
+        if (!rules::can_be_key(parent_key)) continue;
+        auto const* const parent = co_await copy_of(places[0], target, ops, parent_key);
+        if (parent->object.exists()) continue;
+        co_await require_unprotected(*child);
+        child->is_unprotected = true;
+        child->object.erase();
+        co_return true;
+    }
+    co_return false;
+}
+
+/// It changes nothing of the object before all checks have passed.
 awaitable<void> attempt::check_guards(copy& one) {
     auto& o = one->get();
     std::vector<binding> bindings;
@@ -146,7 +170,10 @@ awaitable<void> attempt::check_guards(copy& one) {
         if (wanted.takes_name()) {
             rules::scoped_field const where{one.in, o.made_by(), &m, true};
             auto const holders = co_await keys_with(where, wanted.name, 2);
-            if (holders.size() > 1) wanted.throw_taken(*o.made_by());
+            if (holders.size() < 2) continue;
+            auto const& rival = holders[holders[0] == o.key];
+            bool const is_freed = co_await erase_if_parent_has_expired(one.in, *o.made_by(), rival);
+            if (!is_freed) wanted.throw_taken(*o.made_by());
         }
     }
     for (auto const& [field, place, life] : bindings) rules::bind_to_life(one->kinds(), o, *field, place, life);
@@ -160,6 +187,7 @@ awaitable<void> attempt::keep_rules() {
     if (!erased_.empty()) co_await cascade();
     for (auto& one : copies_)
         if (needs_guards(one.second)) co_await check_guards(one.second);
+    if (!erased_.empty()) co_await cascade();
 }
 
 } // namespace dunlin::transacting

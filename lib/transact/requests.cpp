@@ -188,9 +188,15 @@ awaitable<write_results> transact_some(query_scope given, std::span<write_reques
 }
 } // namespace
 
+attempt::copy* attempt::own_ordinary(query_scope const& in, std::string const& type, std::string const& key) {
+    auto const found = copies_.find(name_in(place_of(in), type, 'o', key));
+    return found == copies_.end() || found->second->type.is_transactional ? nullptr : &found->second;
+}
+
 /// Nobody else can know its key, so it needs no check.
 attempt::copy& attempt::add_ordinary(query_scope const& in, write_request const& r) {
     auto const& type = *r.declared;
+    if (auto* const own = own_ordinary(in, r.type, r.key); own && r.action == write_action::update) return *own;
     if (r.action != write_action::create || !r.has_new_key || in.shards() || in.in().body() != main_.body())
         throw_bad_call(
             "a transaction cannot change the ordinary type '" + printable(r.type) +

@@ -140,7 +140,7 @@ def note_write(*, is_made: bool) -> None:
 
 
 def in_transaction(scope: Scope) -> Scope:
-    """For the two calls on an ordinary class that can be part of one: a query with joins, and a create() without a key."""
+    """For the calls on an ordinary class that can be part of one: a query with joins, a create() without a key, and calls on that object."""
     return attempt.scope(scope) if (attempt := running()) and not isinstance(scope, _native.Scope) else scope
 
 

@@ -87,6 +87,7 @@ class _Pool:
 
     def _work(self) -> None:
         _this_thread.pool = self
+        _native.serve_node()
         while next_call := self._next():
             self._run(*next_call)
             del next_call  # its arguments keep a shard open
@@ -177,6 +178,7 @@ def _start_loop() -> asyncio.AbstractEventLoop:
             made.put(failure)
             return
         made.put(loop)
+        _native.serve_node()
         with asyncio.Runner(loop_factory=lambda: loop):
             loop.run_forever()
 
@@ -197,6 +199,7 @@ class Dispatcher:
         self.mailbox = _native.Mailbox()
         self.on_links: Callable[[], object] = lambda: None  # see _native.watch_links
         self.on_sigterm: Callable[[], object] = lambda: None  # see _native.wake_at_sigterm
+        self.on_unhandled_sigterm: Callable[[], object] = lambda: None
         self._program_loop = program_loop
         self._handlers: list[tuple[Handler, _Pool]] = []
         self._running: dict[int, _Call] = {}
@@ -227,6 +230,7 @@ class Dispatcher:
             self._thread.join(1)
 
     def _run(self) -> None:
+        _native.serve_node()
         try:
             while not self._is_closed:
                 next_due = min((due for due, _ in self._timers), default=math.inf)
@@ -259,6 +263,8 @@ class Dispatcher:
             self.on_links()
         elif number == -2:
             self.on_sigterm()
+        elif number == -3:
+            threading.Thread(target=self.on_unhandled_sigterm, name="dunlin stop", daemon=True).start()
         elif rest[1] is not None:
             handler, pool = self._handlers[number - 1]
             self._begin(handler, pool, *rest)

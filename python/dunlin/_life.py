@@ -348,6 +348,7 @@ class Life:
         stand_ins = self._stand_ins = StandIns(folder, node, functools.partial(self._make_stand_in, running_loop()))
         if slot := folder.slot:
             slot.publish(node.address())
+            dispatcher.on_unhandled_sigterm = _stop_before_death
             self._shutdown = Shutdown(node, folder, dispatcher)
         if folder.is_first:
             stand_ins.open_all()
@@ -416,6 +417,16 @@ def _stop_all() -> Error | None:
             log.error("the node could not save everything: %s", failure)
             failed = failure
     return failed
+
+
+def _stop_before_death() -> None:
+    """After a SIGTERM without a handler; see python/native/last_stop.cpp."""
+    _native.serve_node()
+    _native.note_last_stop(False)
+    try:
+        _stop_all()
+    finally:
+        _native.note_last_stop(True)
 
 
 def _begin_anew(*, is_testing: bool) -> None:

@@ -17,11 +17,9 @@ from ._board import (
 )
 from ._dispatcher import log
 from ._errors import Error
-from ._life import Part
-from ._node import Node, spaces_of_request
+from ._node import Node
 from ._receipt import waits_for_second_machine
 from ._shard_changes import begin_request
-from ._space import Space
 from ._threads import not_inherited
 from ._waiting import Lasting, Pause, Steps, await_, steady_time, wait
 
@@ -34,6 +32,8 @@ _PUBLIC = re.compile(r"(?:^|,)\s*(?:public\s*(?:$|,)|s-maxage=0*[1-9])", re.IGNO
 _SAFE_METHODS = ("GET", "HEAD", "OPTIONS")
 # Each change sets the byte of its request (python/native/engine.cpp). Without one, its origin is unknown.
 _mark: ContextVar[bytearray] = not_inherited(ContextVar("dunlin.request"), bytearray())
+# The names of the other spaces than `main` that it has changed.
+_spaces: ContextVar[set[str] | None] = not_inherited(ContextVar("dunlin.spaces", default=None), None)
 _Headers: TypeAlias = list[tuple[str, str]]
 _Message: TypeAlias = MutableMapping[str, Any]
 _Receive: TypeAlias = Callable[[], Awaitable[_Message]]
@@ -48,16 +48,15 @@ class _Begun(NamedTuple):
 class _Request:
     """Tells whether a request may have changed something. Several middlewares of one request share its mark."""
 
-    def __init__(self, method: str, notes_spaces: bool) -> None:
+    def __init__(self, method: str) -> None:
         self.is_safe = method in _SAFE_METHODS
         self.is_answered = False
         self._unmarked = _native.unmarked_changes()
         self._mark = _mark.get(bytearray()) or bytearray(1)
         self._before = _mark.set(self._mark)
-        outer = spaces_of_request.get()
-        self.spaces: set[Space] = outer[1] if notes_spaces and outer and outer[0] else set()
-        if notes_spaces:
-            spaces_of_request.set((self._mark, self.spaces))
+        outer = _spaces.get()
+        self.spaces = outer if outer is not None and self._before.old_value is self._mark else set()
+        _spaces.set(self.spaces)
 
     def may_have_written(self) -> bool:
         return not self.is_safe or self._mark != b"\0" or _native.unmarked_changes() != self._unmarked
@@ -111,7 +110,7 @@ class _Middleware:
         self._name = space
         self._header = f"dunlin-token{suffix_of(space)}"
         self._cookie = re.compile(rf"(?:^|[;,] *){self._header}=({_TOKEN})(?:$|[;,])")
-        _native.mark_changes_in(_mark)
+        _native.mark_changes_in(_mark, _spaces)
 
     def _begin(self, header: str, cookies: str) -> Steps[_Begun]:
         """Without a token, it does not start the node: a probe must get its answer, and a start catches up anyway."""
@@ -141,22 +140,18 @@ class _Middleware:
         """The headers for the answer. A shared cache would not keep a public one with a cookie."""
         token, request.is_answered = begun.token, True
         receipts: list[_native.Receipt] = []
-        if self._life.node and request.may_have_written():
+        if (node := self._life.node) and request.may_have_written():
             space = self._space._now()
             token = (receipt := space.seal()).token()
-            receipts = [one._now().seal() for one in request.spaces.copy() if self._is_another_of_node(one)]
+            if self._is_saved or self._is_replicated:
+                others = ({"main", *request.spaces.copy()} - {self._name}) & self._life.spaces
+                receipts = [node.space(name).seal() for name in others]
         request.close()  # its answer may be a stream that lasts for hours
         if token in ("", begun.token):
-            if self._is_replicated:
-                yield from self._replicate(request, receipts)
+            yield from self._confirm(request, receipts)
             return [self._set_cookie("", 0)] if begun.drops_cookie and not _PUBLIC.search(cache_control()) else []
         space.push()
-        if self._is_replicated:
-            yield from self._replicate(request, [receipt, *receipts])
-        elif self._is_saved:
-            saving = receipt.saved()
-            yield Lasting(saving, _SAVE_WITHIN)
-            saving.result()
+        yield from self._confirm(request, [receipt, *receipts])
         if board := self._life.board(self._name):
             try:
                 board.post(space)
@@ -164,8 +159,14 @@ class _Middleware:
                 log.warning("the other workers may not show a change at once: %s", failure)
         return [(self._header, token)] + ([] if _PUBLIC.search(cache_control()) else [self._set_cookie(token, TOKEN_LIFE)])
 
-    def _is_another_of_node(self, space: Space) -> bool:
-        return space is not self._space and isinstance(space._of, Part) and space._of.life is self._life and not space._has_ended()
+    def _confirm(self, request: _Request, receipts: list[_native.Receipt]) -> Steps[None]:
+        if self._is_replicated:
+            yield from self._replicate(request, receipts)
+        elif self._is_saved:
+            for receipt in receipts:
+                saving = receipt.saved()
+                yield Lasting(saving, _SAVE_WITHIN)
+                saving.result()
 
     def _replicate(self, request: _Request, receipts: list[_native.Receipt]) -> Steps[None]:
         """A change in a shard is only on the disk of one holder when its call returns."""
@@ -207,7 +208,7 @@ class AsgiMiddleware(_Middleware):
                 message = {**message, "headers": headers + [(key.encode(), value.encode()) for key, value in more] if more else headers}
             await send(message)
 
-        with contextlib.closing(_Request(scope.get("method", ""), self._is_replicated)) as request:
+        with contextlib.closing(_Request(scope.get("method", ""))) as request:
             if scope["type"] == "websocket":
                 request.close()
             try:
@@ -233,7 +234,7 @@ class WsgiMiddleware(_Middleware):
             with _keeping_exception():
                 wait(self._end_without_answer(begun, request))
 
-        with contextlib.closing(_Request(environ.get("REQUEST_METHOD", ""), self._is_replicated)) as request:
+        with contextlib.closing(_Request(environ.get("REQUEST_METHOD", ""))) as request:
             try:
                 answer: Iterable[bytes] = self._app(environ, start_with_token)
             except Exception:

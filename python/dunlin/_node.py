@@ -8,7 +8,6 @@ import math
 import os
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextvars import ContextVar
 from typing import Any, Self, SupportsFloat, TypeVar, overload
 
 from . import _native
@@ -23,15 +22,11 @@ from ._life import Life, Part
 from ._sharded import Sharded
 from ._siblings import metrics_of_folder
 from ._space import Space, named_space
-from ._threads import not_inherited
 from ._transactions import USUAL_TIMEOUT, atransact, transact
 from ._waiting import Steps, await_, twins, wait
 
 F = TypeVar("F", bound=Callable[[], object])
 H = TypeVar("H")
-# The spaces that the running request has asked for, if its middleware must wait for them.
-# With the mark of the request, which is empty once that has ended. Its thread keeps the variable.
-spaces_of_request: ContextVar[tuple[bytearray, set[Space]] | None] = not_inherited(ContextVar("dunlin.spaces", default=None), None)
 _RANGES = {  # the C++ node would name the times in milliseconds
     "voters": (0, 9, "a number from 1 to 9"),
     "expect": (0, 256, "a number of machines from 1 to 256"),
@@ -214,10 +209,7 @@ class Node(Space, Decisions):
         With `copies`, from 1 to 9, so many disks keep it, even if their programs do not open it. The cluster stores the number.
         """
         copies = None if copies is None else whole(copies, "copies", 1, 9)
-        found = named_space(self._life, name, copies)
-        if (request := spaces_of_request.get()) and request[0]:
-            request[1].add(found)
-        return found
+        return named_space(self._life, name, copies)
 
     @typed
     def sharded(self, name: str, *, shards: int = 256, copies: int = 3) -> Sharded:

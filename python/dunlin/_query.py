@@ -215,8 +215,10 @@ class _Selection(Generic[T]):
         """
         others = tuple(one for one in others if one is not None) if others else ()
         names_field = others and not isinstance(others[0], Q)
-        if not (others or conditions) or (names_field and (conditions or others[1:])):
+        if names_field and (conditions or others[1:]):
             raise TypeError('where() needs a field, as in where(country="NO") or where(User.country).equals("NO")')
+        if not (others or conditions):
+            others = (Q(),)
         if names_field:
             return Condition(self, self._name_of(others[0]))
         cls, query, joins = self._source.cls, self, {}

@@ -83,6 +83,10 @@ class Server:
     def keeps_its_ports(self) -> bool:
         return bool(self._ports) and self._ports <= _sockets_of(self._master).keys()
 
+    def has_closed_its_ports(self) -> bool:
+        """gunicorn does that first at each kind of shutdown."""
+        return bool(self._ports) and os.getppid() == self._master and not self.keeps_its_ports()
+
     def other_workers(self) -> set[Process]:
         """Also those that have no node so far. As process 1, a master has the daemons of its container as children too."""
         found = set()

@@ -57,6 +57,10 @@ class Shutdown:
     def _machine_ends(self) -> bool | None:
         """None if the next moments may show it."""
         folder, server = self._folder, self._server
+        if server.has_closed_its_ports():  # a program that was started beside the server may never get a signal
+            children = server.other_workers()
+            if all((one.process, one.start) in children for one in folder.staying_holders() if one.address):
+                return True
         if is_worker() and (not folder.had_sigterm or server.hides_its_plans()):
             return False  # without SIGTERM, it is being recycled
         terminated, staying = folder.terminated(), folder.staying_holders()

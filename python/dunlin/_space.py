@@ -6,7 +6,7 @@ import functools
 import itertools
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextvars import ContextVar
-from typing import Any, TypeAlias, TypeVar, overload
+from typing import Any, TypeAlias, TypeVar, cast, overload
 
 from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed, whole
@@ -454,6 +454,10 @@ class Space:
                 raise TypeError("get() got the key twice; leave out one")
             unique[cls._dunlin_key or ("key" if "pk" in cls._forms else "pk")] = name
         sought = (yield from self._query_for(cls, unique)) if len(unique) > 1 else _rules.sought_by(cls, name, unique)
+        if (own := in_transaction(scope)) is not scope and isinstance(sought, str):  # it may have created the object
+            if (stored := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:
+                return cast("T", stored)
+            scope = own
         found: T = yield from _rules.get(cls, scope, sought)
         return found
 
@@ -477,7 +481,7 @@ class Space:
         return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, _given_key(cls, name, values), values, merges=True), sought))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
-        scope = yield from self._scope_of(of, "update")
+        scope = in_transaction((yield from self._scope_of(of, "update")))
         changed: T = (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, fields)))[0]
         return changed
 

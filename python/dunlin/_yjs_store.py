@@ -13,23 +13,54 @@ from collections.abc import Callable, Iterable
 import pycrdt
 
 from ._collections import Map
-from ._object import Flag, Object
+from ._object import Flag, Object, erase, exists
+from ._object import key as key_of
+from ._rules import new_row, write
+from ._space import Space
+from ._waiting import wait
 from ._yjs_wire import only_deletes_known, read_state_vector
 
 log = logging.getLogger("dunlin")
 
 _PART_BYTES = 512 << 10
 _DIGEST_BYTES = 12
+_WHOLE, _EDIT = b"w", b"e"  # the first byte of a key; a whole document has no content that it knows to be deleted
 _SMALL_REST = 16 << 10  # the updates beside the largest are left alone up to this size
 
 
-class Document(Object, name="yjs_document"):
+class Document(Object, name="yjs_document", erase_wins=True):
     """A stored document. Its key is its name. Use it to list or watch documents."""
 
     updates: Map[bytes, bytes]
-    """By the digest of an update, the number of its parts, and the number of this part."""
-    is_erased: Flag
-    """Set by `dunlin.yjs.erase`."""
+    """By the kind of an update, its digest, the number of its parts, and the number of this part."""
+
+
+class Marker(Object, name="yjs_erased"):
+    """It keeps editors from sending an erased document again."""
+
+    is_set: Flag
+
+
+def _begin(space: Space, stored: Document) -> None:
+    """get_or_create() without a wait: the document is open already, and this may run on an event loop."""
+    if not exists(stored):
+        name = key_of(stored)
+        with space.atomic():
+            wait(write(Document, space._now(), "create", new_row(Document, name, {}, merges=True), name))
+
+
+def erase_for_good(space: Space, stored: Document, marker: Marker) -> None:
+    """It begins a missing document first, so that the erase also wins over one that this node has not heard of."""
+    if marker.is_set and not exists(stored):
+        return
+    marker.is_set = True
+    _begin(space, stored)
+    erase(stored)
+
+
+def has_rival_copies(stored: Document) -> bool:
+    """Then one of them may have what the other has deleted."""
+    return len({name[:-1] for name in stored.updates if name.startswith(_WHOLE)}) > 1
 
 
 def _guarded(work: Callable[[], object]) -> None:
@@ -45,8 +76,9 @@ def _guarded(work: Callable[[], object]) -> None:
 class Replica:
     """A pycrdt.Doc that follows a stored document. `on_news` gets what is new to it."""
 
-    def __init__(self, stored: Document, on_news: Callable[[bytes], None] = lambda _: None) -> None:
-        self._stored, self._parts, self._on_news = stored, stored.updates, on_news
+    def __init__(self, space: Space, stored: Document, marker: Marker, on_news: Callable[[bytes], None] = lambda _: None) -> None:
+        self._space, self._stored, self._marker, self._on_news = space, stored, marker, on_news
+        self._parts = stored.updates
         self._updates_max = random.randrange(48, 80)  # so that nodes seldom merge at once
         self._load()
 
@@ -75,19 +107,15 @@ class Replica:
 
     def follow(self) -> None:
         """Takes the changes of other nodes and workers."""
-        if self._stored.is_erased:
-            self.is_erased = True
-            if self._parts:  # from a node that had not heard of the erase
-                self._parts.clear()
-        counts = collections.Counter(key[:-1] for key in self._parts)
-        self.is_erased = self.is_erased or (bool(self._updates) and not counts)
-        before, self._updates = self._updates, {name: self._updates[name] for name in self._updates.keys() & counts.keys()}
-        fresh = {}
-        for name in counts.keys() - before.keys():
-            parts = [self._parts.get(key) for key in _keys_of(name)]
-            if None not in parts:  # it may be incomplete, or merged meanwhile; then the watch reports again
-                fresh[name] = b"".join(parts)
-        self._updates |= fresh
+        fresh: dict[bytes, bytes] = {}
+        had_some, is_stable = bool(self._updates), False
+        while not is_stable:  # a peer may merge updates between the listing and the reads
+            counts = collections.Counter(key[:-1] for key in self._parts)
+            found = {name: [self._parts.get(key) for key in _keys_of(name)] for name in counts.keys() - self._updates.keys() if counts[name] == name[-1]}
+            fresh = {name: b"".join(parts) for name, parts in found.items() if None not in parts}
+            is_stable = len(fresh) == len(found)
+        self.is_erased = self.is_erased or bool(self._marker.is_set) or (had_some and not counts)
+        self._updates = {name: self._updates[name] for name in self._updates.keys() & counts.keys()} | fresh
         self._is_tidy = self._is_tidy and not fresh
         try:  # merged, they are in the order of their causes
             if fresh:
@@ -104,12 +132,14 @@ class Replica:
                 log.error("a stored update of a Yjs document is left out: %s", failure)
                 self._updates[name] = b""
 
-    def add(self, update: bytes, *, is_complete: bool = False) -> None:
-        """Raises ValueError for a bad update. With `is_complete`, it has all its causes, so only its news are stored."""
+    def add(self, update: bytes, *, may_be_known: bool = False) -> None:
+        """Raises ValueError for a bad update. With `may_be_known`, only its news are stored, if all its causes are here."""
         _guarded(lambda: pycrdt.get_state(update))
+        if self._marker.is_set:
+            raise ValueError(f"the document {key_of(self._stored)!r} was erased for good; use another name")
         try:
             self._apply(update)
-            for one in self._news if is_complete else [update]:
+            for one in self._news if may_be_known and self._has_taken(update, self.doc.get_state()) else [update]:
                 self._store(one)
                 self.has_added = True
                 self._is_tidy = self._is_tidy and not self._has_deletes(one)
@@ -120,25 +150,31 @@ class Replica:
         self._tell()
         self._compact()
 
+    @staticmethod
+    def _has_taken(update: bytes, state: bytes) -> bool:
+        return only_deletes_known(pycrdt.get_update(update, state), read_state_vector(state))
+
     def _has_deletes(self, update: bytes) -> bool:
         return bool(update) and pycrdt.get_update(update, self.doc.get_state()) != b"\0\0"
 
     def drop_deleted(self) -> None:
         """Stores the document without its deleted content, if it may have any."""
-        if not self._is_tidy and any(map(self._has_deletes, self._updates.values())):
+        edits = [one for name, one in self._updates.items() if not name.startswith(_WHOLE)]
+        if not self._is_tidy and (len(edits) < len(self._updates) - 1 or any(map(self._has_deletes, edits))):
             self._rewrite()
         self._is_tidy = True
 
-    def _store(self, update: bytes) -> bytes:
-        name = hashlib.blake2b(update, digest_size=_DIGEST_BYTES).digest() + bytes([-(-len(update) // _PART_BYTES)])
+    def _store(self, update: bytes, kind: bytes = _EDIT) -> bytes:
+        _begin(self._space, self._stored)
+        name = kind + hashlib.blake2b(update, digest_size=_DIGEST_BYTES).digest() + bytes([-(-len(update) // _PART_BYTES)])
         for k, key in enumerate(_keys_of(name)):
             self._parts[key] = update[k * _PART_BYTES : (k + 1) * _PART_BYTES]
         self._updates[name] = update
         return name
 
-    def _replace(self, names: Iterable[bytes], merged: bytes) -> None:
+    def _replace(self, names: Iterable[bytes], merged: bytes, kind: bytes = _EDIT) -> None:
         """No node sees the erases before the new update, so this needs no atomic."""
-        for name in set(names) - {self._store(merged)}:
+        for name in set(names) - {self._store(merged, kind)}:
             del self._updates[name]
             for key in _keys_of(name):
                 self._parts.pop(key, None)
@@ -163,10 +199,9 @@ class Replica:
     def _rewrite(self) -> None:
         """The Doc has dropped deleted content. But it lacks the updates whose causes have not arrived."""
         state = self.doc.get_state()
-        known = read_state_vector(state)
-        waiting = {name for name, one in self._updates.items() if not (one and only_deletes_known(pycrdt.get_update(one, state), known))}
+        waiting = {name for name, one in self._updates.items() if not (one and self._has_taken(one, state))}
         self._waiting_bytes = sum(len(self._updates[name]) for name in waiting)
-        self._replace(self._updates.keys() - waiting, self.doc.get_update())
+        self._replace(self._updates.keys() - waiting, self.doc.get_update(), _WHOLE)
 
 
 def _keys_of(name: bytes) -> list[bytes]:

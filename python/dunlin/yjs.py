@@ -8,6 +8,7 @@ import contextlib
 import inspect
 import json
 import logging
+import random
 import time
 from collections import deque
 from collections.abc import Awaitable, Callable, Collection, MutableMapping
@@ -22,10 +23,10 @@ except ImportError as lack:
 from . import _yjs_wire as wire
 from ._collections import Map
 from ._errors import Error
-from ._object import Ephemeral, Object, key
+from ._object import Ephemeral, Object
 from ._space import Space
 from ._watch import Change, Watch
-from ._yjs_store import Document, Replica
+from ._yjs_store import Document, Marker, Replica, erase_for_good, has_rival_copies
 
 __all__ = ["Document", "Endpoint", "aerase", "aload", "asave", "erase", "load", "save"]
 
@@ -41,55 +42,74 @@ _DOCUMENT_BYTES_MAX = 32 << 20
 _AWARENESS_BYTES_MAX, _CLIENTS_PER_CONNECTION = 8 << 10, 16
 _AWARENESS_LIFE = 60  # seconds; Yjs renews it every 15
 _AUTHORIZE_EVERY = 30
+_MERGE_AFTER = 0.5  # seconds, or up to twice that, so that workers seldom do it at once
 _GOING_AWAY, _BAD_DATA, _NOT_ALLOWED, _TOO_LARGE, _TRY_AGAIN = 1001, 1007, 1008, 1009, 1013
 
 
-def _load(stored: Document) -> "pycrdt.Doc[Any]":
-    with contextlib.closing(Replica(stored)) as replica:
+_Stored: TypeAlias = tuple[Space, Document, Marker]
+
+
+def _open(space: Space, name: str) -> _Stored:
+    return space, space.open(Document, name), space.open(Marker, name)
+
+
+async def _aopen(space: Space, name: str) -> _Stored:
+    return space, await space.aopen(Document, name), await space.aopen(Marker, name)
+
+
+def _load(stored: _Stored) -> "pycrdt.Doc[Any]":
+    with contextlib.closing(Replica(*stored)) as replica:
         return replica.doc
 
 
-def _save(stored: Document, update: bytes) -> None:
-    with contextlib.closing(Replica(stored)) as replica:
-        if replica.is_erased:
-            raise ValueError(f"the document {key(stored)!r} was erased for good; use another name")
-        replica.add(update)
+def _save(stored: _Stored, update: bytes) -> None:
+    with contextlib.closing(Replica(*stored)) as replica:
+        replica.add(update, may_be_known=True)
         replica.drop_deleted()
-
-
-def _erase(stored: Document) -> None:
-    stored.is_erased = True
-    stored.updates.clear()
 
 
 def load(space: Space, name: str) -> "pycrdt.Doc[Any]":
     """A copy of the document, for example to index its text. It is empty if there is none."""
-    return _load(space.open(Document, name))
+    return _load(_open(space, name))
 
 
 def save(space: Space, name: str, update: bytes) -> None:
     """Adds an update to the document, such as `doc.get_update()` of a changed copy. Its editors get it at once."""
-    _save(space.open(Document, name), update)
+    _save(_open(space, name), update)
 
 
 def erase(space: Space, name: str) -> None:
     """Erases the document for good. A marker stays, so that no editor can bring it back."""
-    _erase(space.open(Document, name))
+    erase_for_good(*_open(space, name))
 
 
 async def aload(space: Space, name: str) -> "pycrdt.Doc[Any]":
     """`load` for asyncio."""
-    return _load(await space.aopen(Document, name))
+    return _load(await _aopen(space, name))
 
 
 async def asave(space: Space, name: str, update: bytes) -> None:
     """`save` for asyncio."""
-    _save(await space.aopen(Document, name), update)
+    _save(await _aopen(space, name), update)
 
 
 async def aerase(space: Space, name: str) -> None:
     """`erase` for asyncio."""
-    _erase(await space.aopen(Document, name))
+    erase_for_good(*await _aopen(space, name))
+
+
+async def _merge_rival_copies(space: Space) -> None:
+    """Two sides of a partition may each store a whole document, and no editor may come to merge them."""
+    with contextlib.suppress(Error), space.watch(Document) as changes:  # the next connection begins it again
+        async for change in changes:
+            if not (change.remote and change.key) or change.erased:
+                continue
+            stored = await _aopen(space, change.key)
+            if has_rival_copies(stored[1]):
+                await asyncio.sleep(_MERGE_AFTER * (1 + random.random()))
+            if has_rival_copies(stored[1]):
+                with contextlib.closing(Replica(*stored)) as replica:
+                    replica.drop_deleted()
 
 
 class _Visitors(Object, name="yjs_awareness"):
@@ -143,21 +163,22 @@ class _Connection:
 class _Room:
     """One document at one event loop, while it has connections."""
 
-    def __init__(self, space: Space, stored: Document, visitors: _Visitors) -> None:
+    def __init__(self, stored: _Stored, visitors: _Visitors) -> None:
+        space, document, marker = stored
         self.connections: set[_Connection] = set()
         self.is_over = False
-        self._states = visitors.states
+        self._document, self._states = document, visitors.states
         self._told: dict[int, wire.Awareness] = {}
-        self.replica = Replica(stored, lambda news: self._post(wire.encoded(wire.SYNC, wire.UPDATE, news)))
+        self.replica = Replica(*stored, lambda news: self._post(wire.encoded(wire.SYNC, wire.UPDATE, news)))
         self._follow_awareness()
-        steps = ((stored, self._follow_document), (visitors, self._follow_awareness))
+        steps = ((document, self._follow_document), (marker, self._follow_document), (visitors, self._follow_awareness))
         self._tasks = [asyncio.create_task(self._follow(space.watch(one), step)) for one, step in steps]
 
     def close(self) -> None:
         for task in self._tasks:
             task.cancel()
-        if self.replica.has_added and not self.is_over:
-            with contextlib.suppress(Error):  # the next editor does it
+        with contextlib.suppress(Error):  # the next editor does it
+            if not self.is_over and (self.replica.has_added or has_rival_copies(self._document)):
                 self.replica.follow()
                 if not self.replica.is_erased:
                     self.replica.drop_deleted()
@@ -266,6 +287,7 @@ class Endpoint:
         self._space, self._authorize, self._origins = space, authorize, frozenset(origins)
         self._max_bytes, self._max_rate = max_bytes, max_rate
         self._rooms: dict[tuple[asyncio.AbstractEventLoop, str], _Room] = {}
+        self._merger: asyncio.Task[None] | None = None
 
     async def __call__(self, scope: _Message, receive: _Receive, send: _Send) -> None:
         if scope["type"] == "http":
@@ -303,16 +325,18 @@ class Endpoint:
 
     async def _serve(self, scope: _Message, name: str, own: _Connection, receive: _Receive, send: _Send) -> None:
         try:
-            stored, visitors = await self._space.aopen(Document, name), await self._space.aopen(_Visitors, name)
+            stored, visitors = await _aopen(self._space, name), await self._space.aopen(_Visitors, name)
         except Error as failure:
             raise _Closed(_TRY_AGAIN, failure.code) from None
         await send({"type": "websocket.accept"})
-        if stored.is_erased:
+        if stored[2].is_set:
             raise _Closed(_GOING_AWAY, "the document was erased")
+        if not self._merger or self._merger.done() or self._merger.get_loop().is_closed():
+            self._merger = asyncio.create_task(_merge_rival_copies(self._space))
         place = asyncio.get_running_loop(), name
         room = self._rooms.get(place)
         if not room or room.is_over:
-            room = self._rooms[place] = _Room(self._space, stored, visitors)
+            room = self._rooms[place] = _Room(stored, visitors)
         work = (self._receive_all(room, own, receive), own.send_all(send), self._check_right(scope, name, own), own.until_closed())
         tasks = list(map(asyncio.create_task, work))
         try:
@@ -374,7 +398,7 @@ class Endpoint:
         elif data[:1] != b"\0" and self._is_full(room.replica):  # it may still delete
             raise _Closed(_TOO_LARGE, f"a document has at most {self._max_bytes} bytes")
         else:
-            room.replica.add(data, is_complete=step == wire.STEP_2)
+            room.replica.add(data, may_be_known=step == wire.STEP_2)
         return 0
 
     def _is_full(self, replica: Replica) -> bool:

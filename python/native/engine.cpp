@@ -128,6 +128,14 @@ void engine::mark_request() {
     if (auto const mark = open_mark(request_mark); !mark.is_valid() || !set_mark(mark)) ++unmarked_changes;
 }
 
+void engine::add_space_of_request(std::string_view name) {
+    PyObject* found = nullptr;
+    if (!open_mark(request_mark).is_valid()) return;
+    if (PyContextVar_Get(request_spaces, nullptr, &found) < 0) throw nb::python_error();
+    if (auto const all = nb::steal(found); found && PySet_Check(found))
+        nb::borrow<nb::set>(all).add(nb::str(name.data(), name.size()));
+}
+
 void engine::mark_transaction(function_view<bool()> is_part) {
     auto const mark = open_mark(transaction_mark);
     if (!mark.is_valid()) return;
@@ -145,7 +153,7 @@ void engine::lock() {
     if (atomic_ && atomic_->thread != std::this_thread::get_id()) wait_for_atomic();
     if (has_undone_elsewhere_ && !atomic_) atomic_now = nullptr;
     ++accesses_;
-    if (!halts_python_) return;
+    if (!halts_program_ || (serves_node && !halts_all_)) return;
     loop_.unlock();
     sleep_for_ever();
 }

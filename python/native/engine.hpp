@@ -74,7 +74,12 @@ public:
     static void mark_change() {
         if (request_mark) mark_request();
     }
-    static inline constinit std::atomic<PyObject*> request_mark = nullptr; // a ContextVar
+    /// The same for the space in which it does so.
+    static void mark_space(std::string_view name) {
+        if (request_mark && !name.empty() && name != "main") add_space_of_request(name);
+    }
+    static void add_space_of_request(std::string_view name);
+    static inline constinit std::atomic<PyObject*> request_mark = nullptr, request_spaces = nullptr; // ContextVars
     static inline constinit std::atomic<std::uint64_t> unmarked_changes = 0;
     /// If the caller is in a transaction (python/dunlin/_attempt.py), notes a change that is part of it, and refuses
     /// any other. Call it without the lock.
@@ -84,7 +89,10 @@ public:
     std::uint64_t count_changes();
     std::uint64_t count_accesses() { return access(*this), accesses_; }
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
-    void halt_python() { halts_python_ = true; }
+    void halt_python() { halts_program_ = halts_all_ = true; }
+    /// The same, but the threads that serve a node go on.
+    void halt_program() { halts_program_ = true; }
+    static inline thread_local constinit bool serves_node = false;
     /// No handler runs after this, because the libraries of the process end next.
     void end();
 
@@ -147,7 +155,7 @@ private:
     std::uint64_t last_atomic_ = 0, changes_ = 0, accesses_ = 0;
     bool has_undone_elsewhere_ = false; // an atomic was undone by another thread than its own
     std::set<std::uint64_t> interrupted_;
-    bool halts_python_ = false;
+    bool halts_program_ = false, halts_all_ = false;
 
     engine();
     void lock();
@@ -184,9 +192,14 @@ public:
     template <class F> auto change(F f) const {
         if (engine::transaction_mark) [[unlikely]]
             engine::mark_transaction([this] { return is_in_transaction(); });
+        mark_space();
         engine::change const locked(box_->of);
         if constexpr (std::same_as<T, dynamic_field>) box_->value.refuse_revival();
         return f(box_->value);
+    }
+    void mark_space() const {
+        if constexpr (std::same_as<T, dynamic_field>) engine::mark_space(box_->value.space_name());
+        if constexpr (std::same_as<T, dynamic_objects>) engine::mark_space(box_->value.space().name());
     }
     /// For the engine's thread, for code under an access, and for what never changes.
     T& get() const { return box_->value; }

@@ -20,6 +20,8 @@ asm(".hidden __cxa_atexit");
 namespace dunlin::python {
 
 namespace {
+enum class python_stop : std::uint8_t { none, running, ended };
+
 /// A forked child makes its own.
 struct started_nodes {
     engine& of;
@@ -27,6 +29,7 @@ struct started_nodes {
     std::map<node const*, mailbox> watchers{}; // likewise
     std::atomic<bool> has_any = false, had_sigterm = false;
     std::atomic<bool> is_replaced = false; // a server may start another process in place of this one
+    std::atomic<python_stop> stop = python_stop::none;
     std::array<int, 2> sigterm_pipe{-1, -1};
 };
 std::atomic<started_nodes*> of_this_process = nullptr;
@@ -38,7 +41,27 @@ void report_unsaved(std::string const& why) {
     log_to_standard_error(severity::error, "the node could not save everything: " + why, {});
 }
 
-/// Python's threads stand still from here on. With errors, they would report failures that the program never had.
+std::chrono::seconds time_for_stop() {
+    return 2 * longest_grace.load() + std::chrono::seconds(27); // the handover may take 20 s
+}
+
+/// Only Python can finish jobs, and tell whether the machine ends. It may never get to that, if a thread keeps the GIL.
+/// The program's own threads stand still from here on. With errors, they would report failures that it never had.
+void stop_in_python(started_nodes& nodes) {
+    using namespace std::chrono_literals;
+    nodes.had_sigterm = true;
+    boost::asio::post(nodes.of.executor(), [&nodes] {
+        nodes.of.halt_program();
+        if (nodes.watchers.empty()) return void(nodes.stop = python_stop::ended);
+        nodes.watchers.begin()->second.put([] { return nb::make_tuple(-3); });
+    });
+    for (auto const began = std::chrono::steady_clock::now(); nodes.stop != python_stop::ended;) {
+        if (std::chrono::steady_clock::now() - began > (nodes.stop == python_stop::none ? 2s : time_for_stop())) return;
+        std::this_thread::sleep_for(5ms);
+    }
+}
+
+/// All threads of Python stand still from here on.
 void stop_and_wait(started_nodes& nodes) {
     if (!nodes.has_any) return;
     auto pending = std::make_shared<std::promise<void>>();
@@ -53,7 +76,7 @@ void stop_and_wait(started_nodes& nodes) {
             one.second.get().stop(boost::asio::bind_executor(nodes.of.executor(), done));
         }
     });
-    auto const limit = 2 * longest_grace.load() + std::chrono::seconds(27); // the handover may take 20 s
+    auto const limit = time_for_stop();
     if (stopped.wait_for(limit) == std::future_status::timeout)
         report_unsaved("it has not stopped within " + std::to_string(limit.count()) + " s");
 }
@@ -84,6 +107,7 @@ void wake(mailbox const& watcher) {
 void follow_pipe(started_nodes& nodes) {
     for (char sign = 0; ::read(nodes.sigterm_pipe[0], &sign, 1) == 1;) {
         if (sign == unhandled) {
+            stop_in_python(nodes);
             stop_and_wait(nodes);
             die_of_sigterm();
             if (::getpid() == 1) ::_exit(128 + SIGTERM);
@@ -168,6 +192,9 @@ void bind_sigterm(nb::module_& m) {
         n.read([&](node const& it) { nodes.watchers.insert_or_assign(&it, box); });
         if (nodes.had_sigterm) wake(box);
     });
+    m.def("serve_node", [] { engine::serves_node = true; });
+    m.def("note_last_stop",
+          [](bool has_ended) { own_nodes().stop = has_ended ? python_stop::ended : python_stop::running; });
     m.def("had_sigterm", [] { return of_this_process && of_this_process.load()->had_sigterm; });
     m.def("is_listening", is_listening);
 }

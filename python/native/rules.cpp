@@ -106,6 +106,7 @@ template <class T> for_python as_written(held<T> const& of, dynamic_type type, w
 
 template <class T, class Make, class Convert> nb::object writing(held<T> const& of, Make make, Convert convert) {
     engine::mark_change();
+    of.mark_space();
     if (engine::transaction_mark && !std::same_as<T, query_scope>)
         engine::mark_transaction([] { return false; }); // see note_write()
     return nb::cast(spawning(of, make, convert));

@@ -204,7 +204,10 @@ void bind_objects(nb::module_& m) {
         .def("undo", &python_atomic::undo)
         .def("interrupt", &python_atomic::interrupt);
     m.def("ask_before_blocking", [](nb::callable may_block) { engine::may_block = may_block.release().ptr(); });
-    m.def("mark_changes_in", [](nb::object variable) { engine::request_mark = variable.release().ptr(); });
+    m.def("mark_changes_in", [](nb::object mark, nb::object spaces) {
+        engine::request_spaces = spaces.release().ptr();
+        engine::request_mark = mark.release().ptr();
+    });
     m.def("unmarked_changes", [] { return engine::unmarked_changes.load(); });
     m.def("lock_acquisitions", [] { return engine::current().count_accesses(); });
     m.def("is_in_atomic", [] { return engine::current().open_atomic_id() != 0; });

@@ -111,6 +111,14 @@ def pair():
 
 
 @pytest.fixture
+def sites():
+    """Like `pair`, but each can start again without the other."""
+    address = f"127.0.0.1:{free_port()}"
+    with dunlin.Node(data="a", listen=address, sync_deadline=0) as a, dunlin.Node(data="b", join=address, sync_deadline=0) as b:
+        yield a, b
+
+
+@pytest.fixture
 def start():
     """Starts processes, and ends them after the test."""
     started = []

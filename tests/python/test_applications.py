@@ -159,6 +159,39 @@ def test_an_answer_that_has_waited_for_the_disk_outlasts_a_kill():
     assert run_script('print(dunlin.Node(data="state").open(Page, "home").visits)') == "1"
 
 
+@pytest.mark.parametrize("option", ["saved", "replicated"])
+@pytest.mark.parametrize(
+    "write",
+    [
+        'node.space("orders").open(Sheet, "home").visits += 1',
+        'orders.open(Sheet, "home").visits += 1',
+        'orders.create(Sheet, "home", visits=1)',
+        "home.visits += 1",
+        "home.title = 'x'",
+    ],
+)
+def test_an_answer_waits_for_the_disk_in_a_named_space(option, write):
+    head = """
+        class Sheet(dunlin.Object):
+            visits: dunlin.Counter
+            title: str
+        node = dunlin.Node(data="state", save_delay=10)
+        orders = node.space("orders")
+        home = orders.open(Sheet, "home")
+    """
+    script = f"""
+        import os
+        orders.open(Sheet, "first").visits += 1
+        orders.receipt().saved()
+        def app(environ, start_response):
+            {write}
+            start_response("200 OK", [])
+        dunlin.WsgiMiddleware(app, node, {option}=True)({{"REQUEST_METHOD": "POST"}}, lambda *_: os._exit(0))
+    """
+    run_script(head + script)
+    assert run_script(head + "    print(dunlin.exists(home))") == "True"
+
+
 def await_members(node):
     eventually(lambda: sum(one["member"] for one in node.status()["roster"]) == 2)
 

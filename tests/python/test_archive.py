@@ -165,6 +165,73 @@ def test_a_revert_minds_unique_values_references_and_deadlines(archive):
         assert dunlin.exists(session)
 
 
+def test_a_revert_shows_no_secret_and_restores_a_set_of_references(archive):
+    class Locker(dunlin.Object):
+        code: str = dunlin.field(secret=True)
+
+    class Crew(dunlin.Object):
+        title: str
+        token: str = dunlin.field(secret=True)
+        lockers: dunlin.Map[str, Locker]
+        members: dunlin.Set[dunlin.Ref[Author]] = dunlin.field(set_none=True)
+
+    def values(word, members):
+        return {"title": word, "token": f"PRIVATE {word}", "lockers": {"a": {"code": f"PRIVATE {word}"}}, "members": members}
+
+    with dunlin.Node(data="state") as node:
+        node.create(Author, "ada", email="ada")
+        crew = node.create(Crew, "c", **values("right", {"ada"}))
+        node.receipt().archived(60)
+        revert = ["revert", "state", archive, "Crew", "c", "--at", now()]
+        node.update(crew, **values("wrong", set()))
+        node.receipt().archived(60)
+        preview = said(*revert)
+        assert "right" in preview and "wrong" in preview and "(secret)" in preview
+        assert "PRIVATE" not in preview + run(*revert, "--yes").stderr.decode()
+        assert dunlin.plain(crew, secrets=True) == values("right", {"ada"})
+
+
+def test_a_revert_refuses_a_time_that_the_archive_may_lack(archive, monkeypatch):
+    with dunlin.Node(data="state") as node:
+        write(node, "a", "stale")
+    next_second = int(time.time()) + 1  # the tool rounds the last change up
+    monkeypatch.delenv("DUNLIN_ARCHIVE")
+    with dunlin.Node(data="state") as node:
+        node.open(Page, "a").body = node.open(Page, "b").body = "good"
+        eventually(lambda: time.time() > next_second)
+        revert = ["revert", "state", archive, "Page", "--prune", "--yes", "--at"]
+        text = run(*revert, now(), status=1).stderr.decode()
+        assert [node.get(Page, key).body for key in "ab"] == ["good", "good"]
+        run(*revert, text.rpartition("pass --at ")[2].strip())
+        assert [page.body for page in node.all(Page).objects()] == ["stale"]
+
+
+def test_a_transaction_in_a_space_that_was_made_again_is_in_every_copy(archive):
+    class Purse(dunlin.Object, transactional=True):
+        balance: int
+
+    with dunlin.Node(data="state") as node:
+        node.space("tenant").create(Purse, "old", balance=1)
+        node.space("tenant").receipt().archived(60)
+        node.space("tenant").drop(copies_left=0)
+        node.space("tenant").create(Purse, "new", balance=2)
+        node.space("tenant").receipt().archived(60)
+        run("backup", "state", "backup")
+    for source in "state", "backup", archive:
+        exported = run("export", source, "-").stdout
+        assert b'"new"' in exported and b'"balance":2' in exported and b'"old"' not in exported
+
+
+def test_a_short_first_run_begins_the_archive(archive, monkeypatch):
+    with monkeypatch.context() as before:
+        before.delenv("DUNLIN_ARCHIVE")
+        with dunlin.Node(data="state") as node:
+            node.open(Page, "a").visits += 1
+    with dunlin.Node(data="state") as node:
+        node.open(Page, "b").visits += 2
+    assert visits(archive) == {("main", "a"): 1, ("main", "b"): 2}
+
+
 def test_a_restored_cluster_takes_the_archive_only_on_request(archive, worker):
     old = worker(sharded=True)
     old.do("visit('a'); node.receipt().archived(60)")

@@ -310,6 +310,24 @@ HOSTILE = [
 ]
 
 
+def test_a_rule_of_the_database_is_kept_or_named(node, move_in):
+    schema = """CREATE TABLE product (id INTEGER PRIMARY KEY, name TEXT);
+        CREATE TABLE sale (id INTEGER PRIMARY KEY, note TEXT);
+        CREATE TABLE sale_product (sale_id INT NOT NULL REFERENCES sale ON DELETE CASCADE,
+            product_id INT NOT NULL REFERENCES product ON DELETE RESTRICT, PRIMARY KEY (sale_id, product_id));
+        CREATE TABLE member (id INTEGER PRIMARY KEY, org INT, email TEXT COLLATE NOCASE, UNIQUE (org, email));
+        CREATE TABLE person (id INTEGER PRIMARY KEY, given TEXT COLLATE NOCASE, family TEXT COLLATE NOCASE, UNIQUE (given, family));
+        CREATE TABLE tag (slug TEXT COLLATE NOCASE PRIMARY KEY, label TEXT);"""
+    moved = move_in(database(schema, {"member": [(1, 1, "ada@example.org")]}))
+    texts = {part.partition("(")[0]: part for part in moved.text.split("\nclass ")}
+    assert "Guess: set_none, in place of ON DELETE RESTRICT" in texts["Sale"]
+    assert "Left out: the unique index of given, family ignores its case" in texts["Person"]
+    assert "Left out: its keys ignore case" in texts["Tag"]
+    node.create(moved.Member, org=2, email="ADA@example.org")
+    with pytest.raises(dunlin.Taken):
+        node.create(moved.Member, org=1, email="ADA@example.org")
+
+
 def test_names_stay_text(node, move_in):
     """Each name is that of a table, and of a column that refers to it. It is also a type and a default."""
     schema, rows = "", {}

@@ -218,6 +218,27 @@ def test_sigterm_saves_after_a_handler_was_removed(start, meanwhile):
     assert (start(sys.executable, "-c", program).wait(60), saved()) == (-signal.SIGTERM, 1)
 
 
+def test_sigterm_without_a_handler_lets_a_running_job_finish(start):
+    program = """if True:
+        import dunlin, time
+        class Page(dunlin.Object):
+            visits: dunlin.Counter
+        node = dunlin.Node(data="state", stop_grace=30)
+        @node.queue("mails").work()
+        def send(job):
+            print(flush=True)
+            while node.is_ready:
+                time.sleep(0.01)
+            node.open(Page, "home").visits += 1
+        node.queue("mails").push("")
+        time.sleep(600)
+    """
+    process = start(sys.executable, "-c", program)
+    process.stdout.readline()
+    process.terminate()
+    assert (process.wait(60), saved()) == (-signal.SIGTERM, 1)
+
+
 def test_a_handler_for_sigterm_stays():
     printed = run_script("""
         import signal

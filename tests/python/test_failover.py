@@ -48,6 +48,27 @@ def test_two_of_three_decide_unless_a_file_is_in_doubt(voters, doubt):
     assert not a.claim("email", "ada", "2", 60)
 
 
+def test_a_transaction_with_an_id_leaves_its_outcome_open_without_a_majority(voters):
+    class Wallet(dunlin.Object, transactional=True):
+        paid: int
+
+    def pay():
+        a.get(Wallet, "ada").paid += 1
+
+    a, b, c = voters
+    a.create(Wallet, "ada")
+    b.stop()
+    c.stop()
+    for _ in range(2):
+        with pytest.raises(dunlin.UnknownOutcome) as caught:
+            a.transact(pay, id="payment", timeout=1)
+        assert "changed nothing" not in str(caught.value)
+    b.start()
+    c.start()
+    a.transact(pay, id="payment", timeout=60)
+    assert a.transact(lambda: a.get(Wallet, "ada").paid) == 1
+
+
 def test_health_reports_a_trouble_of_the_cluster_while_the_node_stays_ready(voters):
     a, b, c = voters
     eventually(lambda: tool("health", a.address) == (0, {"ready": True, "problems": []}))

@@ -154,3 +154,12 @@ def test_cancel_takes_a_reminder_before_a_job_with_its_id(node: dunlin.Node) -> 
     assert mails.cancel("a")
     mails.work(concurrency=1)(lambda job: seen.append(job.payload))
     assert eventually(lambda: seen) == ["job"]
+
+
+def test_a_job_with_a_negative_delay_is_due_at_once(node: dunlin.Node) -> None:
+    seen: queue.Queue[str] = queue.Queue()
+    mails = node.queue("mails")
+    mails.work()(lambda job: seen.put(job.payload))
+    mails.push("plain", delay=-0.5)
+    mails.push("with an id", delay=-3600, id="a")
+    assert {seen.get(timeout=60), seen.get(timeout=60)} == {"plain", "with an id"}

@@ -38,6 +38,23 @@ def settle(*nodes):
             other.reach(one.receipt().token, 60)
 
 
+def apart(sites, first, then):
+    """Calls each function with its node, while the other node is stopped. The first node stays stopped."""
+    a, b = sites
+    settle(a, b)
+    b.stop()
+    first(a)
+    a.stop()
+    b.start()
+    then(b)
+
+
+def concurrently(sites, first, then):
+    apart(sites, first, then)
+    sites[0].start()
+    settle(*sites)
+
+
 def test_concurrent_assignments_keep_the_edits_of_each_other():
     with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
         a.open(Room, "r").notes = "Dear Jon,\nit costs 100 EUR.\nOur margin is 60 %.\nThank you, Jon"
@@ -144,3 +161,27 @@ def test_a_purge_frees_the_erased_elements_of_lists(pair):
     for node in pair:
         room = node.open(Room, "kept")
         assert ([one.text for one in room.messages], room.songs) == (["new", "stays"], ["stays"])
+
+
+def test_a_purge_removes_the_loser_of_concurrent_assignments(sites):
+    class Contact(dunlin.Object):
+        phone: str
+        labels: dunlin.Map[str, str]
+        messages: dunlin.List[Message]
+
+    def assign(node, value):
+        bob = node.get(Contact, "bob")
+        bob.phone, bob.labels["home"], bob.messages[0].text = (f"{value} {place}" for place in places)
+
+    a, places = sites[0], ("field", "map", "list")
+    a.open(Contact, "bob").messages.new().text = "first"
+    concurrently(sites, lambda node: assign(node, "PRIVATE"), lambda node: assign(node, "later"))
+    run("purge", a.address)
+    files = b"".join(file.read_bytes() for file in Path().glob("*/*.db*"))
+    assert [place for place in places if f"PRIVATE {place}".encode() in files] == []
+    for node in sites:
+        node.stop()
+    for node in sites:
+        node.start()
+        bob = node.get(Contact, "bob")
+        assert [bob.phone, bob.labels["home"], bob.messages[0].text] == [f"later {place}" for place in places]

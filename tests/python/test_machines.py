@@ -10,6 +10,7 @@ from pathlib import Path
 import dunlin
 import pytest
 from conftest import PROGRAMS, eventually
+from test_live import settle
 
 
 class Odometer(dunlin.Object):
@@ -125,3 +126,36 @@ def test_the_tool_joins_two_clusters(worker):
     tool("join", nodes[0].address, nodes[2].address)
     eventually(lambda: all(one.open(Odometer, "m").total == 2 and members(one) == 4 for one in nodes))
     eventually(lambda: len({one.status()["identity"] for one in nodes}) == 1)
+
+
+@pytest.mark.parametrize("copies", [None, 1])
+def test_replicated_gets_a_named_space_a_second_copy_unless_it_wants_one(pair, copies):
+    a, b = pair
+    settle(a, b)
+    shop = a.space("shop", copies=copies)
+    shop.open(Odometer, "m").total += 7
+    shop.receipt().replicated(60)
+    b.stop()  # first, because a node that stops hands over what only it has
+    assert ("Odometer" in tool("export", "b", "-")) == (copies is None)
+
+
+@pytest.mark.parametrize("has_written", [True, False])
+def test_a_drop_passes_on_the_rights_of_bounded_counters_or_warns(pair, caplog, has_written):
+    class Stock(dunlin.Object):
+        left: dunlin.BoundedCounter
+
+    a, b = pair
+    settle(a, b)
+    here, there = a.space("shop"), b.space("shop")
+    stock = there.open(Stock, "tea")
+    if has_written:
+        there.open(Odometer, "m").total += 1
+        here.reach(there.receipt().token, 60)
+    here.open(Stock, "tea").left.deposit(10)
+    here.receipt().copies(2, 60)
+    here.drop()
+    if has_written:
+        assert stock.left.spend(10, timeout=60)
+        assert "with rights" not in caplog.text
+    else:
+        eventually(lambda: "drops the space 'shop' with rights" in caplog.text)

@@ -1,6 +1,7 @@
 """Queries and their indexes (docs/guides/queries.md)."""
 
 import asyncio
+import itertools
 import json
 import subprocess
 from datetime import UTC, datetime, timedelta
@@ -175,3 +176,30 @@ def test_a_kept_query_follows_its_node_through_a_restart():
         with node:
             node.open(Score, key).points = 7
             assert best.rows() == best.rows() == [(key, 7)]
+
+
+def test_a_where_without_conditions_changes_nothing(node):
+    for k in range(1, 10):
+        write(node, f"p{k}", k)
+    assert node.all(Post).where().count() == node.all(Post).where(None).count() == 9
+    assert node.all(Post).where(likes__gt=7).where().count() == 2
+
+
+def test_a_second_bound_never_widens_a_query(node):
+    for k in range(1, 10):
+        write(node, f"p{k}", k)
+    by_likes = node.all(Post).order_by("likes")
+    for query in by_likes.at_least(4).at_most(5), by_likes.at_least(2).at_most(8).at_least(4).at_most(5):
+        assert query.at_least(1).at_most(9).rows() == [("p4", 4), ("p5", 5)]
+
+
+def test_a_search_form_may_have_more_combinations_than_there_is_room_for_indexes():
+    filters, orders = ["brand", "color", "size", "shop", "state"], ["price", "added", "rating"]
+    product = type("Product", (dunlin.Object,), {"__annotations__": dict.fromkeys(filters + orders, dunlin.Indexed[int])})
+    rows = [{name: int(k % 97 > at) for at, name in enumerate(filters)} | {name: k * (at + 2) % 2003 for at, name in enumerate(orders)} for k in range(2000)]
+    combinations = [chosen for size in range(5, 0, -1) for chosen in itertools.combinations(filters, size)]
+    with dunlin.Node(data="state", memory=5 << 20) as node:
+        node.create_many(product, rows)
+        for chosen, order in itertools.product(combinations, orders):
+            page = node.all(product).where(**dict.fromkeys(chosen, 1)).order_by(order).limit(20).page()
+            assert [getattr(one, order) for one in page] == sorted(row[order] for row in rows if all(map(row.get, chosen)))[:20]

@@ -212,6 +212,27 @@ node.open(Till, "a").sales += 1
     assert peer.open(Till, "a").sales == 1
 
 
+@pytest.mark.parametrize("name", ["gunicorn", "gunicorn with workers"])
+def test_a_machine_leaves_at_the_quick_shutdown_of_gunicorn(machine, name):
+    machine.serve(name)
+    peer = machine.peer()
+    machine.process.send_signal(signal.SIGQUIT)
+    machine.process.wait(60)
+    assert_has_left(peer)
+
+
+def test_a_machine_leaves_if_its_job_worker_has_no_handler(machine):
+    machine.serve("gunicorn")
+    server = machine.process
+    machine.run(sys.executable, "-c", NODE + "node.queue('mails').work()(print); node.start(); Path('begun').touch(); time.sleep(600)")
+    eventually(Path("begun").exists)
+    peer = machine.peer()
+    for process in server, machine.process:
+        process.terminate()
+    assert (server.wait(60), machine.process.wait(60)) == (0, -signal.SIGTERM)
+    assert_has_left(peer)
+
+
 def test_the_first_process_of_a_container_hands_over_and_ends(machine):
     container = ["unshare", "--map-root-user", "--pid", "--fork", "--mount-proc"]
     if subprocess.run([*container, "true"], check=False).returncode:

@@ -10,6 +10,8 @@ import dunlin
 import pytest
 from conftest import PROGRAMS, eventually, run_script
 from dunlin import Key, Ref, Set, field
+from test_live import concurrently
+from test_tool import answer, refusal
 
 KINDS = ["ordinary", "sharded", "transactional", "both"]
 
@@ -166,6 +168,19 @@ def test_keys_come_from_a_sequence(node, options):
     assert node.all(Invoice).order_by("-id").first().id == node.all(Invoice).count()
 
 
+def test_a_sequence_skips_the_keys_that_the_same_call_has_chosen(node, options):
+    class Invoice(dunlin.Object, **options):
+        id: Key[int] = field(sequence=True)
+        total: int
+
+    node.create_many(Invoice, [{"id": 1}, {}, {}, {"id": 3}])
+    keys = {one.id for one in node.all(Invoice).objects()}
+    assert len(keys) == 4 and keys > {1, 3}
+    if options["transactional"]:
+        chosen = node.create(Invoice).id + 1
+        assert node.transact(lambda: [node.create(Invoice, id=chosen).id, node.create(Invoice).id]) == [chosen, chosen + 1]
+
+
 def test_a_sequence_is_refused_where_it_cannot_work(node):
     class Receipt(dunlin.Object):
         id: Key[int] = field(sequence=True)
@@ -193,6 +208,32 @@ def test_an_import_raises_the_sequence_above_its_keys(kind):
         space = ["--space=tables"] * bool(options["sharded"])
         subprocess.run([PROGRAMS / "dunlin", "import", "state", "rows.jsonl", "--type=Parcel", *space], check=True)
         assert own.create(Parcel).id == 1001
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_an_import_refuses_a_key_that_the_sequence_has_given_to_another_object(kind):
+    with dunlin.Node(data="state") as own:
+        options = options_for(kind, own)
+
+        @own.declare
+        class Parcel(dunlin.Object, **options):
+            id: Key[int] = field(sequence=True)
+            weight: int
+
+        def weights():
+            return {one.id: one.weight for one in own.all(Parcel).objects()}
+
+        own.create(Parcel, weight=99)
+        Path("rows.jsonl").write_text("".join(json.dumps({"key": str(n), "weight": n}) + "\n" for n in (3, 2, 1, 4)))
+        command = ["import", "state", "rows.jsonl", "--type=Parcel", *["--space=tables"] * bool(options["sharded"])]
+        said = refusal(*command)
+        assert "line 3" in said and "--skip-existing" in said
+        assert weights() == {1: 99}
+        assert answer(*command, "--skip-existing")["skipped"] == 1
+        assert weights() == {1: 99, 2: 2, 3: 3, 4: 4}
+        answer(*command, "--replace")
+        assert answer(*command)["skipped"] == 4
+        assert weights() == {1: 1, 2: 2, 3: 3, 4: 4}
 
 
 def test_a_required_field_warns_unless_the_class_has_chosen(node):
@@ -237,3 +278,79 @@ def test_a_cascade_follows_an_expiry_although_the_program_only_defines_the_class
         while count():
             time.sleep(0.05)
     """)
+
+
+@pytest.mark.parametrize("call", ["create", "get_or_create"])
+def test_two_nodes_that_create_one_key_warn_unless_the_objects_merge(sites, caplog, call):
+    class Cart(dunlin.Object, erase_wins=True):
+        things: Set[str]
+
+    def shop(node):
+        getattr(node, call)(Cart, "ada")
+        node.get(Cart, "ada").things.add(node.id)
+
+    concurrently(sites, shop, shop)
+    assert [len(node.get(Cart, "ada").things) for node in sites] == [1 if call == "create" else 2] * 2
+    if call == "create":
+        eventually(lambda: "create() with the same key for 'Cart'" in caplog.text)
+    else:
+        assert "same key" not in caplog.text
+
+
+THREAD = range(1, 6)  # each answers the one before
+
+
+def replies(options):
+    class Reply(dunlin.Object, **options):
+        id: Key[int]
+        is_live: dunlin.Indexed[bool] = True
+        parent: Ref["Reply"] | None = field(set_none=True)
+        quotes: Set[Ref["Reply"]] = field(set_none=True)
+
+    return Reply
+
+
+@pytest.mark.parametrize(
+    ("select", "erased"),
+    [
+        pytest.param(lambda every: every.where(parent=None), {1}, id="none"),
+        pytest.param(lambda every: every.where(parent__isnull=True), {1}, id="isnull"),
+        pytest.param(lambda every: every.where(parent__isnull=False), {*THREAD[1:]}, id="not_null"),
+        pytest.param(lambda every: every.where(parent__gte=2), {*THREAD[2:]}, id="gte"),
+        pytest.param(lambda every: every.exclude(parent=None), {*THREAD[1:]}, id="exclude_none"),
+        pytest.param(lambda every: every.exclude(parent__gte=2), {1, 2}, id="exclude_gte"),
+        pytest.param(lambda every: every.where(quotes__in=list(THREAD[1:])), {*THREAD[2:]}, id="set"),
+        pytest.param(lambda every: every.where(quotes__isnull=True), {1}, id="empty_set"),
+        pytest.param(lambda every: every.where(parent__is_live=True), {*THREAD[1:]}, id="join"),
+        pytest.param(lambda every: every.exclude(parent__is_live=True), {1}, id="exclude_join"),
+    ],
+)
+def test_a_query_erases_what_it_selected_before_it_cleared_references(node, options, select, erased):
+    reply = replies(options)
+    every = node.all(reply).scan()
+    for key in THREAD:
+        node.create(reply, id=key, parent=key - 1 or None, quotes={key - 1} - {0})
+    query = select(every)
+    assert {one.id for one in query.objects()} == erased
+
+    def erase():
+        assert query.erase() == len(erased)
+        assert {one.id for one in every.objects()} == {*THREAD} - erased
+
+    def erase_and_undo():
+        erase()
+        raise InterruptedError
+
+    if options["transactional"]:
+        with pytest.raises(InterruptedError):
+            node.transact(erase_and_undo)
+    erase()
+
+
+@pytest.mark.parametrize("kind", ["ordinary", "transactional"])
+def test_the_erase_of_more_than_a_page_of_roots_spares_their_replies(node, kind):
+    reply, roots = replies(options_for(kind, node)), range(1, 1101)
+    node.create_many(reply, [{"id": key} for key in roots])
+    node.create_many(reply, [{"id": 2000 + key, "parent": key} for key in roots[:50]])
+    assert node.all(reply).where(parent=None).erase() == len(roots)
+    assert node.all(reply).count() == 50

@@ -301,6 +301,53 @@ def test_an_ordinary_parent_and_an_expiry_erase_by_transactions(node):
     eventually(lambda: node.all(Hold).count() == 0)
 
 
+def test_an_expired_parent_frees_the_unique_value_of_its_child_at_once(node):
+    class Hold(dunlin.Object, transactional=True):
+        guest: str
+        ends: dunlin.Expiry
+
+    class HeldSeat(dunlin.Object, transactional=True):
+        hold: dunlin.Ref[Hold] = dunlin.field(cascade=True)
+        seat: dunlin.Unique[int]
+
+    def hold(guest):
+        node.create(Hold, guest, guest=guest).ends.after(3600)
+        node.create(HeldSeat, guest, hold=guest, seat=7)
+
+    node.transact(lambda: hold("ada"))
+    with pytest.raises(dunlin.Taken):
+        node.transact(lambda: hold("bob"))
+    node.transact(lambda: node.get(Hold, "ada").ends.after(0.05))
+    eventually(lambda: not node.all(Hold).exists())
+    node.transact(lambda: hold("bob"))
+    assert list(node.all(HeldSeat).keys()) == ["bob"]
+
+
+@pytest.mark.parametrize("call", ["create", "get", "update"])
+def test_it_can_use_the_ordinary_object_that_it_has_created(node, call):
+    class Booking(dunlin.Object, erase_wins=True):
+        guest: str
+
+    class Berth(dunlin.Object, transactional=True):
+        booking: dunlin.Ref[Booking] = dunlin.field(cascade=True)
+
+    def book():
+        booking = node.create(Booking, guest="ada")
+        node.create(Berth, "7", booking=booking)
+        if call == "get":
+            booking = node.get(Booking, dunlin.key(booking))
+        if call == "update":
+            node.update(booking, guest="bob")
+        else:
+            booking.guest = "bob"
+
+    node.transact(book)
+    booking = node.get(node.get(Berth, "7").booking)
+    assert booking.guest == "bob"
+    node.erase(booking)
+    eventually(lambda: not node.all(Berth).exists())
+
+
 def test_it_takes_a_thousand_objects_and_names_its_limit(bank):
     node = bank.node
     node.transact(lambda: [node.create(bank.Saver, balance=1, email=str(n)) for n in range(1000)])

@@ -10,6 +10,7 @@ import pycrdt
 import pytest
 from dunlin import _yjs_wire as wire
 from dunlin import yjs
+from test_live import apart, concurrently, settle
 
 
 def by_query(scope, _name):
@@ -221,8 +222,75 @@ def test_an_erased_document_does_not_come_back(node):
         await until(lambda: again.closed == 1001)
         with pytest.raises(ValueError, match="erased for good"):
             await yjs.asave(node, "doc", one.doc.get_update())
-        node.open(yjs.Document, "doc").updates[b"late\1\0"] = one.doc.get_update()  # as from a node that was cut off
         assert str((await yjs.aload(node, "doc")).get("text", type=pycrdt.Text)) == ""
 
     asyncio.run(work())
-    assert node.open(yjs.Document, "doc").updates == {}
+    assert not node.all(yjs.Document).count()
+
+
+def change(node, *, delete=slice(0), append=""):
+    doc = yjs.load(node, "doc")
+    state, text = doc.get_state(), doc.get("text", type=pycrdt.Text)
+    del text[delete]
+    text += append
+    yjs.save(node, "doc", doc.get_update(state))
+
+
+def text_at(node):
+    return str(yjs.load(node, "doc").get("text", type=pycrdt.Text))
+
+
+def stores_private_text(node):
+    return any(b"PRIVATE" in part for part in node.open(yjs.Document, "doc").updates.values())
+
+
+async def visit(endpoint, append=""):
+    editor = Client(endpoint)
+    await until(lambda: editor.is_synced)
+    editor.text += append
+    await editor.leave()
+
+
+@pytest.mark.parametrize("is_known", [True, False])
+def test_an_erase_wins_over_an_editor_that_was_cut_off(sites, is_known):
+    if is_known:
+        change(sites[0], append="PRIVATE")
+    concurrently(sites, lambda a: yjs.erase(a, "doc"), lambda b: change(b, delete=slice(0, int(is_known)), append="PRIVATE"))
+    for node in sites:
+        assert not stores_private_text(node)
+        assert text_at(node) == ""
+
+
+@pytest.mark.parametrize("has_had_a_connection", [True, False])
+def test_an_endpoint_merges_rival_copies_so_that_deleted_text_leaves(sites, has_had_a_connection):
+    async def work():
+        endpoint = yjs.Endpoint(b, authorize=by_query)
+        if has_had_a_connection:
+            await visit(endpoint)
+        await asyncio.to_thread(a.start)
+        await asyncio.to_thread(settle, a, b)
+        if not has_had_a_connection:
+            await visit(endpoint)
+        await until(lambda: not any(map(stores_private_text, sites)))
+
+    a, b = sites
+    change(a, append="hello! PRIVATE")
+    apart(sites, lambda _: change(a, delete=slice(6, 14)), lambda _: change(b, delete=slice(5, 6)))
+    assert stores_private_text(b)
+    asyncio.run(work())
+    assert text_at(a) == text_at(b) == "hello"
+
+
+@pytest.mark.parametrize("by_visit", [True, False])
+def test_one_more_letter_does_not_store_the_document_again(node, by_visit):
+    change(node, append="x" * 100_000)
+    change(node, delete=slice(0, 1))
+    updates = node.open(yjs.Document, "doc").updates
+    before = set(updates)
+    for letter in "abc":
+        if by_visit:
+            asyncio.run(visit(yjs.Endpoint(node, authorize=by_query), letter))
+        else:
+            change(node, append=letter)
+    assert text_at(node) == "x" * 99_999 + "abc"
+    assert sum(len(updates[key]) for key in set(updates) - before) < 1000

@@ -49,13 +49,20 @@ void space_keeper::ask(std::string const& space, std::uint32_t copies) {
 }
 
 /// A kept copy does not ask, because it would bring back the terms of a space that was dropped.
+bool space_keeper::keep_at_least(std::string const& space, std::uint32_t copies) {
+    if (!node_.members.links() || !space_directory::lists(space) || !is_named(space) || node_.spaces.is_shard(space))
+        return false;
+    if (node_.spaces.holds(space) && directory().is_current() && !directory().kept_for(self(), space) &&
+        requests_[space].least < copies) {
+        requests_[space].least = copies;
+        store_request(space);
+    }
+    return true;
+}
+
 std::size_t space_keeper::keep_commits(std::string const& space) {
     constexpr std::uint32_t copies = 3;
-    if (!node_.members.links() || !space_directory::lists(space) || !is_named(space) || node_.spaces.is_shard(space))
-        return 0;
-    if (node_.spaces.holds(space) && directory().is_current() && !directory().kept_for(self(), space) &&
-        std::exchange(requests_[space].least, copies) < copies)
-        store_request(space);
+    if (!keep_at_least(space, copies)) return 0;
     auto const& view = links().roster.view();
     auto willing = links().roster.members();
     std::erase_if(willing, [&](node_id const& n) {

@@ -29,6 +29,8 @@ public:
     /// Asks for three copies of a space that has commits. A smaller number of the program does not replace that.
     /// Returns on how many disks the members can keep them; 0 if it is no named space.
     std::size_t keep_commits(std::string const& space);
+    /// The same for another least number. Returns false if it is no named space.
+    bool keep_at_least(std::string const& space, std::uint32_t copies);
     /// The program's drop of a space.
     void drop(space_set::body const& s, drop_options const& how, space_set::ending_answer done);
 

@@ -297,7 +297,8 @@ void space_lines::name_copies(std::string const& name, cluster_view& view) const
     auto const could_keep = [&](node_id const& n) {
         return n != file_.id() && !all.keeps_nothing.contains(n) && (is_young || !terms.declined.contains(n));
     };
-    bool const wants_copies = is_young || terms.wanted(!roster_.disposable().empty()) > 1;
+    bool const may_ask = !terms.copies && !name.starts_with("dunlin") && !spaces_.is_shard(name); // see want_copies
+    bool const wants_copies = is_young || may_ask || terms.wanted(!roster_.disposable().empty()) > 1;
     bool const gets_copies = wants_copies && std::ranges::any_of(all.members, could_keep);
     view.replicated_copies = std::min(all.replicated_copies, gets_copies ? 2 : all.disks_of(view.members));
 }

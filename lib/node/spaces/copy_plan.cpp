@@ -46,6 +46,14 @@ std::vector<candidate> ranked_candidates(members const& all, space_facts const& 
 }
 
 bool is_proven(member const& m) { return m.is == presence::running && !m.is_on_probation; }
+
+/// True if the new machines are so many that one copy of each space gives none of them more than a usual share.
+bool is_rollout(members const& all, std::size_t copies) {
+    std::set<std::string_view> old_disks, new_disks;
+    for (auto const& [n, m] : all)
+        if (m.is == presence::running) (m.is_on_probation ? new_disks : old_disks).insert(m.disk);
+    return new_disks.size() * copies >= old_disks.size();
+}
 } // namespace
 
 std::set<node_id> choose_holders(members const& all, space_facts const& space) {
@@ -64,6 +72,10 @@ std::set<node_id> choose_holders(members const& all, space_facts const& space) {
     // Members on probation may all fail together, so they get only what the others cannot keep.
     auto const rank = [&](candidate const& c) { return std::pair(c.is->is_on_probation, in_zone[c.is->zone]); };
     while (chosen.size() < space.copies && !ranked.empty()) choose(*std::ranges::min_element(ranked, {}, rank));
+    auto const is_new = [&](node_id const& n) { return all.at(n).is_on_probation; };
+    std::erase_if(ranked, [](candidate const& c) { return !c.is->is_on_probation || c.has == claim::away; });
+    if (space.copies > 1 && !ranked.empty() && std::ranges::none_of(chosen, is_new) && is_rollout(all, space.copies))
+        chosen.insert(ranked.front().node);
     return chosen;
 }
 

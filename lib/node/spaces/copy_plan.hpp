@@ -2,7 +2,8 @@
 // the same facts. If they disagree for a while, that costs traffic, but no data.
 //
 // Like shards, the copies are spread over disks, then over zones, and then by rendezvous hash. Unlike shards, they stay
-// where they are: a new member gets only what is missing. Members on probation come last.
+// where they are: a new member gets only what is missing. Members on probation come last. But in a rollout one of them
+// gets an extra copy, because the old machines may end without handing anything over.
 // Cost     The number of members times the number of copies.
 // Threads  These functions only compute. lib/node/membership/space_keeper.hpp calls them.
 #pragma once

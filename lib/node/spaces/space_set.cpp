@@ -160,6 +160,7 @@ void space_set::route_to_node(space_setup& setup) {
         setup.node_memory_setting = setting_text("node_memory", std::to_string(limit));
     }
     setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
+    setup.want_copies = [this, on_node, name] { on_node([this, name] { want_copies(name); }); };
     setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.may_be_restored(); };
     if (when_archived)
         setup.when_archived = [this, on_node, name, executor](std::chrono::nanoseconds patience,

@@ -44,6 +44,7 @@ public:
     /// The node has dropped a space, with these heads, without waiting for a copy elsewhere.
     std::function<void(std::string const&, bytes_view heads)> on_discarded;
     std::function<void(std::string const&, std::chrono::nanoseconds patience, ending_answer)> when_archived;
+    std::function<void(std::string const&)> want_copies; // see space_setup
 
     /// The executor of a shard, and nothing for other spaces. Empty if the node has no sharded space.
     std::function<std::optional<any_io_executor>(std::string const&)> shard_executor;

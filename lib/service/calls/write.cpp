@@ -35,6 +35,10 @@ bool needs_number(write_request const& r) {
 awaitable<void> give_numbers(query_scope in, std::span<write_request> rows) {
     auto const count = std::size_t(std::ranges::count_if(rows, needs_number));
     if (!count) co_return;
+    std::uint64_t chosen = 0;
+    for (auto const& r : rows)
+        if (!r.has_new_key) chosen = std::max(chosen, rules::number_in_key(r.key));
+    if (chosen) co_await rules::raise_key_sequence(in, rows.front().declared->name(), chosen);
     auto number = co_await rules::take_keys(in, *rows.front().declared, count);
     for (auto& r : rows)
         if (needs_number(r)) r.key = std::to_string(number++), r.has_new_key = true;

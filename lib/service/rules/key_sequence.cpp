@@ -28,6 +28,7 @@ awaitable<std::uint64_t> greatest_key(query_scope in, std::string type) {
     }
 }
 
+/// A transaction takes no part in the decision: a key that it has taken is not given again if it fails.
 awaitable<std::uint64_t> take_free_keys(query_scope in, struct_ops const& type, std::size_t count) {
     constexpr int attempts = 8;
     deciding::request const taking{.operation = deciding::operation::take_numbers, .amount = count};
@@ -56,12 +57,24 @@ std::uint64_t number_in_key(std::string_view key) {
     return end == key.data() + key.size() && number < least_random_key ? number : 0;
 }
 
-/// A transaction does not take part: a key that it has taken is not given again if it fails.
-awaitable<std::uint64_t> take_keys(query_scope in, struct_ops const& type, std::size_t count) {
+static awaitable<std::uint64_t> take_keys_outside(query_scope in, struct_ops const& type, std::size_t count) {
     auto const outside = in.within(nullptr);
     auto taking = take_free_keys(outside, type, count);
     if (outside.executor() != in.executor()) taking = run_on(outside.executor(), std::move(taking));
     co_return co_await std::move(taking);
+}
+
+/// Only a transaction itself sees the keys that it has chosen so far.
+awaitable<std::uint64_t> take_keys(query_scope in, struct_ops const& type, std::size_t count) {
+    auto const first = co_await take_keys_outside(in, type, count);
+    if (!in.transaction()) co_return first;
+    std::vector<std::string> keys;
+    while (keys.size() < count) keys.push_back(std::to_string(first + keys.size()));
+    auto const found = co_await load(in, type, keys);
+    if (std::ranges::all_of(found, &pinned::is_empty)) co_return first;
+    auto const greatest = co_await greatest_key(in, type.name());
+    co_await raise_key_sequence(in, type.name(), greatest);
+    co_return co_await take_keys_outside(in, type, count);
 }
 
 /// It replaces the record (lib/decide/batch.hpp), because several callers that each took the difference would add up.

@@ -55,6 +55,8 @@ struct space_setup {
     /// Asks the node to call back when the archive has all entries so far. Empty without an archive.
     std::function<void(std::chrono::nanoseconds patience, std::function<void(boost::system::error_code)>)>
         when_archived;
+    /// Asks the node to keep a named space on a second disk, because a receipt waits for that.
+    std::function<void()> want_copies = [] {};
     /// True if the cluster may come from a restore. Call it only on the node's executor.
     std::function<bool()> is_restored = [] { return false; };
     std::function<void(node_alarm const&)> alarm = [](auto&) {}; // shows a message to the operator

@@ -16,7 +16,7 @@
 // or a run gets or loses its lease. Then the copies in memory and the patches are discarded, and made again when
 // needed.
 // If a read fails while a watch waits, it is tried again each second.
-// Bounds   The file keeps at most 48 indexes of a type. All copies in memory
+// Bounds   The file keeps at most 48 indexes of a type, and the last 8 only for single fields. All copies in memory
 //          together may use half of the memory setting. Beyond that, a query that needs one fails with `memory_full`.
 // Threads  Used only on the executor of the space.
 #pragma once
@@ -46,6 +46,8 @@ public:
     /// True if a query has made the index, in this run or in the file.
     static bool exists(field_index const& x);
     static index_shape const& shape_of(field_index const& x);
+    /// True if the file has no room for it.
+    static bool is_one_too_many(field_index const& x);
     static std::string const& title_of(field_index const& x);
     /// The index by which objects can be ordered by this field; null if none exists.
     field_index* find(object_type const& type, std::string_view field) const;
@@ -153,7 +155,6 @@ private:
     void look_at_file();
     void store(field_index& x);
     bool may_use_file(field_index const& x) const;
-    static bool is_one_too_many(field_index const& x);
     boost::system::error_code why_it_has_no_room(field_index const& x) const;
     bool is_file_ready(field_index& x);
     std::size_t small_rows() const;

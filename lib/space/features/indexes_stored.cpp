@@ -56,7 +56,8 @@ bool indexes::may_use_file(field_index const& x) const {
 
 bool indexes::is_one_too_many(field_index const& x) {
     auto const kept = std::ranges::count_if(x.of.all, [](auto const& other) { return other->builder.is_kept(); });
-    return !x.builder.is_kept() && std::size_t(kept) >= stored_max;
+    constexpr std::size_t for_single_fields = 8; // rules need them, and no scan replaces them
+    return !x.builder.is_kept() && std::size_t(kept) >= stored_max - (x.shape.is_combined() ? for_single_fields : 0);
 }
 
 boost::system::error_code indexes::why_it_has_no_room(field_index const& x) const {

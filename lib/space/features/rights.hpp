@@ -112,6 +112,8 @@ public:
     /// For a node without a file that stops: gives all its rights to a linked member. Returns the entry that says so,
     /// which is none if there were no rights. Returns nothing if no member can take them now.
     std::optional<dot> bequeath();
+    /// The same before a drop of the space, which may still be refused.
+    std::optional<dot> give_all();
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {

@@ -186,6 +186,10 @@ std::optional<dot> rights::bequeath() {
     for (auto& [name, a] : accounts_)
         if (a.has_wished && turns_.may_housekeep()) a.counter->want_no_more();
     stop();
+    return give_all();
+}
+
+std::optional<dot> rights::give_all() {
     auto const kept_in = [this](bounded_counter const& c) {
         return saturated(c.reserve([this](std::uint32_t slot) { return is_ours(slot); }));
     };

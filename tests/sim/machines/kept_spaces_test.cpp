@@ -141,6 +141,20 @@ TEST(kept_plan, relies_on_no_member_that_is_on_probation_or_away) {
     EXPECT_EQ(p.surplus(), numbers());
 }
 
+TEST(kept_plan, gives_the_new_machines_of_a_rollout_one_extra_copy) {
+    plan p(9);
+    p.keep_at({0, 1, 2});
+    for (std::size_t const i : {7, 8}) p.members[plan::id(i)].is_on_probation = true;
+    EXPECT_EQ(p.chosen(), (numbers{0, 1, 2})) << "each would get more than its share";
+    p.members[plan::id(6)].is_on_probation = true;
+    ASSERT_EQ(p.chosen().size(), 4U);
+    EXPECT_GE(p.chosen().back(), 6U);
+    p.keep_at({p.chosen().back()});
+    EXPECT_EQ(p.surplus(), numbers());
+    for (auto& one : p.members) one.second.is_on_probation = false;
+    EXPECT_EQ(p.surplus().size(), 1U);
+}
+
 TEST(kept_plan, gives_a_young_space_a_member_that_is_past_probation) {
     plan p(5);
     p.keep_at({0, 1, 2});

@@ -52,6 +52,7 @@ struct index_shape {
     std::shared_ptr<examination const> examined{};
 
     bool selects() const { return !fields.empty() || examined; }
+    bool is_combined() const { return fields.size() + filters.size() > 1; }
 };
 
 using page_handler = boost::asio::any_completion_handler<void(boost::system::error_code, index_page)>;
