@@ -248,7 +248,9 @@ static void purge_archive(call const& c, connection& node, json::object& report)
                                  "command with --follow. " +
                                  plain_text(archive.at("problem")));
     auto const kept = std::chrono::seconds(archive.at("keep_seconds").to_number<std::int64_t>());
-    auto const until = dunlin::time_text(dunlin::machine_clock().wall_now() + kept);
+    auto const until = dunlin::time_text(
+        dunlin::machine_clock().wall_now() + kept +
+        std::min<std::chrono::seconds>(kept, std::chrono::hours(24))); // the next base may take so long
     report["archived_until"] = c.has("--archive") ? nullptr : json::value(until);
     std::cerr << (c.has("--archive") ? "The archive has a new base, and all that is older was deleted.\n"
                                      : "The archive keeps the data until about " + until +

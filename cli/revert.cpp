@@ -135,14 +135,22 @@ void require_archived_time(call const& c, connection& node) {
     using namespace std::chrono;
     auto const now = dunlin::machine_clock().wall_now(), at = read_time(c.option("--at"), now);
     auto const last = ceil<seconds>(found_in_archive().last_change);
+    if (!found_in_archive().warnings.empty() && !c.has("--skip-damaged"))
+        throw std::runtime_error("the archive may lack changes from before that time, and a revert would undo them "
+                                 "too. Nothing was changed. To go on all the same, add --skip-damaged");
     if (at <= last) return;
     auto const status = node.json({"status", "quick"});
-    auto const* const archive = status.as_object().if_contains("archive");
+    auto const* archive = status.as_object().if_contains("archive");
+    auto const bare = [](std::string url) { return url.erase(url.find_last_not_of('/') + 1); };
+    if (archive && (bare(plain_text(archive->at("address"))) != bare(c.words[1]) ||
+                    archive->at("generation").to_number<std::uint64_t>() != found_in_archive().generation))
+        archive = nullptr;
     if (archive &&
         duration<double>(archive->at("lag_seconds").to_number<double>()) <= std::max<milliseconds>(now - at, 0s))
         return;
-    throw std::runtime_error(std::string(archive ? "the archive lacks changes of this node from before that time"
-                                                 : "this node has no archive, so the archive may lack its changes") +
+    throw std::runtime_error(std::string(archive
+                                             ? "the archive lacks changes of this node from before that time"
+                                             : "this node does not write to that archive, which may lack its changes") +
                              ", and a revert would undo them too. Nothing was changed. To go back to the last change "
                              "that the archive has, pass --at " +
                              dunlin::time_text(last));

@@ -82,6 +82,7 @@ awaitable<space_base> base_maker::copy(space_order order) {
     if (space == deciding::space_name || has_commits(made.has))
         made.position = co_await await_commits(space, 0, made.has);
     made.shards = parts_.shard_count(space);
+    made.copies = parts_.copies_of(space);
     made.is_closed = was_closed;
     co_return made;
 }

@@ -34,6 +34,12 @@ bool is_same_service(std::set<std::string> const& a, std::set<std::string> const
     return std::ranges::any_of(a, [&](auto const& one) { return b.contains(one); });
 }
 
+std::uint32_t archive_parts::copies_of(std::string const& space) const {
+    auto* const links = node.members.links();
+    return std::max(node.spaces.restored_copies(space),
+                    links ? links->lines.directory().terms_of(space).wanted(false) : 0);
+}
+
 mark generation::described(mark m) const {
     auto const& view = parts_.node.members.view();
     m.service = service_of(parts_.node.context.settings.join());

@@ -28,6 +28,8 @@ struct archive_parts {
         auto const count = shard ? node.members.catalog().count_of(shard->first) : 0;
         return count && shard->second < count ? count : 0;
     }
+    /// What the programs have asked for a named space. The roster has that, and is not archived.
+    std::uint32_t copies_of(std::string const& space) const;
 };
 
 class generation {

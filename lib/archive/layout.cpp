@@ -98,10 +98,12 @@ void space_base::write(encoder& out) const {
     out.bytes(stem);
     for (auto const one : {files, bytes, position}) out.u(one);
     has.write(out);
+    out.u(copies);
 }
 
 space_base space_base::read(decoder& in) {
-    return {read_shard_count(in), in.u8() != 0, std::string(in.bytes()), in.u(), in.u(), in.u(), extent::read(in)};
+    return {read_shard_count(in), in.u8() != 0,        std::string(in.bytes()), in.u(), in.u(), in.u(),
+            extent::read(in),     read_shard_count(in)};
 }
 
 std::string manifest_name::text() const {
@@ -187,6 +189,7 @@ milliseconds portion::earliest() const {
 void portion::write(encoder& out) const {
     out.bytes(space);
     out.u(shards);
+    out.u(copies);
     out.u(entries.size());
     for (auto const& one : entries) one.write(out);
     out.u8(dropped.has_value());
@@ -205,6 +208,7 @@ std::optional<segment> segment::read(bytes_view bytes) {
     segment found{std::string(in.bytes())};
     while (!in.done()) {
         auto& one = found.portions.emplace_back(portion{std::string(in.bytes()), read_shard_count(in)});
+        one.copies = read_shard_count(in);
         for (auto n = in.count(); n && in.ok(); --n)
             if (!one.entries.emplace_back().read(in)) in.fail();
         if (in.u8()) one.dropped = extent::read(in), one.dropped_at = milliseconds(in.i());

@@ -33,6 +33,7 @@ struct space_base {
     std::uint64_t files = 0, bytes = 0;
     std::uint64_t position = 0; // it has no later commit
     extent has{};
+    std::uint32_t copies = 0; // see archive_parts::copies_of()
 
     static std::string stem_of(std::uint64_t mark, std::uint64_t random);
     /// The number of the mark in the name of such a file.
@@ -90,6 +91,7 @@ struct portion {
     std::vector<series> entries{};
     std::optional<extent> dropped{}; // the space was deleted with these entries,
     milliseconds dropped_at{};       // at this time
+    std::uint32_t copies = 0;        // see archive_parts::copies_of()
 
     milliseconds earliest() const;
     void write(encoder& out) const;

@@ -22,6 +22,8 @@ public:
     awaitable<void> start(std::string saved);
     /// Uploads the rest. Call it when all changes are saved.
     awaitable<void> finish();
+    /// Takes that row of the file, before start().
+    void recall_drops(bytes_view saved) { shipper_.recall_drops(saved); }
     /// A short run may stop before it has begun its generation. Only a running node can do that, so its stop waits.
     bool may_begin_generation() const;
     awaitable<void> await_generation();

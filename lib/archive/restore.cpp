@@ -211,6 +211,7 @@ private:
             if (step.is == replay_step::end::full) co_await tasks_.sleep(milliseconds(2));
         }
         report_.left_out += order->left_out();
+        if (!planned.shards && name != "main" && !name.starts_with("dunlin")) report_.named[name] = planned.copies;
         if (planned.base && planned.base->is_closed && !planned.shards) report_.closed.insert(name);
         if (auto const shard = read_shard_name(name); shard && planned.shards)
             report_.sharded[shard->first].count = planned.shards;

@@ -27,6 +27,7 @@ struct restore_report {
     backup_contents sharded{};
     std::set<std::string> closed{}; // these spaces were closed, and are open now
     std::vector<std::string> warnings{};
+    std::map<std::string, std::uint32_t> named{}; // the named spaces, and the copies that each has asked for
 };
 
 /// Nothing if the archive has no base.

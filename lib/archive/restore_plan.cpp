@@ -41,7 +41,10 @@ bool is_dropped_in(restore_plan::space const& s, writer_id const& w) {
 
 restore_plan::restore_plan(manifest const& base, milliseconds at, std::shared_ptr<spool> to)
     : at_(at), spool_(std::move(to)) {
-    for (auto const& [name, one] : base.spaces) spaces_[name].base = one;
+    for (auto const& [name, one] : base.spaces) {
+        spaces_[name].base = one;
+        spaces_[name].copies = one.copies;
+    }
 }
 
 void restore_plan::add(portion const& part) {
@@ -49,6 +52,7 @@ void restore_plan::add(portion const& part) {
     for (auto const& one : part.entries) {
         if (hybrid_clock::time_of(one.first_stamp) > at_) continue;
         spaces_[part.space].entries[one.writer].push_back(spool_->add(one));
+        spaces_[part.space].copies = std::max(spaces_[part.space].copies, part.copies);
         if (part.shards) shard_counts_[part.space][one.writer] = part.shards;
     }
 }

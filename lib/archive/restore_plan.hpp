@@ -12,7 +12,7 @@ class restore_plan {
 public:
     struct space {
         std::optional<space_base> base{};
-        std::uint32_t shards = 0;
+        std::uint32_t shards = 0, copies = 0; // the latter: the most that it has asked for
         spooled_entries entries{};
         std::vector<extent> dropped{};
         /// For each common writer: the position of each commit, and its last entry.

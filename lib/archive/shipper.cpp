@@ -79,6 +79,44 @@ void shipper::discarded(std::string const& name, extent const& had) {
     look_at_ended(name);
 }
 
+void shipper::note_drop(std::string const& name) {
+    rare_path<"archive: a space is dropped">();
+    auto& one = all_.at(name);
+    drops_.emplace(ticket(), drop{name, one.ledger.held(), parts_.wall_now()});
+    one.ledger.saw({});
+    one.ledger.forgive();
+    one.is_discarded = false;
+    save_drops();
+}
+
+/// The write is queued before drop() begins to wait for the disk.
+void shipper::save_drops() {
+    if (std::exchange(are_drops_unsaved_, true)) return;
+    boost::asio::post(parts_.node.context.executor, parts_.node.context.guarded([this] {
+        are_drops_unsaved_ = false;
+        encoder out;
+        for (auto const& [number, one] : drops_) out.bytes(one.space), one.had.write(out), out.i(one.at.count());
+        if (auto const& file = parts_.node.file; file.store() && !file.is_doubtful())
+            file.store()->write(meta_write{meta_unarchived_drops, out.take()});
+    }));
+}
+
+void shipper::pack_drops() {
+    for (auto& [number, one] : drops_) {
+        if (!generation_.id() || std::exchange(one.is_packed, true)) continue;
+        if (!all_.contains(one.space)) busy_.insert(one.space); // so that it is forgotten again
+        pack({.space = one.space, .dropped = one.had, .dropped_at = one.at});
+        packed_.drops.push_back(number);
+    }
+}
+
+void shipper::recall_drops(bytes_view saved) {
+    for (decoder in(saved); parts_.uploads() && in.ok() && !in.done();) {
+        drop one{std::string(in.bytes()), extent::read(in), milliseconds(in.i())};
+        if (in.ok()) drops_.emplace(ticket(), std::move(one));
+    }
+}
+
 void shipper::start(decoder& saved) {
     generation_id_ = generation_.id();
     for (auto n = saved.done() ? 0 : saved.count(); n && saved.ok(); --n) {
@@ -145,6 +183,8 @@ bool shipper::has_archived(std::uint64_t ticket, std::string const& space) const
         return it != all_.end() &&
                (it->second.ledger.has_debts(ticket) || (it->second.parcels && !parts_.node.spaces.holds(name)));
     };
+    for (auto const& [number, one] : drops_)
+        if (number < ticket && (space.empty() || one.space == space)) return false;
     return space.empty() ? std::ranges::none_of(busy_, owes) : !owes(space);
 }
 
@@ -152,7 +192,7 @@ nanoseconds shipper::lag() const {
     auto const now = parts_.now();
     auto oldest = now;
     for (auto const& name : busy_) oldest = std::min(oldest, all_.at(name).ledger.oldest_debt().value_or(now));
-    return now - oldest;
+    return std::max<nanoseconds>(now - oldest, drops_.empty() ? 0ms : parts_.wall_now() - drops_.begin()->second.at);
 }
 
 /// A peer that has the entries gets some time to upload them.
@@ -255,7 +295,8 @@ void shipper::ask_peers() {
 
 // ---- looking
 
-void shipper::pack(portion const& part) {
+void shipper::pack(portion part) {
+    part.copies = parts_.copies_of(part.space);
     encoder out;
     part.write(out);
     packed_.parcel.portions += out.view();
@@ -272,7 +313,10 @@ void shipper::pack(portion const& part) {
 void shipper::send() {
     auto packed = std::exchange(packed_, {});
     if (packed.taken.empty()) return;
-    packed.parcel.on_end = [this, taken = std::move(packed.taken)](bool is_archived) {
+    packed.parcel.on_end = [this, taken = std::move(packed.taken), drops = std::move(packed.drops)](bool is_archived) {
+        for (auto const number : drops)
+            is_archived ? void(drops_.erase(number)) : void(drops_.at(number).is_packed = false);
+        if (is_archived && !drops.empty()) save_drops();
         for (auto const& [name, entries] : taken) {
             --all_.at(name).parcels;
             if (!is_archived) continue;
@@ -296,13 +340,7 @@ void shipper::look_at_ended(std::string const& name) {
         if (!one.ledger.has_debts()) busy_.erase(name);
         return;
     }
-    if (one.is_discarded && !has_other_holders(name) && parts_.uploads() && generation_.id()) {
-        rare_path<"archive: a space is dropped">();
-        pack({.space = name, .dropped = one.ledger.held(), .dropped_at = parts_.wall_now()});
-        one.ledger.saw({});
-        one.ledger.forgive();
-        one.is_discarded = false;
-    }
+    if (one.is_discarded && !has_other_holders(name) && parts_.uploads()) note_drop(name);
     if (one.parcels) return;
     one.ledger.forgive();
     one.ended_at = one.ended_at.value_or(now);
@@ -346,7 +384,7 @@ awaitable<bool> shipper::look(std::string name) {
 
 awaitable<void> shipper::run() {
     for (;;) {
-        if (busy_.empty()) co_await wake_.wait();
+        if (busy_.empty() && drops_.empty()) co_await wake_.wait();
         bool has_more = false;
         auto const due = busy_;
         for (auto const& name : due) {
@@ -355,6 +393,7 @@ awaitable<void> shipper::run() {
             has_more = has_more || is_cut;
             if (packed_.parcel.portions.size() >= parts_.limits().archive_file_bytes) send();
         }
+        pack_drops();
         send();
         ask_peers();
         on_progress();

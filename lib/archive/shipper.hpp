@@ -25,6 +25,7 @@ public:
     void discarded(std::string const& name, extent const& had);
     /// Takes the ledgers of an earlier run, and looks at the closed spaces.
     void start(decoder& saved);
+    void recall_drops(bytes_view saved);
     void generation_changed();
     void take_archived(bytes_view message);
     void tell_archived(node_id const& to, bytes_view question);
@@ -61,10 +62,18 @@ private:
         std::size_t parcels = 0; // in the outbox
         bool is_discarded = false;
     };
+    /// The archive lacks it. The file has it too, because nothing else is left of the space.
+    struct drop {
+        std::string space;
+        extent had;
+        milliseconds at;
+        bool is_packed = false;
+    };
     using news = std::map<std::string, extent>;
     struct packing {
         outbox::parcel parcel{};
         news taken{};
+        std::vector<std::uint64_t> drops{};
     };
 
     archive_parts const parts_;
@@ -76,8 +85,9 @@ private:
     std::set<std::string> busy_; // they have debts, or have ended
     news untold_;
     std::uint64_t generation_id_ = 0, base_mark_ = 0, last_ticket_ = 1, version_ = 0;
-    packing packed_; // there is only one, so that entries reach the outbox in their order
-    bool is_hurried_ = false;
+    packing packed_;                      // there is only one, so that entries reach the outbox in their order
+    std::map<std::uint64_t, drop> drops_; // by their tickets
+    bool is_hurried_ = false, are_drops_unsaved_ = false;
 
     void changed(std::string const& name);
     void ended(std::string const& name, std::weak_ptr<space_watch> const& of, collected const& last);
@@ -85,7 +95,10 @@ private:
     bool is_holder(node_id const& n, std::string const& space) const;
     bool has_other_holders(std::string const& space) const;
     void rely_on_base(std::string const& name);
-    void pack(portion const& part);
+    void pack(portion part);
+    void note_drop(std::string const& name);
+    void save_drops();
+    void pack_drops();
     void send();
     void tell(node_id const& to, news const& about);
     void tell_news();

@@ -168,6 +168,7 @@ awaitable<void> node_body::start_from_file() {
     try {
         auto const found = co_await file.open();
         co_await spaces.start(*found);
+        if (archive) archive->recall_drops(found->unarchived_drops);
         if (archive) co_await start_archive(std::move(found->archived));
         members.start();
     } catch (boost::system::system_error const& e) { ec = e.code(); }

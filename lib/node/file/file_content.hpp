@@ -16,6 +16,8 @@ constexpr std::uint32_t meta_restored_as = 27;
 constexpr std::uint32_t meta_used_seeds = 28;
 /// Keys of `meta`: what the archive has (lib/archive/shipper.hpp), and a mark that is not empty during a restore.
 constexpr std::uint32_t meta_archived = 29, meta_restoring = 30;
+/// Key of `meta`: the drops of spaces that the archive lacks.
+constexpr std::uint32_t meta_unarchived_drops = 31;
 
 /// The name that a dropped space gets in the file. It looks like that of staging rows, which older releases skip.
 std::string dropped_space_name(std::uint32_t number, std::string const& space);
@@ -32,7 +34,8 @@ public:
     std::optional<std::int64_t> older_ms; // follows the run in its row. Releases up to 0.5 leave it out
     std::int64_t began_ms = 0;            // follows that
     std::uint64_t cluster = 0;
-    std::string sound_votes, clean_stop, leaving, restored_as, used_seeds, archived; // the values of these rows
+    std::string sound_votes, clean_stop, leaving, restored_as, used_seeds, archived,
+        unarchived_drops; // from these rows
     bool is_removed = false, is_outdated = false, has_switched = false, is_half_restored = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called

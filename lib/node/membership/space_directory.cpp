@@ -232,6 +232,10 @@ void space_directory::mark_opened(std::string const& space) {
     });
 }
 
+void space_directory::mark_kept(std::string const& space) {
+    change_own(space, [](row const& now, object& o) { static_cast<holder_entry*>(o.value())->kept_for = now.stay; });
+}
+
 /// `how` is not called if the entry is gone.
 void space_directory::change_own(std::string const& space, std::function<void(row const&, object&)> how) {
     change(type_, holder_key(self(), space), [this, space, how = std::move(how)](object* o) {

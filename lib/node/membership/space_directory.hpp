@@ -78,6 +78,8 @@ public:
     void mark_filled(std::string const& space, std::uint64_t stay);
     /// The same for a kept copy that the program has opened. One that was dropped stays so.
     void mark_opened(std::string const& space);
+    /// The reverse, for a restored space.
+    void mark_kept(std::string const& space);
     /// A null change erases them. If it fails, `then` gets false, and the space counts as changed.
     void change_terms(std::string const& space, std::function<void(holder_entry&)> how,
                       std::function<void(bool)> then = {});

@@ -196,6 +196,13 @@ void space_lines::match_own_entry(std::string const& name) {
     auto const kept_for = directory_.kept_for(file_.id(), name);
     if (kept_for && spaces_.is_of_program(name)) directory_.mark_opened(name);
     bool const is_listed = directory_.holders(name).contains(file_.id());
+    if (auto const copies = is_listed ? spaces_.take_restored(name) : std::nullopt) {
+        if (!spaces_.is_of_program(name)) directory_.mark_kept(name);
+        auto const ask = [copies](holder_entry& e) {
+            if (!e.copies.value()) e.copies = *copies;
+        };
+        if (*copies) directory_.change_terms(name, ask);
+    }
     if (!is_listed && !spaces_.holds(name) && node_.settings.all_spaces()) return take_unless_sharded(name);
     if (is_listed == spaces_.holds(name)) return;
     if (!is_listed) return directory_.hold(name, true);
@@ -295,7 +302,8 @@ void space_lines::name_copies(std::string const& name, cluster_view& view) const
         if (directory_.holders(name).contains(n) || (is_young && !all.keeps_nothing.contains(n))) view.proven.insert(n);
     auto const& terms = directory_.terms_of(name);
     auto const could_keep = [&](node_id const& n) {
-        return n != file_.id() && !all.keeps_nothing.contains(n) && (is_young || !terms.declined.contains(n));
+        bool const has_other_disk = all.disks_of(std::array{n, file_.id()}) > 1;
+        return has_other_disk && !all.keeps_nothing.contains(n) && (is_young || !terms.declined.contains(n));
     };
     bool const may_ask = !terms.copies && !name.starts_with("dunlin") && !spaces_.is_shard(name); // see want_copies
     bool const wants_copies = is_young || may_ask || terms.wanted(!roster_.disposable().empty()) > 1;

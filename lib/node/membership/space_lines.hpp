@@ -39,6 +39,7 @@ public:
     void dropped(std::string const& name) override;
     boost::system::error_code refusal_of(std::string const& space) const override;
     void named(std::string const& name) override;
+    void restored(std::string const& name) override { directory_.mark_changed(name); }
     bool has_other_holders(std::string const& space) const override;
     void send(std::string const& space, peer_number to, space_message&& content) override;
     void when_idle(std::string const& space, peer_number p) override;

@@ -161,6 +161,7 @@ void space_set::route_to_node(space_setup& setup) {
     }
     setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
     setup.want_copies = [this, on_node, name] { on_node([this, name] { want_copies(name); }); };
+    setup.when_others_are_saved = [this](std::function<void()> const& done) { when_named_are_saved(done); };
     setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.may_be_restored(); };
     if (when_archived)
         setup.when_archived = [this, on_node, name, executor](std::chrono::nanoseconds patience,
@@ -289,6 +290,33 @@ space space_set::named_by_program(std::string const& name, any_io_executor execu
 void space_set::note_sharded(std::string const& name) {
     std::lock_guard const lock(mutex_);
     sharded_.insert(name);
+}
+
+void space_set::when_named_are_saved(std::function<void()> const& done) {
+    auto const left = std::make_shared<std::size_t>(1);
+    auto const end_one = [left, done](error_code) {
+        if (!--*left) done();
+    };
+    for (auto const& [name, s] : open_) {
+        if (!file_.store() || s->executor() != node_.executor || s->stopped()) continue;
+        if (name == "main" || name.starts_with("dunlin")) continue;
+        s->turns().try_seal();
+        if (auto const last = s->last_own_entry(); last && !s->log().is_saved(last)) {
+            ++*left;
+            s->waits().for_saving(last, end_one);
+        }
+    }
+    end_one({});
+}
+
+void space_set::note_restored(std::string const& name, std::uint32_t copies) {
+    restored_[name] = copies;
+    links->restored(name);
+}
+
+std::optional<std::uint32_t> space_set::take_restored(std::string const& name) {
+    auto const found = restored_.extract(name);
+    return found ? std::optional(found.mapped()) : std::nullopt;
 }
 
 bool space_set::is_of_program(std::string const& name) {

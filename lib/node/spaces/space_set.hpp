@@ -22,6 +22,7 @@ struct space_links {
     virtual boost::system::error_code refusal_of(std::string const&) const { return {}; }
     /// The program has named a space that was open without it.
     virtual void named(std::string const&) {}
+    virtual void restored(std::string const&) {}
     virtual void send(std::string const&, peer_number, space_message&&) {}
     virtual void when_idle(std::string const&, peer_number) {}
     virtual void renew(std::chrono::nanoseconds /*older_than*/) {}
@@ -75,6 +76,13 @@ public:
     space named_by_program(std::string const& name, any_io_executor executor);
     /// From now on, the program gets no ordinary space with this name or that of a shard.
     void note_sharded(std::string const& name);
+    /// For a named space from the archive. The roster learns of its copies, and that no program has opened it.
+    void note_restored(std::string const& name, std::uint32_t copies);
+    std::uint32_t restored_copies(std::string const& name) const {
+        return restored_.contains(name) ? restored_.at(name) : 0;
+    }
+    /// Returns them once.
+    std::optional<std::uint32_t> take_restored(std::string const& name);
     /// True if the program has named it since it was opened. Other spaces come from the file, or from peers.
     bool is_of_program(std::string const& name);
     /// The same, also for the spaces of dunlin itself. If the node opens no more, the result refuses all changes.
@@ -130,6 +138,9 @@ private:
     by_name<body> open_;
     std::mutex mutex_; // for these three sets and changes of open_, and for named() on other threads
     std::set<std::string> of_program_, sharded_, letting_go_;
+    std::map<std::string, std::uint32_t> restored_;
+
+    void when_named_are_saved(std::function<void()> const& done);
     std::vector<body> silent_; // they cannot stop, because their executors do not run
     dunlin::first_syncs first_syncs_{node_, file_};
     ended_spaces ended_{node_, file_, first_syncs_, [this](std::string const& name) { links->dropped(name); }};

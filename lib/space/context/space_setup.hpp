@@ -55,6 +55,8 @@ struct space_setup {
     /// Asks the node to call back when the archive has all entries so far. Empty without an archive.
     std::function<void(std::chrono::nanoseconds patience, std::function<void(boost::system::error_code)>)>
         when_archived;
+    /// Calls back when the node has saved its own changes in named spaces, or cannot. Only for the node's executor.
+    std::function<void(std::function<void()>)> when_others_are_saved = [](auto const& done) { done(); };
     /// Asks the node to keep a named space on a second disk, because a receipt waits for that.
     std::function<void()> want_copies = [] {};
     /// True if the cluster may come from a restore. Call it only on the node's executor.
