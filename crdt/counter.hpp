@@ -83,6 +83,8 @@ public:
     }
     /// Cancels all additions that this node has seen. O(writers) when the turn is sealed.
     void reset();
+    /// True if the running turn has called reset().
+    bool was_reset() const { return erased_; }
 
     /// Returns the total. It saturates at the limits of std::int64_t. O(1).
     std::int64_t value() const { return total_; }

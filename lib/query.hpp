@@ -560,7 +560,7 @@ public:
     /// which are random without it. Returns their number. It works in batches, and has the result of a loop: after an
     /// error, which names its row, the earlier objects stay. A `fill` that throws or returns false may be called again.
     template <class Elements, class F, class Key = std::nullptr_t>
-    awaitable<std::size_t> create_many(Elements elements, F fill, Key key = {}) const;
+    awaitable<std::size_t> create_many(Elements&& elements, F fill, Key key = {}) const;
     ///@{
     /// The object with this key, or with this value of a unique field, and true if this call has created it.
     template <class F> awaitable<std::pair<ref<T>, bool>> get_or_create(object_key key, F fill) const;

@@ -232,8 +232,15 @@ template <class T> awaitable<std::size_t> basic_object_group<T>::erase() const {
 }
 
 template <class T> template <class Elements, class F, class Key>
-awaitable<std::size_t> objects_of<T>::create_many(Elements elements, F fill, Key key) const {
-    auto const kept = std::make_shared<std::pair<Elements, F>>(std::move(elements), std::move(fill));
+awaitable<std::size_t> objects_of<T>::create_many(Elements&& elements, F fill, Key key) const {
+    using all = std::remove_cvref_t<Elements>;
+    auto const taken = [&]() -> all {
+        if constexpr (std::copy_constructible<all> &&
+                      std::copy_constructible<std::remove_cvref_t<decltype(*std::begin(elements))>>)
+            if (this->built_.scope().transaction()) return elements; // its function may run again
+        return std::forward<Elements>(elements);
+    };
+    auto const kept = std::make_shared<std::pair<all, F>>(taken(), std::move(fill));
     return rules::create_many(this->built_.scope(), struct_of<T>(), std::size(kept->first), [=](std::size_t k) {
         auto const element = std::begin(kept->first) + std::ptrdiff_t(k);
         std::string name;

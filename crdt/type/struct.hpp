@@ -162,6 +162,7 @@ public:
     enum class seeding : std::uint8_t { done, missing, doubled };
     /// That of the text that is worst off.
     seeding seeding_of(void const* v) const;
+    std::optional<std::string> unseeded_text(void const* v, member const& m) const;
     /// This is a change of the running turn.
     void seed_texts(void* v, kind_registry& kinds, writers const& table, std::uint32_t self) const;
 
@@ -218,7 +219,6 @@ private:
     void write_back(void* v) const;
     /// A newer program replaces the counter or the text `now`, which this one lacks. `was` has its earlier kinds.
     void supersede(void* v, kind_registry const& kinds, kind_registry::line const& now, std::string_view was) const;
-    std::optional<std::string> unseeded_text(void const* v, member const& m) const;
 };
 
 /// Appends the field called prefix + name to the members of a struct. `size` is the size of the field's C++ type.

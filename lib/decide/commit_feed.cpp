@@ -382,6 +382,14 @@ awaitable<bool> commit_feed::drain() {
     co_return co_await until(is_dropped, now() + 20s);
 }
 
+bool commit_feed::has_first_entry_of(std::string const& space) const {
+    auto const own = window().spaces().find(space);
+    return own != window().spaces().end() && std::ranges::any_of(own->second, [&](std::uint64_t position) {
+               return std::ranges::count(window().batches().at(position).content->entries_of(space), 1U,
+                                         &common_entry::number) > 0;
+           });
+}
+
 awaitable<void> commit_feed::forget(std::vector<std::string> spaces) {
     request const nothing_new{operation::note_saved};
     auto present = co_await ask(nothing_new, now() + 10s);

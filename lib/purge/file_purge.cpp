@@ -111,8 +111,8 @@ awaitable<void> rewrite_space(node_parts node, std::string name, std::vector<std
         if (!type.starts_with("dunlin"))
             remains.push_back(std::to_string(count) + " objects of the type '" + printable(type) + "' in the space '" +
                               printable(name) +
-                              "' are erased but keep their key, or have expired parts that are not erased "
-                              "yet; see 'Erase for good' in the manual");
+                              "' are erased but keep their key, hide a second creation of their key, or have expired "
+                              "parts that are not erased yet; see 'Erase for good' in the manual");
 }
 
 awaitable<void> check_room(node_parts node) {

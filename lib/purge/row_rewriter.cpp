@@ -1,4 +1,5 @@
 #include "row_rewriter.hpp"
+#include "../../crdt/erase_wins.hpp"
 #include "../space/core/object/deadlines.hpp"
 
 namespace dunlin {
@@ -16,7 +17,9 @@ class row_rewriter : public std::enable_shared_from_this<row_rewriter> {
 
     void note(object const& o) {
         auto const deadline = first_deadline_ms(o);
-        if ((deadline && deadline <= o.now_ms()) || (!o.shows() && !o.fields().vacant(o.value())))
+        auto const* const life = o.made_by()->life_in(o.value());
+        if ((deadline && deadline <= o.now_ms()) || (!o.shows() && !o.fields().vacant(o.value())) ||
+            (life && life->has_hidden()))
             ++erased_[o.type()->name];
     }
 

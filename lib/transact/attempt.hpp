@@ -230,7 +230,8 @@ private:
     /// It also fills the guarded fields that have no value.
     static bool needs_guards(copy const& one);
     awaitable<void> check_guards(copy& one);
-    awaitable<bool> erase_if_parent_has_expired(query_scope in, struct_ops const& type, std::string key);
+    awaitable<bool> erase_if_parent_has_expired(query_scope in, struct_ops const& type, std::string key,
+                                                unsigned levels_left);
     awaitable<binding> find_parent(copy& child, rules::guard wanted);
     awaitable<bool> is_left_for_later(query_scope in, pinned one, unsigned levels_left);
 

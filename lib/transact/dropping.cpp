@@ -17,6 +17,9 @@ awaitable<void> drop_with_commits(std::weak_ptr<node_body> node, std::shared_ptr
     auto const commits = living()->decisions.feed();
     std::vector<std::string> const none, only_this{name};
     co_await commits->forget(none);
+    // Others can use the name as soon as the copies are gone, and a new space would take commits from the first one on.
+    auto const has_no_first_commit = [&] { return !commits->has_first_entry_of(name); };
+    if (!how.copies_left()) co_await commits->until(has_no_first_commit, commits->now() + std::chrono::seconds(15));
     auto& keeper = living()->keeper;
     auto const drop = [&](auto done) { keeper.drop(std::exchange(replica, nullptr), how, done); };
     co_await awaited(drop);

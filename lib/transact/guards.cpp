@@ -132,19 +132,23 @@ bool attempt::needs_guards(copy const& one) {
 }
 
 /// The cascade comes only with the erase of the parent, a minute after its deadline.
-awaitable<bool> attempt::erase_if_parent_has_expired(query_scope in, struct_ops const& type, std::string key) {
+awaitable<bool> attempt::erase_if_parent_has_expired(query_scope in, struct_ops const& type, std::string key,
+                                                     unsigned levels_left) {
     auto const home = rules::space_beside(in);
     for (auto const& m : type.members()) {
         if (!m.is_guarded() || m.rules->cascade_from.empty() || m.rules->with_target != on_erase::cascade) continue;
         auto const& target = m.rules->cascade_from;
         auto const places = co_await rules::run_at(main_, home.executor(), rules::scopes_of_target(home, target));
         auto const* const ops = co_await rules::run_at(main_, places[0].executor(), struct_in(places[0], target));
-        if (places.size() > 1 || !ops || !ops->is_transactional() || !ops->may_end()) continue;
+        if (places.size() > 1 || !ops || !ops->is_transactional()) continue;
         auto* const child = co_await copy_of(in, type.name(), &type, key);
         auto const parent_key = rules::target_key(m, rules::value_in((*child)->get().value(), m));
         if (!rules::can_be_key(parent_key)) continue;
         auto const* const parent = co_await copy_of(places[0], target, ops, parent_key);
-        if (parent->object.exists()) continue;
+        bool is_gone = !parent->object.exists() && ops->may_end();
+        if (parent->object.exists() && levels_left)
+            is_gone = co_await erase_if_parent_has_expired(places[0], *ops, parent_key, levels_left - 1);
+        if (!is_gone) continue;
         co_await require_unprotected(*child);
         child->is_unprotected = true;
         child->object.erase();
@@ -172,7 +176,7 @@ awaitable<void> attempt::check_guards(copy& one) {
             auto const holders = co_await keys_with(where, wanted.name, 2);
             if (holders.size() < 2) continue;
             auto const& rival = holders[holders[0] == o.key];
-            bool const is_freed = co_await erase_if_parent_has_expired(one.in, *o.made_by(), rival);
+            bool const is_freed = co_await erase_if_parent_has_expired(one.in, *o.made_by(), rival, 16);
             if (!is_freed) wanted.throw_taken(*o.made_by());
         }
     }

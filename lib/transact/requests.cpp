@@ -48,8 +48,15 @@ awaitable<maybe_result> write_and_keep(transaction t, query_scope const& in, std
     }
     auto const& first = all.front();
     if (all.size() == 1 && first.is != verdict::made) co_return std::nullopt;
-    bool const keeps_json = first.json && first.json->size() < service::reply_keeper::body_max;
+    bool const keeps_json =
+        first.json && !rows.front().repeat.shows_current && first.json->size() < service::reply_keeper::body_max;
     co_return sharding::encoded(rows.front().repeat.change, first.existed, keeps_json ? *first.json : std::string());
+}
+
+awaitable<maybe_result> read_json(transaction t, query_scope const& in, write_request const& r, write_result& to) {
+    auto* const one = co_await attempt_of(t).copy_of(in, r.type, r.declared, r.key);
+    to.json = object_json((*one)->get());
+    co_return std::string();
 }
 
 awaitable<maybe_result> change_each(transaction t, query_scope const& in, rules::transacted const& what,
@@ -177,7 +184,11 @@ awaitable<write_results> transact_some(query_scope given, std::span<write_reques
         auto const [change, existed, json] = sharding::decoded<std::string, bool, std::string>(*kept);
         all.assign(1, {change == r.repeat.change ? verdict::made : verdict::key_reused, existed,
                        r.action != write_action::erase});
-        if (!json.empty() && all[0].is == verdict::made) all[0].json = json;
+        bool const shows = r.shows_json && all[0].is == verdict::made; // it may have been kept for another user
+        if (shows && !r.repeat.shows_current && !json.empty()) all[0].json = json;
+        auto const read = [&](transaction t) { return read_json(std::move(t), in, r, all[0]); };
+        maybe_result const no_id;
+        if (shows && r.repeat.shows_current) co_await run_at_node(given.executor(), in, read, no_id);
     }
     if (is_in_space && r.confirm != service::confirmation::readable) try {
             co_await reach_position(here, 0); // another holder may have served the transaction

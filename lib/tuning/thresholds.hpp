@@ -93,6 +93,7 @@ struct thresholds {
 
     // ---- limits that tests lower
     std::size_t cluster_nodes = 256;      // a further node is refused
+    std::size_t value_reads = 10'000;     // beyond these, a transaction that seeks values reads their whole class
     std::size_t backlog_bytes = 64 << 20; // of commits that wait for the holders of one space
     std::size_t report_bytes = 64 << 20;  // of old states that a space keeps for one report
 };

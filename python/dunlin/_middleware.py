@@ -61,6 +61,10 @@ class _Request:
     def may_have_written(self) -> bool:
         return not self.is_safe or self._mark != b"\0" or _native.unmarked_changes() != self._unmarked
 
+    def spaces_written(self) -> list[str]:
+        """It may have handed a write to a thread, which has no mark."""
+        return [*self.spaces.copy(), *_native.unmarked_spaces_since(self._unmarked)]
+
     def close(self) -> None:
         """A task that it has begun may live on, and work for other requests."""
         if self._before.old_value is not self._mark:
@@ -144,7 +148,7 @@ class _Middleware:
             space = self._space._now()
             token = (receipt := space.seal()).token()
             if self._is_saved or self._is_replicated:
-                others = ({"main", *request.spaces.copy()} - {self._name}) & self._life.spaces
+                others = ({"main", *request.spaces_written()} - {self._name}) & self._life.spaces
                 receipts = [node.space(name).seal() for name in others]
         request.close()  # its answer may be a stream that lasts for hours
         if token in ("", begun.token):

@@ -62,6 +62,13 @@ def _sockets_of(process: int) -> dict[str, int]:
     return found
 
 
+def _was_executed_anew(process: int) -> bool:
+    """gunicorn gives its successor the variable GUNICORN_PID."""
+    with contextlib.suppress(OSError):
+        return f"GUNICORN_PID={os.getppid()}".encode() in Path(f"/proc/{process}/environ").read_bytes().split(b"\0")
+    return False
+
+
 def _shows_processes() -> bool:
     """False without Linux, and if /proc belongs to another namespace."""
     return os.path.realpath("/proc/self") == f"/proc/{os.getpid()}"
@@ -86,6 +93,11 @@ class Server:
     def has_closed_its_ports(self) -> bool:
         """gunicorn does that first at each kind of shutdown."""
         return bool(self._ports) and os.getppid() == self._master and not self.keeps_its_ports()
+
+    def has_passed_on_its_ports(self) -> bool:
+        """After USR2, a new master has them. It is a child of the old one, and its workers are its own children."""
+        others = {one.process for one in self.other_workers()}
+        return any(self._ports & _sockets_of(one).keys() and _was_executed_anew(one) for one in others)
 
     def other_workers(self) -> set[Process]:
         """Also those that have no node so far. As process 1, a master has the daemons of its container as children too."""

@@ -58,6 +58,8 @@ class Shutdown:
         """None if the next moments may show it."""
         folder, server = self._folder, self._server
         if server.has_closed_its_ports():  # a program that was started beside the server may never get a signal
+            if server.has_passed_on_its_ports():
+                return False
             children = server.other_workers()
             if all((one.process, one.start) in children for one in folder.staying_holders() if one.address):
                 return True

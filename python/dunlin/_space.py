@@ -342,12 +342,18 @@ class Space:
             raise error("bad_call", f"'{cls.__name__}' has no field {shown(field)} with a single value and a default_factory")
         scope, factory, count, last = (yield from self._scope(cls)), declared.default_factory, 0, ""
 
+        is_paired = bool(declared.unique_with) or any(field in (one.unique_with or ()) for one in cls._dunlin_declared.values())
+
+        def is_empty(one: Object) -> bool:
+            """A change of one field of a unique pair also writes the other."""
+            return not one._field.member(field).exists() or (is_paired and not getattr(one, field))
+
         def row_of(one: Object) -> Steps[_RowAt]:
             return cls, (yield from self._scope(cls)), _rules.row_of(one, {field: factory()})
 
         while keys := (yield from objects._keys(after=last, limit=_FILLS_MAX)):
             found = (yield from _rules.load(cls, scope, keys)).values()
-            count += yield from _write_each("fill", [one for one in found if not one._field.member(field).exists()], row_of)
+            count += yield from _write_each("fill", list(filter(is_empty, found)), row_of)
             yield (yield from self._get()).seal().saved()
             last = keys[-1]
         return count

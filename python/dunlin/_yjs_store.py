@@ -18,7 +18,7 @@ from ._object import key as key_of
 from ._rules import new_row, write
 from ._space import Space
 from ._waiting import wait
-from ._yjs_wire import only_deletes_known, read_state_vector
+from ._yjs_wire import only_deletes_known, read_deletes, read_state_vector
 
 log = logging.getLogger("dunlin")
 
@@ -58,9 +58,9 @@ def erase_for_good(space: Space, stored: Document, marker: Marker) -> None:
     erase(stored)
 
 
-def has_rival_copies(stored: Document) -> bool:
-    """Then one of them may have what the other has deleted."""
-    return len({name[:-1] for name in stored.updates if name.startswith(_WHOLE)}) > 1
+def whole_copies(stored: Document) -> set[bytes]:
+    """If there are several, one of them may have what another has deleted."""
+    return {name[:-1] for name in stored.updates if name.startswith(_WHOLE)}
 
 
 def _guarded(work: Callable[[], object]) -> None:
@@ -157,10 +157,22 @@ class Replica:
     def _has_deletes(self, update: bytes) -> bool:
         return bool(update) and pycrdt.get_update(update, self.doc.get_state()) != b"\0\0"
 
+    def _repeats_whole(self, edits: list[bytes]) -> bool:
+        """Then an edit may have what the whole copy has deleted."""
+        states = [pycrdt.get_state(one) for name, one in self._updates.items() if one and name.startswith(_WHOLE)]
+        return any(len(pycrdt.get_update(one, state)) < len(pycrdt.get_update(one, b"\0")) for state in states for one in edits if one)
+
+    def would_fit(self, update: bytes, size: int) -> bool:
+        """Whether the document would have at most this size with the update."""
+        trial: pycrdt.Doc[pycrdt.Map[object]] = pycrdt.Doc()
+        trial.apply_update(self.doc.get_update())
+        _guarded(lambda: trial.apply_update(update))
+        return self._has_taken(update, trial.get_state()) and len(trial.get_update()) <= size
+
     def drop_deleted(self) -> None:
         """Stores the document without its deleted content, if it may have any."""
         edits = [one for name, one in self._updates.items() if not name.startswith(_WHOLE)]
-        if not self._is_tidy and (len(edits) < len(self._updates) - 1 or any(map(self._has_deletes, edits))):
+        if not self._is_tidy and (len(edits) < len(self._updates) - 1 or any(map(self._has_deletes, edits)) or self._repeats_whole(edits)):
             self._rewrite()
         self._is_tidy = True
 
@@ -174,7 +186,10 @@ class Replica:
 
     def _replace(self, names: Iterable[bytes], merged: bytes, kind: bytes = _EDIT) -> None:
         """No node sees the erases before the new update, so this needs no atomic."""
-        for name in set(names) - {self._store(merged, kind)}:
+        self._drop(set(names) - {self._store(merged, kind)})
+
+    def _drop(self, names: set[bytes]) -> None:
+        for name in names:
             del self._updates[name]
             for key in _keys_of(name):
                 self._parts.pop(key, None)
@@ -201,7 +216,19 @@ class Replica:
         state = self.doc.get_state()
         waiting = {name for name, one in self._updates.items() if not (one and self._has_taken(one, state))}
         self._waiting_bytes = sum(len(self._updates[name]) for name in waiting)
-        self._replace(self._updates.keys() - waiting, self.doc.get_update(), _WHOLE)
+        taken, whole = self._updates.keys() - waiting, self.doc.get_update()
+        content = _content(whole)
+        equals = [name for name in taken if name.startswith(_WHOLE) and _content(self._updates[name]) == content]
+        if equals:  # equal documents may differ in their bytes, so a new copy would be a new rival; all nodes keep the same one
+            self._drop(taken - {min(equals)})
+        else:
+            self._replace(taken, whole, _WHOLE)
+
+
+def _content(whole: bytes) -> object:
+    state = pycrdt.get_state(whole)
+    rest = pycrdt.get_update(whole, state)
+    return (read_state_vector(state), read_deletes(rest)) if rest[:1] == b"\0" else whole
 
 
 def _keys_of(name: bytes) -> list[bytes]:

@@ -64,6 +64,12 @@ def read_state_vector(data: bytes) -> dict[int, int]:
     return {source.number(): source.number() for _ in range(source.number())}
 
 
+def read_deletes(update: bytes) -> dict[int, list[tuple[int, int]]]:
+    """The deleted ranges of an update that inserts nothing."""
+    source = Reader(update[1:])
+    return {source.number(): [(source.number(), source.number()) for _ in range(source.number())] for _ in range(source.number())}
+
+
 def only_deletes_known(update: bytes, known: dict[int, int]) -> bool:
     """True if the update inserts nothing, and a document with this state vector has all that it deletes."""
     source = Reader(update)

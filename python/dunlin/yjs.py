@@ -26,7 +26,7 @@ from ._errors import Error
 from ._object import Ephemeral, Object
 from ._space import Space
 from ._watch import Change, Watch
-from ._yjs_store import Document, Marker, Replica, erase_for_good, has_rival_copies
+from ._yjs_store import Document, Marker, Replica, erase_for_good, whole_copies
 
 __all__ = ["Document", "Endpoint", "aerase", "aload", "asave", "erase", "load", "save"]
 
@@ -100,15 +100,20 @@ async def aerase(space: Space, name: str) -> None:
 
 async def _merge_rival_copies(space: Space) -> None:
     """Two sides of a partition may each store a whole document, and no editor may come to merge them."""
+    checked: dict[str, int] = {}
     with contextlib.suppress(Error), space.watch(Document) as changes:  # the next connection begins it again
         async for change in changes:
             if not (change.remote and change.key) or change.erased:
                 continue
             stored = await _aopen(space, change.key)
-            if has_rival_copies(stored[1]):
+            copies = frozenset(whole_copies(stored[1]))
+            if len(copies) > 1:
                 await asyncio.sleep(_MERGE_AFTER * (1 + random.random()))
-            if has_rival_copies(stored[1]):
-                with contextlib.closing(Replica(*stored)) as replica:
+            elif not copies or checked.get(change.key) == hash(copies):
+                continue
+            checked[change.key] = hash(copies)  # a new copy may have deleted what an edit of this node has
+            with contextlib.closing(Replica(*stored)) as replica:
+                if not replica.is_erased:
                     replica.drop_deleted()
 
 
@@ -178,7 +183,7 @@ class _Room:
         for task in self._tasks:
             task.cancel()
         with contextlib.suppress(Error):  # the next editor does it
-            if not self.is_over and (self.replica.has_added or has_rival_copies(self._document)):
+            if not self.is_over:
                 self.replica.follow()
                 if not self.replica.is_erased:
                     self.replica.drop_deleted()
@@ -395,7 +400,7 @@ class Endpoint:
         if not own.may_write:
             if step == wire.UPDATE:
                 own.post(wire.encoded(wire.AUTH, 0, b"you may only read this document"))
-        elif data[:1] != b"\0" and self._is_full(room.replica):  # it may still delete
+        elif data[:1] != b"\0" and self._is_full(room.replica) and not room.replica.would_fit(data, self._max_bytes):
             raise _Closed(_TOO_LARGE, f"a document has at most {self._max_bytes} bytes")
         else:
             room.replica.add(data, may_be_known=step == wire.STEP_2)

@@ -1,9 +1,12 @@
 #include "engine.hpp"
+#include <deque>
 #include <dunlin/lib/space/turns/atomic_now.hpp>
 #include <dunlin/lib/store/store_fork.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system/parent_only.hpp>
+#include <mutex>
 #include <pthread.h>
+#include <set>
 #include <unistd.h>
 
 namespace dunlin::python {
@@ -128,9 +131,34 @@ void engine::mark_request() {
     if (auto const mark = open_mark(request_mark); !mark.is_valid() || !set_mark(mark)) ++unmarked_changes;
 }
 
+namespace {
+/// The spaces of the latest changes of unknown origin, each with the number of its last one.
+struct {
+    std::mutex mutex;
+    std::deque<std::pair<std::uint64_t, std::string>> latest;
+} unmarked;
+
+void note_unmarked_space(std::string_view name) {
+    constexpr std::size_t kept_max = 16'384;
+    std::lock_guard const locked(unmarked.mutex);
+    auto& all = unmarked.latest;
+    if (all.empty() || all.back().second != name) all.emplace_back(0, name);
+    all.back().first = ++engine::unmarked_changes;
+    if (all.size() > kept_max) all.pop_front();
+}
+} // namespace
+
+std::vector<std::string> engine::unmarked_spaces_since(std::uint64_t number) {
+    std::lock_guard const locked(unmarked.mutex);
+    std::set<std::string> found;
+    for (auto it = unmarked.latest.rbegin(); it != unmarked.latest.rend() && it->first > number; ++it)
+        found.insert(it->second);
+    return {found.begin(), found.end()};
+}
+
 void engine::add_space_of_request(std::string_view name) {
     PyObject* found = nullptr;
-    if (!open_mark(request_mark).is_valid()) return;
+    if (!open_mark(request_mark).is_valid()) return note_unmarked_space(name);
     if (PyContextVar_Get(request_spaces, nullptr, &found) < 0) throw nb::python_error();
     if (auto const all = nb::steal(found); found && PySet_Check(found))
         nb::borrow<nb::set>(all).add(nb::str(name.data(), name.size()));
@@ -153,8 +181,10 @@ void engine::lock() {
     if (atomic_ && atomic_->thread != std::this_thread::get_id()) wait_for_atomic();
     if (has_undone_elsewhere_ && !atomic_) atomic_now = nullptr;
     ++accesses_;
-    if (!halts_program_ || (serves_node && !halts_all_)) return;
+    if (!halts_all_ && (!halts_program_ || serves_node || !halts_program_())) return;
+    bool const others_go_on = !halts_all_;
     loop_.unlock();
+    if (others_go_on && PyGILState_Check()) PyEval_SaveThread(); // the stop needs the GIL
     sleep_for_ever();
 }
 

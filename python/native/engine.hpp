@@ -79,6 +79,8 @@ public:
         if (request_mark && !name.empty() && name != "main") add_space_of_request(name);
     }
     static void add_space_of_request(std::string_view name);
+    /// The spaces that were changed outside of any request since unmarked_changes had this value.
+    static std::vector<std::string> unmarked_spaces_since(std::uint64_t number);
     static inline constinit std::atomic<PyObject*> request_mark = nullptr, request_spaces = nullptr; // ContextVars
     static inline constinit std::atomic<std::uint64_t> unmarked_changes = 0;
     /// If the caller is in a transaction (python/dunlin/_attempt.py), notes a change that is part of it, and refuses
@@ -89,9 +91,9 @@ public:
     std::uint64_t count_changes();
     std::uint64_t count_accesses() { return access(*this), accesses_; }
     /// The process is about to end: each later access sleeps for ever. It needs the lock.
-    void halt_python() { halts_program_ = halts_all_ = true; }
-    /// The same, but the threads that serve a node go on.
-    void halt_program() { halts_program_ = true; }
+    void halt_python() { halts_all_ = true; }
+    /// The same as soon as `is_due` says so, but the threads that serve a node go on.
+    void halt_program(std::function<bool()> is_due) { halts_program_ = std::move(is_due); }
     static inline thread_local constinit bool serves_node = false;
     /// No handler runs after this, because the libraries of the process end next.
     void end();
@@ -155,7 +157,8 @@ private:
     std::uint64_t last_atomic_ = 0, changes_ = 0, accesses_ = 0;
     bool has_undone_elsewhere_ = false; // an atomic was undone by another thread than its own
     std::set<std::uint64_t> interrupted_;
-    bool halts_program_ = false, halts_all_ = false;
+    std::function<bool()> halts_program_;
+    bool halts_all_ = false;
 
     engine();
     void lock();

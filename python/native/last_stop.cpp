@@ -1,6 +1,7 @@
 #include "last_stop.hpp"
 #include <boost/asio/bind_executor.hpp>
 #include <csignal>
+#include <dunlin/lib/node/node_body.hpp>
 #include <dunlin/net/explain.hpp>
 #include <fcntl.h>
 #include <future>
@@ -46,17 +47,24 @@ std::chrono::seconds time_for_stop() {
 }
 
 /// Only Python can finish jobs, and tell whether the machine ends. It may never get to that, if a thread keeps the GIL.
-/// The program's own threads stand still from here on. With errors, they would report failures that it never had.
+/// The program's own threads stand still once the jobs have ended. Otherwise they would report errors of the stop.
 void stop_in_python(started_nodes& nodes) {
     using namespace std::chrono_literals;
     nodes.had_sigterm = true;
     boost::asio::post(nodes.of.executor(), [&nodes] {
-        nodes.of.halt_program();
+        nodes.of.halt_program([&nodes, count = nodes.all.size()] {
+            return nodes.all.size() < count || std::ranges::any_of(nodes.all, [](auto const& one) {
+                       return one.first->body()->context.state.has_ended();
+                   });
+        });
         if (nodes.watchers.empty()) return void(nodes.stop = python_stop::ended);
         nodes.watchers.begin()->second.put([] { return nb::make_tuple(-3); });
     });
-    for (auto const began = std::chrono::steady_clock::now(); nodes.stop != python_stop::ended;) {
-        if (std::chrono::steady_clock::now() - began > (nodes.stop == python_stop::none ? 2s : time_for_stop())) return;
+    auto const began = std::chrono::steady_clock::now();
+    for (auto last_node_at = began; nodes.stop != python_stop::ended;) {
+        auto const now = std::chrono::steady_clock::now();
+        if (nodes.has_any) last_node_at = now; // a thread that stands still may have a lock that the rest needs
+        if (now - began > (nodes.stop == python_stop::none ? 2s : time_for_stop()) || now - last_node_at > 2s) return;
         std::this_thread::sleep_for(5ms);
     }
 }

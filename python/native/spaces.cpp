@@ -209,6 +209,7 @@ void bind_objects(nb::module_& m) {
         engine::request_mark = mark.release().ptr();
     });
     m.def("unmarked_changes", [] { return engine::unmarked_changes.load(); });
+    m.def("unmarked_spaces_since", engine::unmarked_spaces_since);
     m.def("lock_acquisitions", [] { return engine::current().count_accesses(); });
     m.def("is_in_atomic", [] { return engine::current().open_atomic_id() != 0; });
     m.def("undo_atomic", [] { engine::current().undo_atomic(0); });

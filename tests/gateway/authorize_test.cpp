@@ -9,6 +9,11 @@ struct cart {
     dunlin::text wish;
 };
 DUNLIN_OBJECT(cart, items, wish)
+struct escrow {
+    dunlin::latest<std::string> state;
+    dunlin::transactional rule;
+};
+DUNLIN_OBJECT(escrow, state, rule)
 struct board {
     dunlin::list<dunlin::text> cards;
 };
@@ -22,7 +27,7 @@ using rule = std::function<bool(std::string const& user, dunlin::access const&)>
 dunlin::awaitable<bool> decide(rule const& allows, std::string user, dunlin::access a) { co_return allows(user, a); }
 
 dunlin::awaitable<void> install(dunlin::gateway const& web, rule allows) {
-    web.declare<cart, board>();
+    web.declare<cart, board, escrow>();
     web.order_by(&cart::items);
     web.authorize([allows](auto& q, dunlin::access a) { return decide(allows, q.cookie("user"), std::move(a)); });
     co_return;
@@ -50,6 +55,20 @@ TEST(gateway_authorize, no_route_leads_to_the_cart_of_another_user) {
     }
     EXPECT_EQ(g.patch("/v1/main/cart/bob", add, bob + key).status(), 200) << "the same key is free for him";
     EXPECT_EQ(g.get(hers, ada).json().at("items"), 1);
+}
+
+TEST(gateway_authorize, a_repeat_shows_a_transactional_object_only_to_a_reader) {
+    running g;
+    g.run(install(g.web(), [](auto& user, dunlin::access const& a) { return user == "ada" || !a.operations.empty(); }));
+    std::string const target = "/v1/main/escrow/a", key = "Idempotency-Key: 1\r\n";
+    auto const set = [](std::string const& state) {
+        return R"({"op":"set","path":"/state","value":")" + state + "\"}";
+    };
+    ASSERT_EQ(g.patch(target, set("new"), ada + std::string("If-None-Match: *\r\n")).status(), 200);
+    ASSERT_EQ(g.patch(target, set("held"), ada + key).status(), 200);
+    EXPECT_EQ(g.patch(target, set("held"), bob + key).status(), 204);
+    ASSERT_EQ(g.patch(target, set("paid"), ada).status(), 200);
+    EXPECT_EQ(g.patch(target, set("held"), ada + key + "Prefer: repeat=current\r\n").json().at("state"), "paid");
 }
 
 TEST(gateway_authorize, lists_and_watches_of_a_type_show_only_allowed_objects) {

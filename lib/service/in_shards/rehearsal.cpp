@@ -1,5 +1,7 @@
 #include "rehearsal.hpp"
+#include "../../../crdt/counter.hpp"
 #include "../../../crdt/json/json_text.hpp"
+#include "../../../crdt/list.hpp"
 #include "../../../crdt/type/description.hpp"
 #include "../../../crdt/type/register_ops.hpp"
 #include "../../../net/explain.hpp"
@@ -18,8 +20,21 @@ public:
     std::vector<operation> all;
 
     /// The bytes of a single value are more exact than its JSON.
-    void add_member(struct_ops::member const& m, void const* field, json const& before, json const& after) {
+    void add_member(struct_ops::member const& m, void const* old, void const* field, json const& before,
+                    json const& after) {
         path_ = {name_of(m)};
+        auto const& kind = m.type->kind();
+        if (kind[0] == 'L' && static_cast<list_body const*>(field)->is_dirty())
+            return follow_list(child_kind(kind), m.type->nested(), *static_cast<list_body const*>(old),
+                               *static_cast<list_body const*>(field), elements(before), elements(after));
+        if (kind[0] == 'C' && static_cast<counter const*>(field)->was_reset()) {
+            add("reset");
+            if (number(after)) add("add", number(after));
+            return;
+        }
+        // Writing the value that a flag has already wins over a concurrent change.
+        if ((kind[0] == 'F' || kind[0] == 'D') && static_cast<dunlin::field const*>(field)->is_dirty())
+            return void(add("set", after));
         if (m.type->kind()[0] != 'R') return compare(m.type->kind(), m.type->nested(), before, after);
         if (register_ops::is_written(field))
             add("set").bytes = static_cast<register_ops const*>(m.type)->shown(field);
@@ -66,6 +81,49 @@ private:
             auto const* const old = member(before, one.key());
             if (!old && child == "Ra" && one.value().is_null()) add("set").path.emplace_back(one.key());
             compare_below(one.key(), child, inner, old, one.value());
+        }
+    }
+
+    /// Matches the elements by their names, so those that the function has not touched are not sent.
+    void follow_list(std::string_view child, struct_ops const* inner, list_body const& old, list_body const& now,
+                     std::span<json const> before, std::span<json const> after) {
+        constexpr auto is_new = std::size_t(-1);
+        std::map<list_cursor::name, std::size_t> had;
+        for (std::size_t k = 0; k < old.size(); ++k) had[old.cursor(k).element()] = k;
+        std::vector<std::size_t> source, order; // old positions: of each element, and of those at the holder
+        for (std::size_t k = 0; k < now.size(); ++k) {
+            auto const found = had.extract(now.cursor(k).element());
+            source.push_back(found ? found.mapped() : is_new);
+            if (found) order.push_back(found.mapped());
+        }
+        auto wanted = order;
+        std::ranges::sort(order);
+        for (std::size_t k = order.size() + 1, end = old.size(); k--; end = k ? order[k - 1] : 0)
+            if (auto const from = k ? order[k - 1] + 1 : 0; from < end)
+                add("erase", boost::json::object{{"at", from}, {"count", end - from}});
+        for (std::size_t k = 0; k < order.size();) {
+            if (order[k] == wanted[k]) {
+                ++k;
+                continue;
+            }
+            auto const place = [](auto const& in, std::size_t x) {
+                return std::size_t(std::ranges::find(in, x) - in.begin());
+            };
+            auto const behind = place(order, wanted[k]), ahead = place(wanted, order[k]); // the longer way was moved
+            auto const [from, to] = behind >= ahead ? std::pair(behind, k) : std::pair(k, ahead);
+            add("move", boost::json::object{{"from", from}, {"to", to}});
+            auto const moved = order[from];
+            order.erase(order.begin() + std::ptrdiff_t(from));
+            order.insert(order.begin() + std::ptrdiff_t(to), moved);
+        }
+        for (std::size_t k = 0; k < source.size(); ++k) {
+            auto const* const was = source[k] == is_new ? nullptr : &before[source[k]];
+            if (!was)
+                add("insert", child.empty() ? json(boost::json::object{{"at", k}, {"value", after[k]}}) : json(k));
+            if (!child.empty())
+                compare_below(std::to_string(k), child, inner, was, after[k]);
+            else if (was && *was != after[k])
+                add("set", after[k]).path.push_back(std::to_string(k));
         }
     }
 
@@ -143,43 +201,55 @@ boost::json::value fields_as_json(object const& o) {
 }
 } // namespace
 
-void rehearsal::require_kept_values(struct_ops const& type, boost::json::value const& before,
-                                    boost::json::value const& after) {
-    if (first_after_.is_null()) {
-        first_before_ = before;
-        first_after_ = after;
-        return;
-    }
+static pinned copy_for(write_request const& r, bytes_view snapshot, std::int64_t now_ms) {
+    auto* const made = read_snapshot(*r.declared, r.key, snapshot, now_ms);
+    if (!made) throw boost::system::system_error(crdt_errc::malformed, "a snapshot from a holder");
+    allow_changes(*made);
+    return {nullptr, made};
+}
+
+std::string rehearsal::emptied_field(struct_ops const& type, boost::json::value const& after) const {
     for (auto const& m : type.members()) {
         if (!m.id || first_before_.at(m.name) == first_after_.at(m.name)) continue;
         auto const& old = m.type->kind()[0] == 'R' ? boost::json::value() : first_before_.at(m.name);
-        if (rules::is_emptied(old, first_after_.at(m.name), after.at(m.name)))
-            rules::throw_emptied(type.name(), m.name);
+        if (rules::is_emptied(old, first_after_.at(m.name), after.at(m.name))) return m.name;
     }
+    return {};
+}
+
+/// The other state may be the reason for an empty value, so the function gets the first state once more.
+void rehearsal::require_kept_values(write_request const& r, boost::json::value const& after,
+                                    std::int64_t now_ms) const {
+    if (emptied_field(*r.declared, after).empty()) return;
+    auto const again = copy_for(r, first_snapshot_, now_ms);
+    std::get<rules::filler>(r.change)(again);
+    if (auto const field = emptied_field(*r.declared, fields_as_json(object_in(again))); !field.empty())
+        rules::throw_emptied(r.declared->name(), field);
 }
 
 std::vector<operation> rehearsal::run(write_request const& r, bytes_view snapshot, std::int64_t now_ms) {
     auto const& type = *r.declared;
-    auto const copy = [&] {
-        auto* const made = read_snapshot(type, r.key, snapshot, now_ms);
-        if (!made) throw boost::system::system_error(crdt_errc::malformed, "a snapshot from a holder");
-        allow_changes(*made);
-        return pinned(nullptr, made);
-    };
-    auto const changed = copy(), repeated = copy();
+    auto const changed = copy_for(r, snapshot, now_ms), repeated = copy_for(r, snapshot, now_ms);
     auto const* const fields = object_in(changed).value();
     auto const before = fields_as_json(object_in(changed));
     std::get<rules::filler>(r.change)(changed);
     if (r.action == write_action::create) check_new_object(type, r.key, fields, nullptr);
     auto const after = fields_as_json(object_in(changed));
-    require_kept_values(type, before, after);
+    if (first_after_.is_null()) {
+        first_snapshot_ = snapshot;
+        first_before_ = before;
+        first_after_ = after;
+    } else {
+        require_kept_values(r, after, now_ms);
+    }
 
     difference found;
     auto* const second = const_cast<void*>(object_in(repeated).value());
     for (auto const& m : type.members()) {
         if (!m.id) continue;
         auto const first = found.all.size();
-        found.add_member(m, rules::field_in(fields, m), before.at(m.name), after.at(m.name));
+        found.add_member(m, rules::field_in(second, m), rules::field_in(fields, m), before.at(m.name),
+                         after.at(m.name));
         try {
             for (auto const& one : std::span(found.all).subspan(first)) dunlin::apply(type, second, one);
         } catch (boost::system::system_error const&) { throw_cannot_travel(type, m.name); }

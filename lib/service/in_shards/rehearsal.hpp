@@ -12,9 +12,11 @@ public:
     std::vector<operation> run(write_request const& r, bytes_view snapshot, std::int64_t now_ms);
 
 private:
+    std::string first_snapshot_;
     boost::json::value first_before_, first_after_;
 
-    void require_kept_values(struct_ops const& type, boost::json::value const& before, boost::json::value const& after);
+    std::string emptied_field(struct_ops const& type, boost::json::value const& after) const;
+    void require_kept_values(write_request const& r, boost::json::value const& after, std::int64_t now_ms) const;
 };
 
 } // namespace dunlin::service

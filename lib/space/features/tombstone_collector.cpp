@@ -71,6 +71,7 @@ bool tombstone_collector::mark_garbage(object& o) {
 void tombstone_collector::free_erased_items(object& o, tombstone_walk const& walk) try {
     if (has_losers(o, walk)) {
         for (auto* const one : walk.with_losers) register_ops::drop_losers(*one);
+        o.is_swept = true; // so that it keeps no list element alive
         has_left_some_ = true;
         return void(turns_.seal()); // that may move the trees, so they wait for the next collection
     }

@@ -547,7 +547,7 @@ double hand_over_many(int count) {
     std::cout << count << " spaces: " << time.count() << " s, and " << cpu_time << " s of CPU time\n";
     EXPECT_LT(time, 15s);
     for (int k = 0; k < count; ++k)
-        if (copies_of(c, tenant(k)) != 3) return ADD_FAILURE() << k, cpu_time;
+        if (copies_of(c, tenant(k)) != 3) return ADD_FAILURE() << k << " has " << copies_of(c, tenant(k)), cpu_time;
     c.advance(30s);
     EXPECT_EQ(roster_size(c, 3), 3U);
     EXPECT_TRUE(matches::status(c, 3).at("being_removed").as_array().empty());

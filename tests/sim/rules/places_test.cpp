@@ -2,6 +2,7 @@
 // tests/python/test_places.py has the table for Python, the gateway and the tool.
 #include "../decision_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
 #include <dunlin/lib/space/space_body.hpp>
 #include <random>
 
@@ -28,6 +29,15 @@ PLACED_MEMBER(ordinary, dunlin::erase_wins, static constexpr int unused = 0)
 PLACED_MEMBER(transacted, dunlin::transactional, static constexpr int unused = 0)
 PLACED_MEMBER(spread, dunlin::erase_wins, static constexpr dunlin::sharded_in home{"club"})
 PLACED_MEMBER(spread_transacted, dunlin::transactional, static constexpr dunlin::sharded_in home{"club"})
+
+struct lounge {
+    static constexpr dunlin::sharded_in home{"club"};
+    dunlin::list<text> log;
+    dunlin::counter unread;
+    dunlin::disable_wins_flag is_open;
+    latest<text> warning;
+};
+DUNLIN_OBJECT(lounge, log, unread, is_open, warning)
 
 struct stray {
     latest<int> size;
@@ -289,6 +299,42 @@ TEST(a_type_without_a_home, stays_in_main_with_an_alarm) {
         EXPECT_TRUE(c.node(0).open_now<stray>("s").exists());
         EXPECT_TRUE(has_alarm(c, 0, "'stray' in `main` and in the sharded space 'club'"));
     }
+}
+
+TEST(sharded_updates, at_two_holders_merge_as_ordinary_changes_do) {
+    club c(2);
+    auto const made = c.result(c.node(0).create<lounge>("a", [](lounge& l) {
+        for (auto const* const line : {"1", "2", "3"}) l.log.push_back(line);
+        l.unread += 5;
+    }));
+    c.advance(5s);
+    for (std::size_t const i : {0U, 1U}) {
+        auto const change = [i](lounge& l) {
+            l.log.push_back("new");
+            l.log.erase(0);
+            l.unread.reset();
+            l.is_open = i == 1;
+        };
+        boost::asio::co_spawn(c.node(i).executor(), c.node(i).update(made, change), boost::asio::detached);
+    }
+    c.advance(5s);
+    auto const now = c.result(c.node(0).get<lounge>("a"));
+    EXPECT_EQ(std::vector<text>(now->log.begin(), now->log.end()), (std::vector<text>{"2", "3", "new", "new"}));
+    EXPECT_EQ(now->unread, 0);
+    EXPECT_FALSE(now->is_open);
+}
+
+TEST(a_sharded_update, may_write_an_empty_string_when_it_runs_again) {
+    club c(1);
+    auto const made = c.result(c.node(0).create<lounge>("a", [](lounge& l) { l.log.push_back("1"); }));
+    auto const change = [](lounge& l) {
+        l.warning = l.unread == 0 ? "nobody has written" : "";
+        l.unread += 1;
+    };
+    for (int k = 0; k < 3; ++k)
+        boost::asio::co_spawn(c.node(0).executor(), c.node(0).update(made, change), boost::asio::detached);
+    c.advance(5s);
+    EXPECT_EQ(c.result(c.node(0).get<lounge>("a"))->unread, 3);
 }
 
 TEST(a_page, that_is_cut_raises_an_alarm) {

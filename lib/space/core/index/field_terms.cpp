@@ -20,22 +20,25 @@ void fold_term(char kind, std::string& term) {
     if (text_in_term(kind, term)) term = folded_case(term); // the head of an optional has no capital
 }
 
-void add_own_values(indexed_field const& field, void const* fields, std::vector<std::string>& to) {
+void add_own_values(indexed_field const& field, struct_ops const& type, void const* fields,
+                    std::vector<std::string>& to) {
     void const* const at = static_cast<char const*>(fields) + field.offset;
     if (encoder out; field.put) {
         field.put(at, out);
         to.push_back(out.take());
     } else if (field.type->kind()[0] == 'A') {
-        to.push_back(static_cast<text const*>(at)->str());
+        auto old = type.converts_to_text() ? type.unseeded_text(fields, type.at_offset(field.offset)) : std::nullopt;
+        to.push_back(old ? std::move(*old) : static_cast<text const*>(at)->str());
     } else {
         add_index_values(*field.type, at, to);
     }
 }
 
-void add_computed_values(indexed_field const& field, void const* fields, std::vector<std::string>& to) {
+void add_computed_values(indexed_field const& field, struct_ops const& type, void const* fields,
+                         std::vector<std::string>& to) {
     auto const kind = kind_for_query(*field.type);
     std::vector<std::string> all;
-    add_own_values(field, fields, all);
+    add_own_values(field, type, fields, all);
     if (field.term == term_kind::words) {
         std::string joined;
         for (auto const& one : all) joined.append(text_in_term(kind, one).value_or("")) += ' ';
@@ -141,7 +144,7 @@ void add_terms_of(indexed_field const& field, struct_ops const& type, bytes_view
                   std::vector<std::string>& to) {
     switch (field.term) {
     case term_kind::value:
-        return add_own_values(field, fields, to);
+        return add_own_values(field, type, fields, to);
     case term_kind::unique_name:
         return to.push_back(unique_name_in(type, fields, type.at_offset(field.offset)));
     case term_kind::key:
@@ -151,7 +154,7 @@ void add_terms_of(indexed_field const& field, struct_ops const& type, bytes_view
     case term_kind::nothing:
         return void(to.emplace_back());
     default:
-        add_computed_values(field, fields, to);
+        add_computed_values(field, type, fields, to);
     }
 }
 

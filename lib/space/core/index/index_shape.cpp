@@ -63,6 +63,7 @@ std::string reading_in(struct_ops const& type, indexed_field const& field, bool 
     auto const* const rules = type.at_offset(field.offset).rules;
     if (!rules) return reading;
     for (auto const& was : rules->earlier) reading += std::string(" was ") + was.kind;
+    if (!rules->earlier.empty() && field.type->kind() == "A") reading += " unseeded"; // older indexes lack these
     if (field.term != term_kind::unique_name) return reading;
     for (auto const& name : rules->partners) {
         auto const partner = indexed_field_named(type, name);

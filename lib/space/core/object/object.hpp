@@ -166,7 +166,7 @@ public:
     bool was_changed : 1 = false; // was changed since the object came into memory
     /// True if the program erased the object after begin_anew() had emptied it. The emptying is then not undone.
     bool past_kept : 1 = false;
-    bool is_swept : 1 = false;      // the changes of this turn are those of the expiry sweeper
+    bool is_swept : 1 = false;      // the changes of this turn are those of the expiry sweeper, or of a purge
     bool is_passing : 1 = false;    // an iteration has loaded it, so it need not stay after its use
     bool is_measured : 1 = false;   // it has not changed since `counted_bytes` was set
     bool was_copied : 1 = false;    // it has kept a snapshot, and probably will again
