@@ -168,6 +168,7 @@ def test_an_answer_that_has_waited_for_the_disk_outlasts_a_kill():
         'orders.create(Sheet, "home", visits=1)',
         "home.visits += 1",
         "home.title = 'x'",
+        "ThreadPoolExecutor().submit(setattr, home, 'title', 'x').result()",
     ],
 )
 def test_an_answer_waits_for_the_disk_in_a_named_space(option, write):
@@ -181,6 +182,7 @@ def test_an_answer_waits_for_the_disk_in_a_named_space(option, write):
     """
     script = f"""
         import os
+        from concurrent.futures import ThreadPoolExecutor
         orders.open(Sheet, "first").visits += 1
         orders.receipt().saved()
         def app(environ, start_response):

@@ -13,6 +13,7 @@ from pathlib import Path
 import dunlin
 import pytest
 from conftest import PROGRAMS, TOP, eventually, free_port, listens
+from test_live import settle
 from test_tool import Worker, answer, kill_all, refusal, run, visits
 
 KEY_ID, SECRET = "AKIDOFTHETEST", "secret-of-the-test"
@@ -220,6 +221,68 @@ def test_a_transaction_in_a_space_that_was_made_again_is_in_every_copy(archive):
     for source in "state", "backup", archive:
         exported = run("export", source, "-").stdout
         assert b'"new"' in exported and b'"balance":2' in exported and b'"old"' not in exported
+
+
+def test_a_revert_refuses_an_archive_that_the_node_has_left(archive, monkeypatch):
+    with dunlin.Node(data="state") as node:
+        write(node, "a", "stale")
+    next_second = int(time.time()) + 1
+    Path("later").mkdir()
+    monkeypatch.setenv("DUNLIN_ARCHIVE", later := f"file://{Path.cwd()}/later")
+    with dunlin.Node(data="state") as node:
+        write(node, "a", "good")
+        eventually(lambda: time.time() > next_second)
+        options = ["Page", "--yes", "--at", now()]
+        write(node, "a", "wrong")
+        assert b"does not write to that archive" in run("revert", "state", archive, *options, status=1).stderr
+        assert node.get(Page, "a").body == "wrong"
+        run("revert", "state", later, *options)
+        assert node.get(Page, "a").body == "good"
+
+
+@pytest.mark.parametrize("event", ["kill", "outage"])
+def test_a_drop_reaches_the_archive_after_a_restart(archive, worker, event):
+    first = worker()
+    for key in "old", "home":
+        first.visit(key, "tenant")
+    first.do("here.receipt().archived(60); node.open(Page, 'a').visits += 1; node.receipt().archived(60)")
+    if event == "kill":
+        first.process.communicate("here.drop(copies_left=0); import os; os.kill(os.getpid(), 9)\n", timeout=60)
+        assert first.process.returncode == -9
+    else:
+        Path("archive").rename("away")
+        first.do("here.drop(copies_left=0)")
+        first.stop()
+        Path("away").rename("archive")
+    with dunlin.Node(data="state") as node:
+        write(node.space("tenant"), "home", count=5)
+    assert visits(archive) == {("main", "a"): 1, ("tenant", "home"): 5}
+
+
+def lose_a_tenant_with_two_copies():
+    with dunlin.Node(data="lost") as node:
+        write(node.space("tenant", copies=2), "old")
+    shutil.rmtree("lost")
+
+
+def test_a_restored_space_gets_its_copies_again(archive):
+    lose_a_tenant_with_two_copies()
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
+        eventually(lambda: "tenant" in b.status()["spaces"])
+
+
+def test_another_node_can_delete_a_restored_space(archive):
+    lose_a_tenant_with_two_copies()
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
+        settle(a, b)
+        tenant = b.space("tenant", copies=2)
+        eventually(tenant.all(Page).count)
+        write(tenant, "old")
+        tenant.receipt().copies(2, 60)
+        tenant.drop(copies_left=0)
+        eventually(lambda: "tenant" not in a.status()["spaces"])
+        eventually(lambda: not visits(archive))
+        assert not b.space("tenant").all(Page).count()
 
 
 def test_a_short_first_run_begins_the_archive(archive, monkeypatch):

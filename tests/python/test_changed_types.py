@@ -108,6 +108,16 @@ def test_the_check_does_not_advise_a_conversion_that_would_have_no_effect(old, n
         dunlin.check_classes("fields.json", with_field(new, was=old))
 
 
+def test_queries_see_a_text_that_was_a_string():
+    before, after = with_field(dunlin.Searchable[str]), with_field(dunlin.Searchable[dunlin.Text], was=str)
+    with dunlin.Node(data="state") as node:
+        node.create_many(before, [{"f": text} for text in ("a crash", "another crash", "a wish", "")])
+    with dunlin.Node(data="state") as node:
+        issues = node.all(after)
+        assert issues.where(f__search="crash").count() == issues.scan().where(f__search="crash").count() == 2
+        assert issues.scan().where(f="").count() == issues.scan().where(f="a wish").count() == 1
+
+
 def test_a_scan_refuses_a_field_that_python_converts(node):
     with pytest.raises(dunlin.BadCall, match="cannot call convert="):
         node.all(with_field(int, was=str, convert=len)).scan().where(f=1)

@@ -31,7 +31,7 @@ FIRST_SEED = int(os.environ.get("DUNLIN_SEED", "1"))
 SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
 FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart", "pay", "seat", "reseat", "bulk"]
-FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out", "found_circle", "share_circle"]
+FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out", "found_circle", "share_circle", "tree"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -56,6 +56,16 @@ def hash_of(cookie):
     return hashlib.sha256(cookie.encode()).hexdigest()
 
 
+def take_branch(items, top):
+    """Removes an item and those below it from the plain form of a tree, and returns them."""
+    branch = {}
+    for one in items:
+        if one["key"] == top or one["parent"] in branch:
+            branch[one["key"]] = one
+    items[:] = [one for one in items if one["key"] not in branch]
+    return list(branch.values())
+
+
 class Shop:
     """One process of the application. Its users are in `main`, are "moving", or are in "shards"."""
 
@@ -71,6 +81,20 @@ class Shop:
             bag: dunlin.Map[str, dunlin.Counter]
             notes: dunlin.List[str]
             until: dunlin.Expiry
+            folders: dunlin.Tree[str]
+
+            @dunlin.method
+            def place(self, key: str, parent: str | None, before: str | None) -> None:
+                if key in self.folders:
+                    self.folders.move(key, parent, before=before)
+                else:
+                    self.folders.add(key, f"name of {key}", parent=parent, before=before)
+                node.receipt().saved()
+
+            @dunlin.method
+            def remove(self, key: str) -> None:
+                del self.folders[key]
+                node.receipt().saved()
 
             @dunlin.method
             def put(self, thing: str, count: int) -> None:
@@ -226,7 +250,7 @@ class History:
     def create(self, key=None):
         key, values = key or next(self.names), {"email": self.free_email(), **self.some_values()}
         self.node.create(self.shop.User, key, **values)
-        self.users[key] = {**DEFAULTS, "bag": {}, "notes": [], "until": None, **values}
+        self.users[key] = {**DEFAULTS, "bag": {}, "notes": [], "until": None, "folders": [], **values}
 
     def update(self, key, **values):
         asyncio.run(self.node.aupdate(self.node.get(self.shop.User, key), **values))
@@ -251,6 +275,23 @@ class History:
             user.put("tea", count)
             self.users[key]["bag"]["tea"] = self.users[key]["bag"].get("tea", 0) + count
             self.users[key]["notes"].append("tea")
+
+    def tree(self):
+        """The model lists each item before those below it. An erased key may be added again."""
+        owner, user = self.some_user()
+        items = self.users[owner]["folders"]
+        for key in self.dice.choices("abcdef", k=12):
+            branch = take_branch(items, key)
+            if branch and self.dice.random() < 0.3:
+                user.remove(key)
+                continue
+            parent = self.dice.choice([None, *(one["key"] for one in items)])
+            before = self.dice.choice([None, *(one["key"] for one in items if one["parent"] == parent)])
+            user.place(key, parent, before)
+            keys = [one["key"] for one in items]
+            end = keys.index(parent) + len(take_branch(items.copy(), parent)) if parent else len(items)
+            at = keys.index(before) if before else end
+            items[at:at] = [{"key": key, "parent": parent, "value": f"name of {key}"}, *branch[1:]]
 
     def forget(self, key):
         del self.users[key]
@@ -610,6 +651,10 @@ def play(seed, steps):
 )
 def test_the_pairs_that_have_lost_data(steps):
     play(1, [tuple(step.split()) for step in steps.split(", ")])
+
+
+def test_a_tree_comes_through_the_events():
+    play(1, [("tree", event) for event in ("jsonl", "csv", "kill", "backup", "purge", "shard", "worker")])
 
 
 def test_random_steps():

@@ -239,6 +239,38 @@ def test_sigterm_without_a_handler_lets_a_running_job_finish(start):
     assert (process.wait(60), saved()) == (-signal.SIGTERM, 1)
 
 
+@pytest.mark.parametrize("work", ["node.open(Page, 'other').visits", "node.space(f'tenant {rounds}').open(Page, 'a').visits += 1"])
+def test_sigterm_without_a_handler_lets_a_job_finish_beside_a_busy_main_thread(start, work):
+    program = f"""if True:
+        import concurrent.futures, dunlin, itertools, time
+        class Page(dunlin.Object):
+            visits: dunlin.Counter
+        node, pool, rounds = dunlin.Node(data="state", stop_grace=600), concurrent.futures.ThreadPoolExecutor(), 0
+        def visit():
+            node.open(Page, "home").visits += 1
+        @node.queue("mails").work()
+        def send(job):
+            print(flush=True)
+            while node.is_ready:
+                time.sleep(0.01)
+            at_signal = rounds
+            while rounds < at_signal + 2:
+                time.sleep(0.01)
+            pool.submit(visit).result()
+        node.queue("mails").push("")
+        for rounds in itertools.count():
+            {work}
+            time.sleep(0.02)
+    """
+    process = start(sys.executable, "-c", program)
+    process.stdout.readline()
+    process.terminate()
+    try:
+        assert (process.wait(60), saved()) == (-signal.SIGTERM, 1)
+    finally:
+        process.kill()
+
+
 def test_a_handler_for_sigterm_stays():
     printed = run_script("""
         import signal

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import dunlin
 import pytest
-from conftest import eventually
+from conftest import eventually, run_script
 from dunlin import _dispatcher
 
 
@@ -163,3 +163,25 @@ def test_a_job_with_a_negative_delay_is_due_at_once(node: dunlin.Node) -> None:
     mails.push("plain", delay=-0.5)
     mails.push("with an id", delay=-3600, id="a")
     assert {seen.get(timeout=60), seen.get(timeout=60)} == {"plain", "with an id"}
+
+
+def test_a_job_is_not_done_before_its_write_to_a_named_space_is_saved() -> None:
+    """With concurrency=1, a job begins when the one before it is done. Only the first few of them wait for a save."""
+    run_script("""
+        import itertools, os, signal
+        node, done = dunlin.Node(data="state", save_delay=10), itertools.count()
+        tenant, bills = node.space("tenant"), node.queue("bills")
+        page = tenant.open(Page, "home")
+        tenant.receipt().saved()
+        @bills.work(concurrency=1)
+        def bill(job):
+            if next(done) == 3:
+                os._exit(0)
+            page.visits += 1
+        with node.atomic():
+            for _ in range(4):
+                bills.push("")
+        node.receipt().saved()
+        signal.pause()
+    """)
+    assert run_script('print(dunlin.Node(data="state").space("tenant").open(Page, "home").visits)') == "3"

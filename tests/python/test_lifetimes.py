@@ -4,10 +4,12 @@ import asyncio
 import gc
 import warnings
 import weakref
+from concurrent.futures import ThreadPoolExecutor
 
 import dunlin
 import pytest
 from conftest import eventually
+from test_live import settle
 
 
 class Bout(dunlin.Object):
@@ -77,6 +79,29 @@ def test_a_drop_leaves_the_copy_of_another_node():
         asyncio.run(a.space("ring").adrop(timeout=60))
         assert "ring" not in a.status()["spaces"]
         assert b.space("ring").get(Bout, "a").title == "final"
+
+
+@pytest.mark.parametrize("waits_for_the_deletion", [False, True])
+def test_during_a_drop_another_node_sees_all_of_the_old_space_or_nothing(pair, waits_for_the_deletion):
+    class Crate(dunlin.Object, transactional=True):
+        count: int
+
+    def crates(node):
+        return node.transact(lambda: {dunlin.key(one): one.count for one in node.space("depot").all(Crate).objects()})
+
+    (a, b), old = pair, {"bolts": 40, "nuts": 7}
+    settle(a, b)
+    for key, count in old.items():
+        a.space("depot").create(Crate, key, count=count)
+    with ThreadPoolExecutor() as pool:
+        drop = pool.submit(a.space("depot").drop, copies_left=0)
+        if waits_for_the_deletion:
+            eventually(lambda: not any("depot" in one.status()["spaces"] for one in pair))
+        seen = crates(b)
+        assert seen in ({}, old)
+        b.space("depot").create(Crate, "nails", count=5)
+        drop.result()
+    assert crates(b) == crates(a) == seen | {"nails": 5}
 
 
 def test_a_drop_goes_on_if_its_caller_gives_up():

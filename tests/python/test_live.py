@@ -185,3 +185,22 @@ def test_a_purge_removes_the_loser_of_concurrent_assignments(sites):
         node.start()
         bob = node.get(Contact, "bob")
         assert [bob.phone, bob.labels["home"], bob.messages[0].text] == [f"later {place}" for place in places]
+
+
+def test_a_purge_names_the_hidden_one_of_two_creations(sites):
+    class Applicant(dunlin.Object, erase_wins=True):
+        phone: str
+
+    def create(node):
+        node.create(Applicant, "bob", phone="PRIVATE")
+
+    a = sites[0]
+    concurrently(sites, create, create)
+    a.get(Applicant, "bob").phone = ""
+    settle(*sites)
+    assert b"hide a second creation" in run("purge", a.address, status=3).stderr
+    a.erase(a.get(Applicant, "bob"))
+    a.create(Applicant, "bob")
+    settle(*sites)
+    run("purge", a.address)
+    assert not [file for file in Path().glob("*/*.db*") if b"PRIVATE" in file.read_bytes()]

@@ -248,6 +248,24 @@ def test_a_change_is_checked_against_the_data_and_filled_in(is_sharded):
         assert by_kind.after(by_kind.rows()[0]).rows()[0].value == Rank.CADET
 
 
+def test_a_backfill_fills_a_field_of_a_unique_pair_whose_other_field_has_changed():
+    class Before(dunlin.Object, name="issue", erase_wins=True):
+        project: str
+
+    class After(dunlin.Object, name="issue", erase_wins=True):
+        project: str
+        code: str = field(unique_with="project", default_factory=lambda: uuid4().hex)
+
+    with dunlin.Node(data="d") as node:
+        node.create_many(Before, [{"key": key, "project": "web"} for key in "abc"])
+    with dunlin.Node(data="d") as node:
+        node.update(node.get(After, "a"), project="app")
+        node.update(node.get(After, "b"), code="chosen")
+        assert [node.backfill(After, "code") for _ in range(2)] == [2, 0]
+        assert [len(node.get(After, key).code) for key in "abc"] == [32, len("chosen"), 32]
+        assert dunlin.key(node.get(After, project="app", code=node.get(After, "a").code)) == "a"
+
+
 def test_every_kind_of_field_is_written_alike_at_a_holder(node):
     def vessels(**options):
         class Vessel(dunlin.Object, **options):

@@ -67,6 +67,7 @@ SERVERS = {
     "gunicorn with reuse_port": (f"{GUNICORN} site_:wsgi --reuse-port", 1),  # its master has no port
     "gunicorn with uvicorn": (f"{GUNICORN} site_:asgi -w 2 -k uvicorn.workers.UvicornWorker", 2),
     "gunicorn with idle workers": (f"{LAZY_GUNICORN} site_:wsgi -w 2", 1),
+    "gunicorn as a script": (f"script_of_{GUNICORN} site_:wsgi", 1),  # `-m gunicorn` cannot execute itself again
 }
 
 
@@ -297,6 +298,24 @@ def test_new_workers_take_over_the_members_and_the_port(machine, name, replace):
     replace(machine)
     eventually(lambda: have_ended(old) and len(workers()) == len(old), 120)
     assert not Path("prepared").exists()
+    assert members(peer) >= before
+    eventually(lambda: listens(machine.port))
+
+
+def test_an_upgrade_of_gunicorn_keeps_the_members_and_the_port(machine):
+    Path("script_of_gunicorn.py").write_text("from gunicorn.app.wsgiapp import run\nrun()\n")
+    machine.serve("gunicorn as a script")
+    peer = machine.peer()
+    before, old = members(peer), workers()
+    slow_import = "Path('imports').touch()\nwhile not Path('released').exists(): time.sleep(0.02)"
+    Path("site_.py").write_text(NODE + slow_import + SITE)
+    machine.process.send_signal(signal.SIGUSR2)
+    eventually(Path("imports").exists)
+    machine.process.terminate()
+    eventually(lambda: have_ended(old))
+    assert not Path("prepared").exists()
+    Path("released").touch()
+    assert machine.ask() not in old
     assert members(peer) >= before
     eventually(lambda: listens(machine.port))
 

@@ -323,6 +323,31 @@ def test_an_expired_parent_frees_the_unique_value_of_its_child_at_once(node):
     assert list(node.all(HeldSeat).keys()) == ["bob"]
 
 
+def test_an_expired_object_frees_the_unique_value_of_its_grandchild_at_once(node):
+    class Hold(dunlin.Object, transactional=True):
+        ends: dunlin.Expiry
+
+    class HeldLine(dunlin.Object, transactional=True):
+        hold: dunlin.Ref[Hold] = dunlin.field(cascade=True)
+
+    class HeldUnit(dunlin.Object, transactional=True):
+        line: dunlin.Ref[HeldLine] = dunlin.field(cascade=True)
+        serial: dunlin.Unique[int]
+
+    def hold(buyer):
+        node.create(Hold, buyer).ends.after(3600)
+        node.create(HeldLine, buyer, hold=buyer)
+        node.create(HeldUnit, buyer, line=buyer, serial=7)
+
+    node.transact(lambda: hold("ada"))
+    with pytest.raises(dunlin.Taken):
+        node.transact(lambda: hold("bob"))
+    node.transact(lambda: node.get(Hold, "ada").ends.after(0.05))
+    eventually(lambda: not node.all(Hold).exists())
+    node.transact(lambda: hold("bob"))
+    assert list(node.all(HeldUnit).keys()) == ["bob"]
+
+
 @pytest.mark.parametrize("call", ["create", "get", "update"])
 def test_it_can_use_the_ordinary_object_that_it_has_created(node, call):
     class Booking(dunlin.Object, erase_wins=True):

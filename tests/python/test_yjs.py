@@ -294,3 +294,77 @@ def test_one_more_letter_does_not_store_the_document_again(node, by_visit):
             change(node, append=letter)
     assert text_at(node) == "x" * 99_999 + "abc"
     assert sum(len(updates[key]) for key in set(updates) - before) < 1000
+
+
+def test_a_visit_drops_the_text_that_was_deleted_before_a_restart():
+    async def delete_and_stop(node):
+        editor = Client(yjs.Endpoint(node, authorize=by_query))
+        editor.text += "hello PRIVATE"
+        del editor.text[5:]
+        await until(lambda: text_at(node) == "hello")
+        await asyncio.to_thread(node.stop)
+
+    with dunlin.Node(data="state") as node:
+        asyncio.run(delete_and_stop(node))
+    with dunlin.Node(data="state") as node:
+        asyncio.run(visit(yjs.Endpoint(node, authorize=by_query)))
+        assert (text_at(node), stores_private_text(node)) == ("hello", False)
+
+
+def test_text_that_was_deleted_at_another_site_leaves_the_edit_that_brought_it(sites):
+    def paste(node):
+        state = page.get_state()
+        text.insert(5, " PRIVATE")
+        yjs.save(node, "doc", page.get_update(state))
+
+    def delete(node):
+        del text[5:]
+        yjs.save(node, "doc", page.get_update())
+
+    change(sites[0], append="hello")
+    page = yjs.load(sites[0], "doc")
+    text = page.get("text", type=pycrdt.Text)
+    concurrently(sites, paste, delete)
+    assert stores_private_text(sites[0])
+    asyncio.run(visit(yjs.Endpoint(sites[0], authorize=by_query), "!"))
+    settle(*sites)
+    assert [(text_at(node), stores_private_text(node)) for node in sites] == [("hello!", False)] * 2
+
+
+def test_a_full_document_takes_an_update_that_makes_it_fit(node):
+    async def work():
+        endpoint = yjs.Endpoint(node, authorize=by_query, max_bytes=10_000)
+        editor = Client(endpoint)
+        await until(lambda: editor.is_synced)
+        for piece in "a" * 4000, "b" * 8000, "c":
+            editor.text += piece
+        await until(lambda: editor.closed == 1009)
+        del editor.text[4000:12_000]
+        again = Client(endpoint)
+        again.doc.apply_update(editor.doc.get_update())
+        await until(lambda: again.closed or text_at(node) == "a" * 4000 + "c")
+        assert again.closed is None
+        await again.leave()
+
+    asyncio.run(work())
+
+
+def test_two_sites_that_merge_rival_copies_at_once_come_to_rest(sites):
+    """The bytes of equal documents differ if they have JSON objects."""
+
+    def edit_shapes(node, how):
+        doc = yjs.load(node, "doc")
+        state = doc.get_state()
+        how(doc.get("shapes", type=pycrdt.Map))
+        yjs.save(node, "doc", doc.get_update(state))
+
+    def merge(node):
+        asyncio.run(visit(yjs.Endpoint(node, authorize=by_query)))
+
+    edit_shapes(sites[0], lambda shapes: shapes.update({str(k): {"x": k, "y": k, "color": "red"} for k in range(50)}))
+    concurrently(sites, lambda a: edit_shapes(a, lambda shapes: shapes.pop("1")), lambda b: edit_shapes(b, lambda shapes: shapes.pop("2")))
+    for _ in range(2):
+        concurrently(sites, merge, merge)
+    for node in sites:
+        assert len(node.open(yjs.Document, "doc").updates) == 1
+        assert set(yjs.load(node, "doc").get("shapes", type=pycrdt.Map)) == set(map(str, range(50))) - {"1", "2"}
