@@ -75,6 +75,7 @@ private:
         order_.on_base = [this](archiving::manifest_name const& base) { base_mark_ = base.mark; };
         auto const report = node.finish(archiving::restore(node->body()->parts, context.tasks, files, order_));
         if (!report) throw archiving::failure("it has no base, so there is nothing to restore; check the address");
+        auto const newest = node.finish(files.newest_mark()); // a failed start leaves a mark, but no base
         node.require_sound();
         for (auto const& name : report->closed) node.await([&](auto done) { node->space(name).close(done); });
         node.await([&](auto done) { node->stop(done); });
@@ -88,7 +89,7 @@ private:
                       << dunlin::time_text(report->last_change) << "\n";
         findings.last_change = report->last_change;
         findings.earliest = report->earliest;
-        findings.generation = report->newest_generation;
+        findings.generation = newest ? newest->generation : report->newest_generation;
         std::ranges::copy(report->warnings, std::back_inserter(findings.warnings));
         if (report->left_out)
             std::cerr << "dunlin: " << report->left_out

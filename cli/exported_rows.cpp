@@ -113,7 +113,7 @@ exported_rows::table exported_rows::table_in(json::value const& layout, database
     return made;
 }
 
-exported_rows::exported_rows(database file, database_hints const& hints, fields_of_type const& fields)
+exported_rows::exported_rows(database file, database_hints const& hints, fields_of_type const& fields, bool replaces)
     : file_(std::move(file)) {
     std::string text;
     file_.run("SELECT layout FROM " + sql_name(layout_view) + " LIMIT 1", {},
@@ -142,6 +142,9 @@ exported_rows::exported_rows(database file, database_hints const& hints, fields_
                   [&](database_row const& r) { rows = std::stoull(r[0].text); });
         size_ += rows;
         if (!rows) continue;
+        if (replaces && !t.secrets.empty())
+            throw std::runtime_error("--replace would erase the secret " + t.type + "." + t.secrets.front() +
+                                     ", which this export lacks; leave out --replace, or use a JSON Lines export");
         auto const& known = fields(t.space, t.type);
         std::cerr << shown_text(t.name + " -> " + t.type) << ": " << rows << " rows\n";
         for (auto const& secret : t.secrets) {

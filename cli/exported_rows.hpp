@@ -19,7 +19,7 @@ inline constexpr char const* layout_view = "dunlin_layout";
 /// It says on standard error where each table goes, and which secret fields the file lacks.
 class exported_rows final : public row_source {
 public:
-    exported_rows(database file, database_hints const& hints, fields_of_type const& fields);
+    exported_rows(database file, database_hints const& hints, fields_of_type const& fields, bool replaces);
 
     std::uint64_t size() const override { return size_; }
     void read(std::function<void(row&&)> const& take) override;

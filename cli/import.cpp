@@ -194,7 +194,7 @@ public:
         database file(path);
         fields_of_type const fields = std::bind_front(&importer::fields_of, this);
         if (file.has(layout_view))
-            database_ = std::make_unique<exported_rows>(std::move(file), hints, fields);
+            database_ = std::make_unique<exported_rows>(std::move(file), hints, fields, c.has("--replace"));
         else
             database_ = std::make_unique<database_rows>(std::move(file), hints, fields);
     }

@@ -82,7 +82,7 @@ class transaction_view;
 
 class job_queue {
 public:
-    using handler = std::function<awaitable<void>(queued_job)>;
+    using handler = std::function<awaitable<void>(queued_job const&)>;
     using time_point = std::chrono::sys_time<std::chrono::nanoseconds>;
     using duration = time_span<std::chrono::milliseconds>;
 

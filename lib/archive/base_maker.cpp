@@ -1,6 +1,7 @@
 #include "base_maker.hpp"
 #include "../../net/system/rare_path.hpp"
 #include "../decide/commit_feed.hpp"
+#include "../shards/placement.hpp"
 
 namespace dunlin::archiving {
 
@@ -161,6 +162,28 @@ void base_maker::note_absent(draft& work, node_id const& n) const {
             : manifest::absence{before ? before->name.mark : work.made.name.generation, work.made.name.mark};
 }
 
+/// The archive may have the last copy of a shard whose holders were removed, and a new base would replace that.
+void base_maker::require_all_shards(draft const& work) const {
+    auto const& members = parts_.node.members;
+    auto const& catalog = members.catalog();
+    auto const has_holder = [&](std::string const& shard) {
+        auto const is_member = [&](auto const& stay) { return members.is_member(stay.first); };
+        return !members.links() || parts_.node.spaces.holds(shard) ||
+               std::ranges::any_of(members.links()->lines.directory().holders(shard), is_member);
+    };
+    for (auto const& [name, records] : catalog.all()) {
+        std::vector<std::string> lost;
+        bool was_used = false;
+        for (std::uint32_t k = 0; k < catalog.count_of(name) && !records.common.is_dropped; ++k) {
+            auto const shard = sharding::space_of_shard(name, k);
+            was_used = was_used || work.held.contains(shard) || work.previous->spaces.contains(shard);
+            if (!has_holder(shard)) lost.push_back(shard);
+        }
+        if (was_used && !lost.empty())
+            throw failure("no member has " + named_space(lost[0]) + "; see `dunlin shards restore`");
+    }
+}
+
 /// Nothing if no member that has answered has the whole space.
 awaitable<std::optional<space_base>> base_maker::ask_holder(draft const& work, std::string space, extent wanted) {
     auto const& self = parts_.node.file.id();
@@ -250,6 +273,7 @@ awaitable<bool> base_maker::make(bool renews_all) {
             if (!done.contains(one.first))
                 due.insert(one.first == deciding::space_name ? due.begin() : due.end(), one.first);
         try {
+            if (work.previous) require_all_shards(work);
             for (auto const& space : due) {
                 co_await add_space(work, space, renews_all);
                 done.insert(space);
@@ -322,6 +346,7 @@ awaitable<bool> base_maker::is_base_usable() {
     }
     auto const content = bytes ? segment::read(*bytes) : std::nullopt;
     if (!content) co_return false;
+    last_segment_ = last->text();
     for (auto const& part : content->portions) {
         extent archived;
         for (auto const& one : part.entries) archived.raise(one.writer, one.last());

@@ -27,6 +27,8 @@ public:
     /// False if the newest base lacks a file, or if it and the log would restore changes of this node that the node no
     /// longer has. That happens if its file was replaced by an older copy.
     awaitable<bool> is_base_usable();
+    /// The last one of this node that is_base_usable() has found.
+    std::string const& last_segment() const { return last_segment_; }
     /// Reads all files of the base, and throws if one is missing or damaged.
     awaitable<void> check(manifest base);
 
@@ -59,6 +61,7 @@ private:
     generation& generation_;
     shipper const& shipper_;
     space_visitor spaces_;
+    std::string last_segment_;
 
     bool is_whole(std::string const& space) const;
     awaitable<bool> has_all_files(manifest base);
@@ -67,6 +70,7 @@ private:
     awaitable<std::optional<space_base>> ask_holder(draft const& work, std::string space, extent wanted);
     awaitable<void> add_space(draft& work, std::string space, bool renews);
     void note_absent(draft& work, node_id const& n) const;
+    void require_all_shards(draft const& work) const;
     awaitable<bool> finish(manifest made);
 
     awaitable<space_base> copy(space_order order);

@@ -310,6 +310,7 @@ awaitable<void> node_archive::check_base() {
     bool const is_usable = co_await bases_.is_base_usable();
     base_check_ = is_usable ? base_check::passed : base_check::failed;
     if (!is_usable) unusable_base_ = mark;
+    if (is_usable) outbox_.follow(bases_.last_segment());
     outbox_.open();
     waits_.look(has_base());
 }

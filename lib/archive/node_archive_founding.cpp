@@ -98,6 +98,11 @@ awaitable<void> node_archive::restore_or_begin(bool is_alone) {
     base_check_ = base_check::passed;
     outbox_.open();
     for (auto const& text : report.warnings) node_.context.alarm({alarm_kind::membership, about(text)});
+    if (report.left_out)
+        node_.context.alarm(
+            {alarm_kind::membership, about(std::to_string(report.left_out) +
+                                           " changes were left out, because they follow changes that it lacks. "
+                                           "That is usual for the last second before a crash")});
     if (found)
         node_.context.alarm({alarm_kind::membership,
                              about("this node has restored it, as of " + time_text(report.last_change)),

@@ -80,6 +80,12 @@ void outbox::take_from_sibling(bytes_view question, archive_peers::answerer cons
 
 // ---- segments
 
+void outbox::follow(std::string segment) {
+    if (!previous_.empty()) return;
+    previous_ = std::move(segment);
+    generation_of_previous_ = generation_.id();
+}
+
 awaitable<void> outbox::upload(parcels some) {
     auto const under = *generation_.newest();
     segment_name name{under.generation, under.number, milliseconds::max(), segment_name::tag_of(parts_.node.file.id()),

@@ -36,6 +36,8 @@ public:
     void wake() { wake_.set(); }
     /// It uploads nothing before this call.
     void open() { is_open_ = true, wake_.set(); }
+    /// Names the last segment of an earlier run, so that a restore notices if that is missing.
+    void follow(std::string segment);
     awaitable<void> run();
 
     bool is_full() const { return bytes_ >= parts_.limits().archive_outbox_bytes; }

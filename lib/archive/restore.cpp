@@ -81,6 +81,7 @@ public:
         });
         if (bases.empty()) throw failure("it has no older base that could replace the damaged one");
         auto const chosen = co_await choose_plan(bases);
+        co_await require_manifests(all, chosen.generation);
         for (auto const& later : all)
             if (later.generation == chosen.generation && later.mark > chosen.mark) {
                 co_await warn_of_gap(later);
@@ -129,6 +130,19 @@ private:
             note_damage(failure("its base lacks the space '" + printable(name) + "', whose holders were away",
                                 failure::cause::damaged_log));
         co_return bases.back();
+    }
+
+    /// A generation uploads segments only when it has a base.
+    awaitable<void> require_manifests(std::vector<manifest_name> all, std::uint64_t chosen) {
+        auto const names = co_await files_.list("log/", segment_name::range(chosen + 1, 0).second);
+        for (auto const& name : names) {
+            auto const found = segment_name::read(name);
+            if (!found || found->generation <= chosen || found->earliest > order_.at ||
+                std::ranges::count(all, found->generation, &manifest_name::generation))
+                continue;
+            co_return note_damage(failure("its folder 'manifests' lacks the base of the file '" + name + "'",
+                                          failure::cause::damaged_log));
+        }
     }
 
     awaitable<void> warn_of_gap(manifest_name later) {

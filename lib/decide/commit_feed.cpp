@@ -24,7 +24,9 @@ intake absorb_entries(space_body& s, std::span<common_entry const> all) {
     thread_check::scope const inside(s.context().threads());
     entry_body body;
     bool has_last = true;
-    if (!takes_commits(s) || s.full()) return intake::busy;
+    // A leave or a drop asks peers whether they have all entries, and each further entry would void their answers.
+    bool const is_leaving = s.context().state.is(run_stage::leaving) && !s.context().setup.is_being_restored;
+    if (!takes_commits(s) || is_leaving || s.full()) return intake::busy;
     for (auto const& one : all) {
         entry const e{one.writer, one.number, one.stamp, one.body};
         has_last = s.known().covers(e.writer, e.number);

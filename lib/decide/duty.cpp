@@ -113,14 +113,14 @@ void duty::poll_voters() {
     is_first ? take_over_unless_paused() : caught_up();
 }
 
-/// A node that has not caught up may lack the pause. Only a cluster that was restored can have one.
+/// A node that has not caught up may lack the pause. A copy from an archive may have lost that setting, so also
+/// other nodes look for the pause, but do not wait to catch up.
 void duty::take_over_unless_paused() {
-    is_unpaused_ = is_unpaused_ || !context().setup.is_restored();
     if (is_unpaused_) return took_over();
     auto const wait = [this] {
         look_again_->expires_after(std::chrono::milliseconds(500), while_owning([this] { take_over_unless_paused(); }));
     };
-    if (!main_->synced()) return wait();
+    if (context().setup.is_restored() && !main_->synced()) return wait();
     main_->objects().visit(main_->type_of(struct_of<pause_entry>(), true), pause_key,
                            while_owning([this, wait](object const* pause, bool) {
                                if (pause) tell_of_pause(pause->live());

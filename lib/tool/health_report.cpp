@@ -118,7 +118,6 @@ void add_archive_problems(problem_list& out, node_body const& node, archive_stat
 
 /// A disk that hangs must not hold up the report.
 awaitable<bool> are_jobs_paused(node_body& node) {
-    if (!node.file.may_be_restored()) co_return false;
     auto const limit = node.context.make_timer();
     auto const read = [&](auto done) {
         limit->expires_after(std::chrono::seconds(1), [done] { done(false); });

@@ -13,7 +13,7 @@ from ._errors import Error, error
 from ._forms import TextForm
 from ._object import Object, classes, type_of
 from ._references import key_type
-from ._values import Codec, Reference, as_number, codec_of, inside_optional
+from ._values import Codec, Json, Reference, as_number, codec_of, inside_optional
 
 BOUNDS = ("gte", "gt", "lte", "lt")
 _OF_TEXT = ("startswith", "endswith", "contains", "iexact", "istartswith", "iendswith", "icontains", "words", "search")
@@ -139,9 +139,12 @@ def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
         return _test_of_days(cls, name, how.partition("__")[2] or "exact", value, path)
     if how not in _LOOKUPS:
         raise TypeError(f"where() does not know '__{how}'; it has __{', __'.join(_LOOKUPS[1:])}, __date")
+    if how == "isnull" and not isinstance(value, bool):
+        raise TypeError(f"{path} is True or False, and got {shown(value)}")
+    if type(codec) is type(codec_of(Json)) and (how == "isnull" or (how == "exact" and value is None)):  # an empty one reads as None too
+        is_none = _native.Lookup.test(kind, field, "in", "s", ["", "null"], False)
+        return _combined("none", [is_none]) if value is False else is_none
     if how == "isnull":
-        if not isinstance(value, bool):
-            raise TypeError(f"{path} is True or False, and got {shown(value)}")
         return _native.Lookup.null(kind, field, value, bool(_target_of(cls, name)))
     if how in _OF_TEXT:
         if (inside_optional(codec) or codec).kind != "s":

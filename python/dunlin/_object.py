@@ -639,13 +639,17 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
 
 
 def _declared_of(cls: type[Object], name: str) -> Declared:
-    """A class inherits a default, unless it annotates the field anew."""
-    if name in vars(cls):
-        given = vars(cls)[name]
-        return given if isinstance(given, Declared) else Declared(given)
-    bases = [] if name in inspect.get_annotations(cls) else cls.__mro__[1:]
-    inherited = (base._dunlin_declared for base in bases if issubclass(base, Object))
-    return next((declared[name] for declared in inherited if name in declared), Declared())
+    """A class inherits a default and rules, unless it declares the field anew. A secret stays one."""
+    bases = (base._dunlin_declared for base in cls.__mro__[1:] if issubclass(base, Object))
+    inherited = next((declared[name] for declared in bases if name in declared), Declared())
+    if name not in vars(cls) and name not in inspect.get_annotations(cls):
+        return inherited
+    given = vars(cls).get(name, NO_DEFAULT)
+    if isinstance(given, Declared):
+        return dataclasses.replace(given, secret=given.secret or inherited.secret)
+    if dataclasses.replace(inherited, default=NO_DEFAULT, default_factory=None, secret=False) != Declared():
+        warn(f"'{cls.__name__}.{name}' is declared anew, so it loses the rules of its base class; repeat them with dunlin.field()")
+    return Declared(given, secret=inherited.secret)
 
 
 def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_DEFAULT, *, is_field: bool = False) -> Form:

@@ -30,6 +30,15 @@ def _plain_type(hint: Any) -> Any:
     return _PLAIN_TYPES.get(hint, hint)
 
 
+def _without_further_secrets(value: Any, known: set[str]) -> Any:
+    """The schema leaves out the secrets of its class, but a subclass may have more."""
+    copy = plain(value)
+    for name, one in getattr(type(value), "_dunlin_declared", {}).items():
+        if one.secret and name not in known:
+            del copy[name]
+    return copy
+
+
 def schema_of(cls: type, hints: dict[str, Any], secrets: set[str], handler: Any) -> Any:
     """An object stays as it is until it is written out. A dict with its fields is valid too."""
     core = importlib.import_module("pydantic_core").core_schema
@@ -41,6 +50,6 @@ def schema_of(cls: type, hints: dict[str, Any], secrets: set[str], handler: Any)
     return core.no_info_wrap_validator_function(
         lambda value, validate: value if isinstance(value, cls) else validate(value),
         as_dict,
-        serialization=core.wrap_serializer_function_ser_schema(lambda value, dump: dump(plain(value)), schema=as_dict),
+        serialization=core.wrap_serializer_function_ser_schema(lambda value, dump: dump(_without_further_secrets(value, secrets)), schema=as_dict),
         ref=f"{cls.__module__}.{cls.__qualname__}:{id(cls)}",
     )

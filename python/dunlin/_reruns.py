@@ -62,14 +62,15 @@ class Arguments:
         self._contents: dict[int, tuple[Any, Any]] = {}  # a container, and a copy of it
         self._readers: dict[int, tuple[object, Any, Callable[[], bool]]] = {}  # what stands for it, and what rewinds that
         self._used_up: set[int] = set()
-        self._shrunk: set[int] = set()
+        self._shrunk: dict[int, int] = {}  # the length with which the last run has left it
+        self._refilled: dict[int, Any] = {}  # all methods of a run share one copy
 
     def for_run(self, value: Any, count_reads: Callable[[], int]) -> Any:
         """What the method gets in place of this argument."""
         if type(value) in _CONTAINERS:
             if id(value) not in self._contents:
                 self._contents[id(value)] = value, value.copy()
-            return self._contents[id(value)][1].copy() if id(value) in self._shrunk else value
+            return self._refill(value) if id(value) in self._shrunk else value
         if not isinstance(value, Iterator | AsyncIterator) or isinstance(value, _Replay):
             return value
         if id(value) in self._used_up:
@@ -87,7 +88,20 @@ class Arguments:
                 self._readers[id(value)] = value, (replay := _Replay(value, count_reads)), replay._rewind
         return self._readers[id(value)][1]
 
+    def _refill(self, value: Any) -> Any:
+        if id(value) not in self._refilled:
+            content, is_untouched = self._contents[id(value)][1], len(value) == self._shrunk[id(value)]
+            if not is_untouched and value != content:
+                raise error(
+                    "bad_call",
+                    f"this transaction must run again after a conflict, but its {type(value).__name__} was emptied and then filled "
+                    "with other elements; make a new one inside the function. It has changed nothing",
+                )
+            self._refilled[id(value)] = content.copy() if is_untouched else value
+        return self._refilled[id(value)]
+
     def restore(self) -> None:
         """Call it before each later run. Other threads may use a container, so that stays as it is."""
-        self._shrunk |= {number for number, (value, content) in self._contents.items() if len(value) < len(content)}
+        self._shrunk = {number: len(value) for number, (value, content) in self._contents.items() if number in self._shrunk or len(value) < len(content)}
+        self._refilled.clear()
         self._used_up |= {number for number, (_, _, rewind) in self._readers.items() if not rewind()}

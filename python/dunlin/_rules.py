@@ -19,7 +19,7 @@ from ._object import (
     type_of,
     warn_of_fragments,
 )
-from ._origins import note_removal, read_from
+from ._origins import name_of_space, note_removal, origin, read_from
 from ._references import Ref, key_text, typed_key
 from ._values import require
 from ._waiting import Steps
@@ -54,6 +54,16 @@ def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
         except (TypeError, OverflowError, ValueError) as problem:
             raise refusal_of(cls, name, value, problem) from None
     return states
+
+
+def check_targets(cls: type[Object], scope: Scope, values: dict[str, object]) -> None:
+    """A reference stores only a key, so its erase rule would follow another object in this space."""
+    for name, value in values.items():
+        for one in value if type(value) in (set, frozenset, list, tuple) else (value,):
+            if isinstance(one, Object) and name in cls._forms and isinstance(home := origin(one)[0], _native.Space):
+                here, there = name_of_space(origin_in(scope)) or "main", name_of_space(home) or "main"
+                if here != there and cls._dunlin_declared[name].on_erase():
+                    raise error("bad_call", f"{cls.__name__}.{name}: this {type(one).__name__} is not an object of the space '{here}'")
 
 
 def life_of(of: Object) -> int | None:

@@ -13,6 +13,7 @@ import asyncio
 import contextlib
 import multiprocessing
 import os
+import signal
 import sys
 import threading
 from pathlib import Path
@@ -38,6 +39,12 @@ def _uvicorn_config() -> object:
     """None unless uvicorn has started this process, for `--workers` or `--reload`."""
     config = getattr(multiprocessing.current_process(), "_kwargs", {}).get("config")
     return config if isinstance(config, getattr(sys.modules.get("uvicorn"), "Config", ())) else None
+
+
+def had_early_sigterm() -> bool:
+    """uvicorn handles signals before it imports the program, and then starts the program in any case."""
+    server = getattr(signal.getsignal(signal.SIGTERM), "__self__", None)
+    return signal.SIGTERM in getattr(server, "_captured_signals", ())
 
 
 def note_recycling() -> None:

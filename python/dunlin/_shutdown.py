@@ -6,7 +6,7 @@ The machine ends when all processes of the folder stop or have got SIGTERM, and 
 
 from . import _native
 from ._dispatcher import Dispatcher
-from ._servers import Server, is_worker
+from ._servers import Server, had_early_sigterm, is_worker
 from ._waiting import Pause, Steps, steady_time
 from ._workers import Folder
 
@@ -38,7 +38,7 @@ class Shutdown:
     def before_stop(self) -> Steps[None]:
         """Afterwards, `is_ending` of the folder says whether the node may leave."""
         self._is_stopping = True
-        if _native.had_sigterm():
+        if _native.had_sigterm() or had_early_sigterm():
             self._folder.note_sigterm()
         if not self._node.is_disposable():
             return

@@ -369,7 +369,9 @@ class Space:
         def new_row(given: Mapping[str, object]) -> Steps[_RowAt]:
             values = {**given}
             name = _given_key(cls, None, values)
-            return cls, (yield from self._scope_to_create(cls, name)), _rules.new_row(cls, name, values)
+            scope = yield from self._scope_to_create(cls, name)
+            _rules.check_targets(cls, scope, values)
+            return cls, scope, _rules.new_row(cls, name, values)
 
         return _write_each("create", rows, new_row)
 
@@ -378,7 +380,9 @@ class Space:
 
         def row_of(given: Any) -> Steps[_RowAt]:
             one, own = given if isinstance(given, tuple) else (given, {})
-            return type(one), (yield from self._scope_of(one, "update_many")), _rules.row_of(one, {**fields, **own})
+            scope, values = (yield from self._scope_of(one, "update_many")), {**fields, **own}
+            _rules.check_targets(type(one), scope, values)
+            return type(one), scope, _rules.row_of(one, values)
 
         _refuse_query(objects, "update")
         return _write_each("update", objects, row_of)
@@ -439,6 +443,7 @@ class Space:
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
         name = _given_key(cls, key, fields)
         scope = yield from self._scope_to_create(cls, name)
+        _rules.check_targets(cls, scope, fields)
         made: T = (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, name, fields)))[0]
         return made
 
@@ -484,10 +489,12 @@ class Space:
         if (found := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:  # so no factory runs in vain
             return found, False
         values = {field: value for field, value in fields.items() if field in cls._forms} | dict(defaults)  # without lookups
+        _rules.check_targets(cls, scope, values)
         return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, _given_key(cls, name, values), values, merges=True), sought))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         scope = in_transaction((yield from self._scope_of(of, "update")))
+        _rules.check_targets(type(of), scope, fields)
         changed: T = (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, fields)))[0]
         return changed
 

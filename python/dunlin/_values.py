@@ -322,6 +322,9 @@ class Reference(Codec):
             return str(value)
         target = self.refs.target()
         if isinstance(value, target):
+            if getattr(value, "_name", None) != getattr(target, "_name", None):
+                kinds = type(value).__name__, target.__name__
+                warn("a {0} has its own keys, so this reference names the {1} with that key; declare a Ref[{0}]".format(*kinds))
             return key_of(value)
         if value != "" and not isinstance(value, Ref):
             value = key_text(target, value)

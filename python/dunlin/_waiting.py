@@ -170,6 +170,7 @@ def wait(steps: Steps[R]) -> R:
         return end.value  # type: ignore[no-any-return]
     except BaseException:
         _give_up(steps, step)
+        _native.halt_if_dying()  # after SIGTERM without a handler, the error is due to the stop
         raise
 
 
@@ -197,6 +198,7 @@ async def await_(steps: Steps[R]) -> R:
         return end.value  # type: ignore[no-any-return]
     except BaseException:
         _give_up(steps, step)
+        _native.halt_if_dying()  # after SIGTERM without a handler, the error is due to the stop
         raise
 
 

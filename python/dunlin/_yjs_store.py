@@ -18,6 +18,7 @@ from ._object import key as key_of
 from ._rules import new_row, write
 from ._space import Space
 from ._waiting import wait
+from ._yjs_mend import Mender
 from ._yjs_wire import only_deletes_known, read_deletes, read_state_vector
 
 log = logging.getLogger("dunlin")
@@ -86,6 +87,7 @@ class Replica:
         self.doc: pycrdt.Doc[pycrdt.Map[object]] = pycrdt.Doc()
         self._updates: dict[bytes, bytes] = {}  # the stored ones that the Doc has got, by the start of their keys
         self._news: list[bytes] = []
+        self._mender = Mender()
         self._subscription = self.doc.observe(lambda event: self._news.append(event.update))
         self.is_erased = self.has_added = self._is_tidy = False
         self.follow()
@@ -105,6 +107,16 @@ class Replica:
     def _apply(self, update: bytes) -> None:
         _guarded(lambda: self.doc.apply_update(update))
 
+    def _learn(self, updates: Iterable[bytes]) -> None:
+        """If they cut a surrogate pair that the Doc has, it is built again without that pair."""
+        if not self._mender.learn(updates):
+            return
+        self._updates = {name: self._mender.mend(one) for name, one in self._updates.items()}
+        self.close()
+        self.doc = pycrdt.Doc()
+        self._apply(pycrdt.merge_updates(b"\0\0", *filter(None, self._updates.values())))
+        self._subscription = self.doc.observe(lambda event: self._news.append(event.update))
+
     def follow(self) -> None:
         """Takes the changes of other nodes and workers."""
         fresh: dict[bytes, bytes] = {}
@@ -114,6 +126,8 @@ class Replica:
             found = {name: [self._parts.get(key) for key in _keys_of(name)] for name in counts.keys() - self._updates.keys() if counts[name] == name[-1]}
             fresh = {name: b"".join(parts) for name, parts in found.items() if None not in parts}
             is_stable = len(fresh) == len(found)
+        self._learn(fresh.values())
+        fresh = {name: self._mender.mend(one) for name, one in fresh.items()}
         self.is_erased = self.is_erased or bool(self._marker.is_set) or (had_some and not counts)
         self._updates = {name: self._updates[name] for name in self._updates.keys() & counts.keys()} | fresh
         self._is_tidy = self._is_tidy and not fresh
@@ -134,10 +148,12 @@ class Replica:
 
     def add(self, update: bytes, *, may_be_known: bool = False) -> None:
         """Raises ValueError for a bad update. With `may_be_known`, only its news are stored, if all its causes are here."""
-        _guarded(lambda: pycrdt.get_state(update))
+        _guarded(lambda: pycrdt.get_state(self._mender.mend(update)))
         if self._marker.is_set:
             raise ValueError(f"the document {key_of(self._stored)!r} was erased for good; use another name")
         try:
+            self._learn([update])
+            update = self._mender.mend(update)
             self._apply(update)
             for one in self._news if may_be_known and self._has_taken(update, self.doc.get_state()) else [update]:
                 self._store(one)
@@ -164,6 +180,7 @@ class Replica:
 
     def would_fit(self, update: bytes, size: int) -> bool:
         """Whether the document would have at most this size with the update."""
+        update = self._mender.mend(update)
         trial: pycrdt.Doc[pycrdt.Map[object]] = pycrdt.Doc()
         trial.apply_update(self.doc.get_update())
         _guarded(lambda: trial.apply_update(update))

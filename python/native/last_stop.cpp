@@ -2,6 +2,7 @@
 #include <boost/asio/bind_executor.hpp>
 #include <csignal>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/space/space_body.hpp>
 #include <dunlin/net/explain.hpp>
 #include <fcntl.h>
 #include <future>
@@ -54,7 +55,9 @@ void stop_in_python(started_nodes& nodes) {
     boost::asio::post(nodes.of.executor(), [&nodes] {
         nodes.of.halt_program([&nodes, count = nodes.all.size()] {
             return nodes.all.size() < count || std::ranges::any_of(nodes.all, [](auto const& one) {
-                       return one.first->body()->context.state.has_ended();
+                       auto& body = *one.first->body();
+                       return body.context.state.has_ended() ||
+                              body.spaces.at("main")->context().state.is(run_stage::leaving);
                    });
         });
         if (nodes.watchers.empty()) return void(nodes.stop = python_stop::ended);
@@ -199,6 +202,10 @@ void bind_sigterm(nb::module_& m) {
         auto& nodes = own_nodes();
         n.read([&](node const& it) { nodes.watchers.insert_or_assign(&it, box); });
         if (nodes.had_sigterm) wake(box);
+    });
+    m.def("halt_if_dying", [] {
+        if (auto* const nodes = of_this_process.load(); nodes && nodes->stop != python_stop::none)
+            engine::access const halts(nodes->of);
     });
     m.def("serve_node", [] { engine::serves_node = true; });
     m.def("note_last_stop",

@@ -129,11 +129,12 @@ template <class T> nb::object write_one(held<T> const& of, dynamic_type type, st
     return writing(of, make, [of, type](write_result done) { return as_written(of, type, std::move(done)); });
 }
 
-/// Declares the types that need work without a call, in each space that has had objects of them.
+/// Declares the types that need work or hide secrets without a call, in each space that has had objects of them.
 void declare_stored(held<node> const& of, std::vector<dynamic_type> const& types) {
     auto const has_work = [](struct_ops const& type) {
         auto const has_target = [](auto const& m) { return m.rules && m.rules->is_set; };
-        return type.has_lives() || type.may_end() || std::ranges::any_of(type.members(), has_target);
+        return type.has_lives() || type.may_end() || type.has_secrets() ||
+               std::ranges::any_of(type.members(), has_target);
     };
     of.read([&](node const& running) {
         auto& spaces = running.body()->spaces;

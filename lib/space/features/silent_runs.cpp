@@ -48,12 +48,12 @@ void silent_runs::look_soon() {
 
 /// Empty if the run is heard. A new link does not end a silence, because the node may have started again. The first
 /// release never names its run, so there any link counts.
-std::optional<instant> silent_runs::silent_since(std::uint32_t slot) const {
+std::optional<instant> silent_runs::silent_since(std::uint32_t slot, instant now) const {
     auto& run = context_.table.id(slot);
     bool const is_own_earlier_run = run.node == context_.writer().node && run != context_.writer();
-    if (is_own_earlier_run) return context_.now() - context_.setup.presence_timeout;
+    if (is_own_earlier_run) return now - context_.setup.presence_timeout;
     auto const before = silent_.find(slot);
-    auto since = before == silent_.end() ? context_.now() : before->second;
+    auto since = before == silent_.end() ? now : before->second;
     for (auto& [number, p] : peers_) {
         if (p.node != run.node || (p.run ? *p.run != run : context_.cluster.older.empty())) continue;
         if (!p.silent_since) return std::nullopt;
@@ -85,7 +85,7 @@ void silent_runs::look() {
     std::map<std::uint32_t, instant> silent;
     std::map<std::uint32_t, std::int64_t> ended;
     for (auto slot : slots) {
-        auto since = silent_since(slot);
+        auto since = silent_since(slot, now);
         if (!since) continue;
         silent[slot] = *since;
         if (auto due = *since + context_.setup.presence_timeout; now < due)

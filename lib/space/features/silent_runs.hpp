@@ -44,7 +44,7 @@ private:
     bool is_on() const { return context_.setup.presence_timeout < leases::length; }
     void look_soon();
     void look();
-    std::optional<instant> silent_since(std::uint32_t slot) const;
+    std::optional<instant> silent_since(std::uint32_t slot, instant now) const;
     bool ask_for_runs(std::vector<std::uint32_t> const& slots);
     void use_detector(bool is_needed);
 };

@@ -2,7 +2,6 @@
 // tests/python/test_places.py has the table for Python, the gateway and the tool.
 #include "../decision_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
-#include <boost/asio/detached.hpp>
 #include <dunlin/lib/space/space_body.hpp>
 #include <random>
 
@@ -301,6 +300,8 @@ TEST(a_type_without_a_home, stays_in_main_with_an_alarm) {
     }
 }
 
+void expect_success(std::exception_ptr const& failure, dunlin::ref<lounge> const& /*made*/) { EXPECT_FALSE(failure); }
+
 TEST(sharded_updates, at_two_holders_merge_as_ordinary_changes_do) {
     club c(2);
     auto const made = c.result(c.node(0).create<lounge>("a", [](lounge& l) {
@@ -315,7 +316,7 @@ TEST(sharded_updates, at_two_holders_merge_as_ordinary_changes_do) {
             l.unread.reset();
             l.is_open = i == 1;
         };
-        boost::asio::co_spawn(c.node(i).executor(), c.node(i).update(made, change), boost::asio::detached);
+        boost::asio::co_spawn(c.node(i).executor(), c.node(i).update(made, change), expect_success);
     }
     c.advance(5s);
     auto const now = c.result(c.node(0).get<lounge>("a"));
@@ -332,7 +333,7 @@ TEST(a_sharded_update, may_write_an_empty_string_when_it_runs_again) {
         l.unread += 1;
     };
     for (int k = 0; k < 3; ++k)
-        boost::asio::co_spawn(c.node(0).executor(), c.node(0).update(made, change), boost::asio::detached);
+        boost::asio::co_spawn(c.node(0).executor(), c.node(0).update(made, change), expect_success);
     c.advance(5s);
     EXPECT_EQ(c.result(c.node(0).get<lounge>("a"))->unread, 3);
 }
