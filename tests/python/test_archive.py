@@ -4,6 +4,7 @@ import datetime
 import http.server
 import json
 import os
+import re
 import shutil
 import subprocess
 import threading
@@ -362,6 +363,47 @@ def test_the_files_are_encrypted_and_damage_is_named(archive):
     assert visits(archive, "--skip-damaged") == {("main", "first"): 1}
 
 
+def test_a_missing_segment_before_a_restart_is_named(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "first")
+        write(node, "second")
+    last = max(Path("archive/log").iterdir())
+    with dunlin.Node(data="state") as node:
+        write(node, "third")
+    last.unlink()
+    assert last.name in refusal("verify", archive)
+    with pytest.raises(dunlin.Error, match=last.name), dunlin.Node(data="new"):
+        pass
+
+
+def test_a_missing_manifest_does_not_restore_an_older_generation(archive):
+    with dunlin.Node(data="first") as node:
+        write(node, "a", "old")
+    older = set(Path("archive/manifests").iterdir())
+    with dunlin.Node(data="second") as node:
+        write(node, "a", "new")
+        write(node, "b")
+    for manifest in set(Path("archive/manifests").iterdir()) - older:
+        manifest.unlink()
+    assert "'manifests' lacks the base" in refusal("verify", archive)
+    with pytest.raises(dunlin.Error, match="'manifests' lacks the base"), dunlin.Node(data="third"):
+        pass
+
+
+def test_a_restore_names_the_right_take_over_after_a_failed_start(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "first")
+        write(node, "second")
+    last = max(Path("archive/log").iterdir())
+    last.write_bytes(last.read_bytes()[:-1])
+    with pytest.raises(dunlin.Error, match=last.name), dunlin.Node(data="failed"):
+        pass
+    advice = run("restore", archive, "new/", "--skip-damaged").stderr
+    with dunlin.Node(data="new", archive_take_over=int(re.search(rb"TAKE_OVER=(\d+)", advice)[1])) as node:
+        write(node, "third")
+    assert visits(archive) == {("main", "first"): 1, ("main", "third"): 1}
+
+
 @pytest.mark.parametrize("key", ["", "missing.key", "other.key"])
 def test_without_the_right_key_only_a_node_with_data_starts(archive, monkeypatch, key):
     with dunlin.Node(data="state") as node:
@@ -388,6 +430,25 @@ def test_a_staging_copy_writes_nothing(archive):
                 write(staging, "b")
         assert sorted(Path("archive").rglob("*")) == files
         write(node, "a")
+
+
+def test_the_jobs_of_a_staging_copy_stay_paused_without_the_archive(archive, monkeypatch, caplog):
+    with dunlin.Node(data="state") as node:
+        node.queue("mails").push("customer")
+        node.receipt().archived(60)
+    with dunlin.Node(data="staging", archive_read_only=True) as staging:
+        staging.receipt().saved()
+    for name in "DUNLIN_ARCHIVE", "DUNLIN_ARCHIVE_KEY_FILE":
+        monkeypatch.delenv(name)
+    sent = []
+    caplog.clear()
+    with dunlin.Node(data="staging") as staging:
+        staging.queue("mails").work()(lambda job: sent.append(job.payload))
+        eventually(lambda: sent or "dunlin jobs start" in caplog.text)
+        assert "dunlin jobs start" in said("health", "staging")
+        assert not sent
+        run("jobs", "start", "staging")
+        assert eventually(lambda: sent) == ["customer"]
 
 
 def test_a_copy_of_a_folder_writes_nothing(archive):

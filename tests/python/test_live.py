@@ -2,6 +2,7 @@
 
 import dataclasses
 import random
+import sys
 from pathlib import Path
 
 import dunlin
@@ -138,6 +139,25 @@ def test_a_presence_ends_with_its_node(pair):
     eventually(lambda: theirs.who == {"bob": 4})
     with pytest.raises(KeyError):
         theirs.who["ada"]
+
+
+def test_a_node_hides_the_presence_of_its_own_crashed_run(start, monkeypatch):
+    monkeypatch.setenv("DUNLIN_PRESENCE_TIMEOUT", "5")
+    program = """import dunlin, signal
+class Room(dunlin.Object): who: dunlin.Presence[int]
+node = dunlin.Node(data="state", listen="127.0.0.1:0")
+node.open(Room, "r").who.announce("ada", 1)
+node.receipt().saved()
+print(flush=True)
+signal.pause()"""
+    doomed = start(sys.executable, "-c", program)
+    assert doomed.stdout.readline()
+    doomed.kill()
+    doomed.wait()
+    with dunlin.Node(data="state", listen="127.0.0.1:0") as node:
+        who = node.open(Room, "r").who
+        who.announce("bob", 1)
+        eventually(lambda: list(who) == ["bob"], 20)  # before the lease of ada ends
 
 
 def test_a_purge_frees_the_erased_elements_of_lists(pair):

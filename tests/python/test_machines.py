@@ -3,6 +3,7 @@
 import contextlib
 import subprocess
 import sys
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -159,3 +160,30 @@ def test_a_drop_passes_on_the_rights_of_bounded_counters_or_warns(pair, caplog, 
         assert "with rights" not in caplog.text
     else:
         eventually(lambda: "drops the space 'shop' with rights" in caplog.text)
+
+
+def test_a_member_leaves_while_another_commits_steadily(worker):
+    class Till(dunlin.Object, transactional=True):
+        total: int
+
+    def add():
+        busy.get(Till, "t").total += 1
+
+    def commit():
+        while not has_left.is_set():
+            busy.transact(add)
+
+    busy, has_left = worker("busy"), threading.Event()
+    till = busy.create(Till, "t")
+    idle = worker("idle", disposable=True, join=busy.address)
+    settle(busy, idle)
+    with ThreadPoolExecutor() as pool:
+        commits = pool.submit(commit)
+        try:
+            eventually(lambda: till.total > 20)
+            idle.stop()
+            eventually(lambda: members(busy) == 1)
+        finally:
+            has_left.set()
+        commits.result()
+    assert not list(Path("idle").glob("*.db"))

@@ -203,3 +203,17 @@ def test_a_search_form_may_have_more_combinations_than_there_is_room_for_indexes
         for chosen, order in itertools.product(combinations, orders):
             page = node.all(product).where(**dict.fromkeys(chosen, 1)).order_by(order).limit(20).page()
             assert [getattr(one, order) for one in page] == sorted(row[order] for row in rows if all(map(row.get, chosen)))[:20]
+
+
+def test_a_json_field_is_null_if_it_reads_as_none(node):
+    class Probe(dunlin.Object):
+        result: dunlin.Json
+
+    node.create(Probe, "unwritten")
+    for key, result in {"none": None, "empty": "", "word": "null", "zero": 0}.items():
+        node.create(Probe, key, result=result)
+    probes = node.all(Probe).scan()
+    for query in probes.where(result=None), probes.where(result__isnull=True):
+        assert sorted(map(dunlin.key, query.page())) == ["none", "unwritten"]
+    for query in probes.exclude(result=None), probes.where(result__isnull=False):
+        assert sorted(map(dunlin.key, query.page())) == ["empty", "word", "zero"]

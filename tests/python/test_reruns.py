@@ -147,6 +147,35 @@ def test_a_rerun_gets_no_stale_elements_and_leaves_containers_alone(inn):
     assert (shared, list(inn.node.get(inn.Stay, 1).lines)) == (["a", "b"], ["a", "b", "1", "2"])
 
 
+class Hand(dunlin.Object, transactional=True):
+    cards: dunlin.List[int]
+    top: int
+
+    @dunlin.method
+    def draw(self, deck):
+        self.cards.append(deck.pop())
+
+
+def test_the_methods_of_a_rerun_take_from_one_list(node):
+    first, second = node.create(Hand), node.create(Hand)
+    deck, meanwhile = [1, 2, 3, 4], once_elsewhere(lambda: node.update(first, top=2))
+    node.transact(lambda: (first.draw(deck), second.draw(deck), meanwhile()))
+    assert (first.cards, second.cards, deck, len(meanwhile.runs)) == ([4], [3], [1, 2], 2)
+
+
+def test_a_rerun_refuses_a_list_that_it_has_filled_with_other_elements(node):
+    def draw_top():
+        deck[:] = [hand.top]
+        hand.draw(deck)
+        meanwhile()
+
+    hand = node.create(Hand, top=1)
+    deck, meanwhile = [], once_elsewhere(lambda: node.update(hand, top=2))
+    with pytest.raises(dunlin.BadCall, match="filled with other elements"):
+        node.transact(draw_top)
+    assert hand.cards == []
+
+
 def test_objects_that_keep_expiring_do_not_starve_a_transaction(inn):
     now = datetime.now(UTC)
     inn.node.create_many(inn.Stay, [{"night": 1, "ends": now + timedelta(milliseconds=20 * n)} for n in range(10, 1000)])

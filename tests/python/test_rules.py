@@ -531,3 +531,45 @@ def test_objects_stand_for_references_inside_collections(node):
     assert dunlin.plain(node.update(ballad, **fields(bob))) == dunlin.plain(node.create(Ballad, **fields("bob")))
     with pytest.raises(TypeError, match="not Ballad"):
         node.create(Ballad, fans=[ballad])
+
+
+def test_a_field_that_a_subclass_declares_anew_warns_of_its_lost_rules(node):
+    class Ticket(dunlin.Object):
+        seats: int = field(max=5)
+
+    with pytest.warns(UserWarning, match=r"'GroupTicket\.seats' is declared anew, so it loses the rules"):
+
+        class GroupTicket(Ticket):
+            seats = 2
+
+    assert node.create(GroupTicket, seats=9).seats == 9
+
+
+def test_a_reference_warns_of_an_object_of_a_subclass(node):
+    class Fable(Story):
+        moral: str
+
+    story, fable = node.create(Story, "a"), node.create(Fable, "a")
+    with pytest.warns(UserWarning, match=r"a Fable has its own keys.*Ref\[Fable\]"):
+        remark = node.create(Remark, story=fable)
+    assert node.get(remark.story) == story
+
+
+def test_only_a_reference_with_an_erase_rule_refuses_an_object_of_another_space(node):
+    north = node.space("north")
+    own = north.create(Story, "own")
+    remark = north.create(Remark, "r", story=own)
+    north.create(Story, "a")
+    for space in node, node.space("south"):
+        foreign = space.create(Story, "a")
+        for call in (
+            lambda story: north.create(Remark, story=story),
+            lambda story: north.create_many(Remark, [{"story": story}]),
+            lambda story: north.get_or_create(Remark, "new", defaults={"story": story}),
+            lambda story: north.update(remark, story=story),
+            lambda story: north.update_many([remark], story=story),
+        ):
+            with pytest.raises(dunlin.BadCall, match="not an object of the space 'north'"):
+                call(foreign)
+    assert [north.get(one.story) for one in north.all(Remark).objects()] == [own]
+    assert space.get(north.create(Writer, nick="ada", favorite=foreign).favorite) == foreign

@@ -17,6 +17,7 @@ from fastapi import FastAPI
 from fastapi.encoders import jsonable_encoder
 from test_applications import call_asgi
 from test_schema import inspect, tool
+from test_tool import run
 
 CODE = "98765"
 
@@ -194,3 +195,40 @@ def test_the_errors_of_a_secret_collection_repeat_no_key_or_value(node):
     vault.answers.append("yes")
     assert vault.answers == ["yes"]
     assert isinstance(vault.answers, dunlin.List)
+
+
+def test_the_model_of_a_base_class_sends_no_secret_of_a_subclass(node):
+    class Trainee(Teller):
+        name: str = field(secret=True)
+        badge: str = field(secret=True)
+
+    app, trainee = FastAPI(), node.create(Trainee, badge=CODE, **WHOLE)
+    app.get("/", response_model=Teller)(lambda: trainee)
+    assert call_asgi(app, "GET", "/")[0] == {"drawers": WITHOUT["drawers"]}
+
+
+def test_a_secret_that_a_subclass_declares_anew_stays_secret(node):
+    with warnings.catch_warnings(action="error"):
+
+        class WithDefault(Drawer):
+            code = "1234"
+
+        class WithHint(Drawer):
+            code: str
+
+        class WithRule(Drawer):
+            code: str = field(max_length=5)
+
+        drawers = [node.create(cls, code=CODE, row=4) for cls in (WithDefault, WithHint, WithRule)]
+    assert dunlin.plain(drawers, secrets=False) == [{"row": 4}] * 3
+    assert CODE not in repr(drawers)
+    assert node.create(WithDefault).code == "1234"
+
+
+def test_an_import_does_not_replace_objects_from_an_export_without_their_secrets():
+    with dunlin.Node(data="state") as node:
+        drawer = node.create(Drawer, "a", code=CODE, row=4)
+        run("export", "state", "rows.db", "--format", "sqlite")
+        drawer.row = 5
+        assert b"would erase the secret Drawer.code" in run("import", "state", "rows.db", "--replace", status=1).stderr
+        assert (drawer.code, drawer.row) == (CODE, 5)

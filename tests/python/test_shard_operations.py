@@ -200,6 +200,23 @@ def test_lost_shards_wait_for_a_removal_that_has_not_ended(servers, command):
         eventually(lambda: first.count() in range(1, 50))
 
 
+def test_lost_shards_stay_in_the_archive(servers, monkeypatch, tmp_path):
+    tool("key", "new", "archive.key")
+    Path("archive").mkdir()
+    monkeypatch.setenv("DUNLIN_ARCHIVE_KEY_FILE", "archive.key")
+    monkeypatch.setenv("DUNLIN_ARCHIVE", archive := f"file://{tmp_path}/archive")
+    first, lost = servers.grow(2, "s:16:1")
+    first.fill("s", 50)
+    first.run("purge", "--archive", "--yes")  # stands for the daily base
+    gone = lost.run("status", "--quick")["node"]
+    lost.kill()
+    first.run("remove", gone, "--force")
+    eventually(lambda: not first.run("status", "--quick")["being_removed"])
+    first.run("purge", "--archive", "--yes", status=None)  # stands for the base that follows a removal
+    assert first.run("shards restore", "s", archive)["created"] > 0
+    eventually(lambda: first.count() == 50)
+
+
 def test_refound_says_what_it_has_done_while_other_holders_are_away(servers):
     first, lost, away = servers.grow(3, "s:32:1")
     first.fill("s", 50)

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import itertools
 import os
 import random
 
@@ -10,6 +11,9 @@ import pycrdt
 import pytest
 from dunlin import _yjs_wire as wire
 from dunlin import yjs
+from dunlin._yjs_mend import Mender, _Scan
+from hypothesis import HealthCheck, example, given, settings
+from hypothesis import strategies as st
 from test_live import apart, concurrently, settle
 
 
@@ -368,3 +372,111 @@ def test_two_sites_that_merge_rival_copies_at_once_come_to_rest(sites):
     for node in sites:
         assert len(node.open(yjs.Document, "doc").updates) == 1
         assert set(yjs.load(node, "doc").get("shapes", type=pycrdt.Map)) == set(map(str, range(50))) - {"1", "2"}
+
+
+# Yjs 13.6.33 made these updates of the text "t". Those of CUTS begin with "a😀bc", and then edit between the halves of the emoji.
+CUTS = {
+    "a\ufffd\ufffdb-cd": ["01010100040101740761f09f9880626300", "01010105c40102010303efbfbd0101010201", "01010106840104016400", "01010107c401030104012d00"],
+    "a\ufffdx\ufffdbcd": ["01010100040101740761f09f9880626300", "01010105c401010102017800", "01010106840104016400"],
+}
+HALF_AS_ATTRIBUTE = "01020101460100016b08225c756438336422860100016b046e756c6c00"
+LARGE_ATTRIBUTE = "01020101460100016b143130303030303030303030303030303030303030860100016b046e756c6c00"
+
+
+def around(attribute):
+    """Types "a", formats it, and types "b"."""
+    return ["0101010004010174016100", attribute, "01010103840102016200"]
+
+
+def after_edits(node, updates):
+    """The document of the next editor, which must equal the stored one."""
+
+    async def work():
+        endpoint = yjs.Endpoint(node, authorize=by_query)
+        writer = Client(endpoint)
+        await until(lambda: writer.is_synced)
+        for update in updates:
+            writer.send(wire.SYNC, wire.UPDATE, bytes.fromhex(update))
+        await writer.leave()
+        assert writer.closed is None
+        late = Client(endpoint)
+        await until(lambda: late.is_synced)
+        await late.leave()
+        return late.doc.get("t", type=pycrdt.Text).diff()
+
+    seen = asyncio.run(work())
+    assert yjs.load(node, "doc").get("t", type=pycrdt.Text).diff() == seen
+    return seen
+
+
+@pytest.mark.parametrize("wanted", CUTS, ids=["replace", "insert"])
+def test_an_edit_inside_an_emoji_garbles_only_that_as_in_yjs(node, wanted):
+    assert after_edits(node, CUTS[wanted]) == [(wanted, None)]
+
+
+@pytest.mark.parametrize("wanted", CUTS, ids=["replace", "insert"])
+def test_an_edit_inside_an_emoji_may_be_saved_in_any_order(node, wanted):
+    for number, updates in enumerate(itertools.permutations(CUTS[wanted])):
+        for update in updates:
+            yjs.save(node, str(number), bytes.fromhex(update))
+        assert str(yjs.load(node, str(number)).get("t", type=pycrdt.Text)) == wanted, updates
+
+
+@pytest.mark.parametrize(("update", "value"), [(HALF_AS_ATTRIBUTE, "\ufffd"), (LARGE_ATTRIBUTE, 1e19)], ids=["half", "large"])
+def test_an_attribute_that_pycrdt_refuses_does_not_lock_out_its_editor(node, update, value):
+    assert after_edits(node, around(update)) == [("a", {"k": value}), ("b", None)]
+
+
+SAMPLES = [bytes.fromhex(one) for one in (*itertools.chain(*CUTS.values()), HALF_AS_ATTRIBUTE, LARGE_ATTRIBUTE)]
+DAMAGED = st.builds(
+    lambda update, at, gap, noise: update[:at] + noise + update[at + gap :],
+    st.sampled_from(SAMPLES), st.integers(0, 40), st.integers(0, 2), st.binary(max_size=9),
+)
+ROOT = b"\1\1\1\0%c\1\1t"  # one struct of this kind
+WORDS = st.text("aé😀\\\"", max_size=5)
+VALUES = st.recursive(
+    st.none() | st.booleans() | st.integers(-(2**53), 2**53) | st.floats(-1e9, 1e9) | WORDS,
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(WORDS, inner, max_size=3),
+    max_leaves=5,
+)
+steadily = settings(deadline=None, derandomize=True, database=None, suppress_health_check=list(HealthCheck))
+
+
+def mender_with_a_cut():
+    """It has to read each update."""
+    mender = Mender()
+    mender.learn(SAMPLES[:2])
+    return mender
+
+
+@settings(steadily, max_examples=300)
+@given(st.binary() | st.sampled_from(SAMPLES) | DAMAGED)
+@example(b"\xff" * 7 + b"\x7f" + b"\0" * 30)  # countless clients
+@example(ROOT % 8 + wire.encoded(2**55) + b"\x7b" * 30)  # countless values
+@example(ROOT % 8 + b"\1" + b"\x75\1" * 5000)  # deep arrays
+@example(ROOT % 5 + wire.encoded(b"[" * 5000 + b"1" * 19, 0))
+@example(ROOT % 5 + wire.encoded(b"1" * 5000, 0))
+@example(ROOT % 5 + wire.encoded(b"1" * 400, 0))
+def test_the_mender_ends_without_an_error_for_any_bytes(update):
+    for mender in Mender(), mender_with_a_cut():
+        mender.learn([update])
+        assert isinstance(mender.mend(update), bytes)
+
+
+@settings(steadily, max_examples=50)
+@given(st.lists(st.tuples(WORDS, VALUES), min_size=1, max_size=4))
+def test_the_mender_leaves_the_updates_of_pycrdt_as_they_are(edits):
+    doc, updates = pycrdt.Doc(client_id=2), []
+    text, shapes, xml = doc.get("t", type=pycrdt.Text), doc.get("m", type=pycrdt.Map), doc.get("x", type=pycrdt.XmlFragment)
+    subscription = doc.observe(lambda event: updates.append(event.update))
+    for word, value in edits:
+        text.insert(0, f"a{word}", {"k": value})
+        text.insert_embed(0, {"k": value})
+        del text[:2]
+        shapes[word] = pycrdt.Array([value, word.encode(), pycrdt.Text(word)])
+        xml.children.append(pycrdt.XmlElement("p", {"k": word}))
+    doc.unobserve(subscription)
+    mender = mender_with_a_cut()
+    for update in *updates, doc.get_update():
+        assert not mender.learn([update])
+        assert mender.mend(update) == _Scan(update).mended == update  # the scan raises if it has misread them
