@@ -3,6 +3,7 @@
 #include "../crdt/type/register.hpp"
 #include <array>
 #include <charconv>
+#include <cmath>
 #include <limits>
 
 namespace dunlin {
@@ -21,7 +22,7 @@ template <class V> struct any_number {
             std::array<char, 64> text{};
             other.assign(text.data(), std::to_chars(text.data(), text.data() + text.size(), x).ptr);
             using limits = std::numeric_limits<whole>;
-            fits = x >= X(limits::min()) && x < X(limits::max() / 2 + 1) * 2 && X(whole(x)) == x;
+            fits = x >= X(limits::min()) && x < std::ldexp(X(1), limits::digits) && X(whole(x)) == x;
             if (fits) value = whole(x);
         } else if constexpr (std::integral<X>) {
             value = whole(x);

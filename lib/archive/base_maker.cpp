@@ -164,7 +164,7 @@ void base_maker::note_absent(draft& work, node_id const& n) const {
 
 /// The archive may have the last copy of a shard whose holders were removed, and a new base would replace that.
 void base_maker::require_all_shards(draft const& work) const {
-    auto const& members = parts_.node.members;
+    auto& members = parts_.node.members;
     auto const& catalog = members.catalog();
     auto const has_holder = [&](std::string const& shard) {
         auto const is_member = [&](auto const& stay) { return members.is_member(stay.first); };
