@@ -59,7 +59,7 @@ def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
 def check_targets(cls: type[Object], scope: Scope, values: dict[str, object]) -> None:
     """A reference stores only a key, so its erase rule would follow another object in this space."""
     for name, value in values.items():
-        for one in value if type(value) in (set, frozenset, list, tuple) else (value,):
+        for one in value if isinstance(value, set | frozenset | list | tuple) else (value,):
             if isinstance(one, Object) and name in cls._forms and isinstance(home := origin(one)[0], _native.Space):
                 here, there = name_of_space(origin_in(scope)) or "main", name_of_space(home) or "main"
                 if here != there and cls._dunlin_declared[name].on_erase():

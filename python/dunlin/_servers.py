@@ -103,7 +103,7 @@ class Server:
 
     def has_passed_on_its_ports(self) -> bool:
         """After USR2, a new master has them. It is a child of the old one, and its workers are its own children."""
-        others = {one.process for one in self.other_workers()}
+        others = {number for number, _ in self.other_workers()}
         return any(self._ports & _sockets_of(one).keys() and _was_executed_anew(one) for one in others)
 
     def other_workers(self) -> set[Process]:
