@@ -56,13 +56,16 @@ def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
     return states
 
 
+_MAY_HAVE_TARGETS = Object, set, frozenset, list, tuple
+
+
 def check_targets(cls: type[Object], scope: Scope, values: dict[str, object]) -> None:
     """A reference stores only a key, so its erase rule would follow another object in this space."""
     for name, value in values.items():
-        for one in value if isinstance(value, set | frozenset | list | tuple) else (value,):
-            if isinstance(one, Object) and name in cls._forms and isinstance(home := origin(one)[0], _native.Space):
-                here, there = name_of_space(origin_in(scope)) or "main", name_of_space(home) or "main"
-                if here != there and cls._dunlin_declared[name].on_erase():
+        if isinstance(value, _MAY_HAVE_TARGETS) and name in cls._dunlin_declared and cls._dunlin_declared[name].on_erase():
+            here = name_of_space(origin_in(scope)) or "main"
+            for one in [value] if isinstance(value, Object) else value:
+                if isinstance(one, Object) and isinstance(home := origin(one)[0], _native.Space) and here != (name_of_space(home) or "main"):
                     raise error("bad_call", f"{cls.__name__}.{name}: this {type(one).__name__} is not an object of the space '{here}'")
 
 
