@@ -116,6 +116,7 @@ void duty::poll_voters() {
 /// A node that has not caught up may lack the pause. A copy from an archive may have lost that setting, so also
 /// other nodes look for the pause, but do not wait to catch up.
 void duty::take_over_unless_paused() {
+    is_unpaused_ = is_unpaused_ || !main_->file().exists();
     if (is_unpaused_) return took_over();
     auto const wait = [this] {
         look_again_->expires_after(std::chrono::milliseconds(500), while_owning([this] { take_over_unless_paused(); }));
