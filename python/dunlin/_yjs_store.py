@@ -89,7 +89,7 @@ class Replica:
         self._news: list[bytes] = []
         self._mender = Mender()
         self._subscription = self.doc.observe(lambda event: self._news.append(event.update))
-        self.is_erased = self.has_added = self._is_tidy = False
+        self.is_erased = self._is_tidy = False
         self.follow()
 
     def close(self) -> None:
@@ -157,7 +157,6 @@ class Replica:
             self._apply(update)
             for one in self._news if may_be_known and self._has_taken(update, self.doc.get_state()) else [update]:
                 self._store(one)
-                self.has_added = True
                 self._is_tidy = self._is_tidy and not self._has_deletes(one)
         except Exception:
             self.close()
