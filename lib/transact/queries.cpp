@@ -196,7 +196,7 @@ awaitable<std::vector<std::string>> attempt::keys_with_any(rules::scoped_field w
     if (terms_.report) co_await cover(in);
     for (auto const& place : std::set{place_of(in), seen_.is_switched ? place_of(in) : rules::name_of(in)}) {
         auto const most = main_.body()->context().setup.thresholds.value_reads;
-        if (rare_path<"commit: it reads a class in place of values">(seen_.reads.size() + values.size() > most))
+        if (rare_path<"lookup: it reads a class in place of values">(seen_.reads.size() + values.size() > most))
             note_read(name_in(place, type.name(), 't'), type.name());
         else
             for (auto const& value : values)

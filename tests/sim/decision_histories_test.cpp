@@ -271,7 +271,6 @@ public:
         if (chance_.happens(0.5)) limits.decision_bytes = 1 + chance_.below(200);
         if (ledger_ && chance_.happens(0.5))
             limits.commit_retention = std::chrono::milliseconds(100 + chance_.below(2000));
-        if (is_small) limits.value_reads = 1;
         c_.set_thresholds(limits);
         if (chance_.happens(0.3)) c_.close_runs(1, 5s);
         settings_ = [=](std::size_t, dunlin::options& o) {

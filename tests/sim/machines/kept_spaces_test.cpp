@@ -539,6 +539,7 @@ double hand_over_many(int count) {
     for (auto const until = c.time().now() + 2min; c.time().now() < until && (c.advance(2s), at_risk(c, 0));) {}
     c.advance(10s);
     c.start(1);
+    auto const writer = c.node(0).body()->spaces.at(tenant(0))->context().writer();
     auto const began = c.time().now();
     auto const cpu_before = cpu();
     c.stop(0);
@@ -546,8 +547,11 @@ double hand_over_many(int count) {
     std::chrono::duration<double> const time = c.time().now() - began;
     std::cout << count << " spaces: " << time.count() << " s, and " << cpu_time << " s of CPU time\n";
     EXPECT_LT(time, 15s);
-    for (int k = 0; k < count; ++k)
-        if (copies_of(c, tenant(k)) != 3) return ADD_FAILURE() << k << " has " << copies_of(c, tenant(k)), cpu_time;
+    auto& taken = c.node(3).body()->spaces;
+    for (int k = 1; k < count && !testing::Test::HasFailure(); ++k)
+        EXPECT_TRUE(taken.holds(tenant(k)) && taken.at(tenant(k))->known().of(writer).number) << k;
+    c.advance(2s); // the directory counts a copy a moment after it is saved
+    for (int k = 0; k < count && !testing::Test::HasFailure(); ++k) EXPECT_EQ(copies_of(c, tenant(k)), 3U) << k;
     c.advance(30s);
     EXPECT_EQ(roster_size(c, 3), 3U);
     EXPECT_TRUE(matches::status(c, 3).at("being_removed").as_array().empty());

@@ -328,6 +328,7 @@ public:
         if (happens(2)) limits.commit_retention = std::chrono::milliseconds(200 + below(2000));
         if (happens(3)) limits.decision_bytes = 1 + below(500);
         if (happens(3)) limits.index_page_objects = 1 + below(3);
+        if (of_seed % 3 == 0) limits.value_reads = 1;
         c_.set_thresholds(limits);
         c_.declares_more = [this](std::size_t i, dunlin::node& n) {
             c_.at.at(i).players.declare<far_visit>();
@@ -530,7 +531,7 @@ TEST(serial_histories, agree_with_a_model) { play_histories(seed(1), 8); }
 
 TEST(heavy_serial_histories, agree_with_a_model) {
     play_histories(seed(100), 100);
-    expect_paths_reached("report: ");
+    for (auto const* const path : {"report: ", "lookup: it"}) expect_paths_reached(path);
 }
 
 } // namespace
