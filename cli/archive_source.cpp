@@ -76,6 +76,7 @@ private:
         auto const report = node.finish(archiving::restore(node->body()->parts, context.tasks, files, order_));
         if (!report) throw archiving::failure("it has no base, so there is nothing to restore; check the address");
         auto const newest = node.finish(files.newest_mark()); // a failed start leaves a mark, but no base
+        node->body()->spaces.note_restored(report->named);
         node.require_sound();
         for (auto const& name : report->closed) node.await([&](auto done) { node->space(name).close(done); });
         node.await([&](auto done) { node->stop(done); });

@@ -4,6 +4,7 @@
 #include "parts.hpp"
 #include "terminal.hpp"
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/space/own_objects.hpp>
 #include <filesystem>
 
 namespace cli {
@@ -96,5 +97,17 @@ private:
 
     void start(std::string const& file);
 };
+
+/// Returns copy(struct) for each object of one of dunlin's own types, by its key.
+template <class Struct, class Copy> auto rows_in(lone_node& node, std::string const& space, Copy copy) {
+    std::map<std::string, std::invoke_result_t<Copy, Struct const&>> all;
+    node.await([&](auto done) {
+        dunlin::read_all<Struct>(node->body()->spaces.at(space), copy, [&all, done](auto ec, auto rows) {
+            all = std::move(rows);
+            done(ec);
+        });
+    });
+    return all;
+}
 
 } // namespace cli

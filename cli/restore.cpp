@@ -1,7 +1,8 @@
 // Restore: makes a data file of a backup.
 //
 // A new member gets the file as it is. For a new cluster, the file is changed:
-//   - It gets a random cluster id, so that no node of another cluster links to it. Its roster is dropped.
+//   - It gets a random cluster id, so that no node of another cluster links to it. Its roster is dropped,
+//     except for the numbers of copies that were asked for.
 //   - It takes the steps of lib/backup/new_cluster.hpp, and its jobs are paused.
 //   - Each further part (parts.hpp) becomes the file of another node, with only the shards that it provides.
 #include "archive_source.hpp"
@@ -18,6 +19,37 @@ namespace cli {
 
 namespace {
 using namespace dunlin;
+
+/// What the roster of the old cluster says about copies.
+struct wanted_copies {
+    std::map<std::string, std::uint32_t> named;
+};
+
+/// It reads a further copy, because a start changes the file.
+wanted_copies read_wanted_copies(std::string const& database) {
+    private_folder const folder(database + ".roster-");
+    std::filesystem::copy_file(database, folder.file("copy"));
+    lone_node node(folder.file("copy"), machine_clock().wall_now());
+    auto const terms_in = [](holder_entry const& e) {
+        return std::pair(std::string(e.space.value()), std::max(e.copies.value(), e.least.value()));
+    };
+    wanted_copies found;
+    for (auto const& [key, terms] : rows_in<holder_entry>(node, "dunlin", terms_in))
+        if (terms.second) found.named.insert(terms);
+    node.await([&](auto done) { node->stop(done); });
+    return found;
+}
+
+/// The file from an archive has noted its spaces already.
+void note_named_spaces(space_set& spaces, backup_head const& part, wanted_copies const& wanted) {
+    std::map<std::string, std::uint32_t> all;
+    for (auto const& [name, s] : spaces.all()) {
+        auto const shard = read_shard_name(name);
+        if (name == "main" || name.starts_with("dunlin") || (shard && part.sharded.contains(shard->first))) continue;
+        all[name] = wanted.named.contains(name) ? wanted.named.at(name) : spaces.restored_copies(name).value_or(0);
+    }
+    spaces.note_restored(all);
+}
 
 void leave_old_cluster(std::string const& database, std::uint64_t new_cluster, backup_head const& part, bool is_first) {
     store_options options;
@@ -38,12 +70,14 @@ void leave_old_cluster(std::string const& database, std::uint64_t new_cluster, b
     if (failed) throw std::runtime_error(failed.message());
 }
 
-void found_new_cluster(std::string const& database, std::uint64_t id, backup_head const& part, bool is_first) {
+void found_new_cluster(std::string const& database, std::uint64_t id, backup_head const& part, bool is_first,
+                       wanted_copies const& wanted) {
     leave_old_cluster(database, id, part, is_first);
     lone_node node(database, std::nullopt);
     auto& body = *node->body();
     auto const closed = body.spaces.ended().closed();
     node.open_spaces();
+    note_named_spaces(body.spaces, part, wanted);
     node.await([&](auto done) { body.context.tasks.spawn(renew_for_new_cluster(body.parts, is_first), done); });
     node.await([&](auto done) { body.context.tasks.spawn(adopt_restored_shards(body.parts, part.sharded), done); });
     if (!is_first) // it lacks the decisions, so it must not count as founded
@@ -121,7 +155,8 @@ int restore(call const& c) {
         require_free(files.back().second);
         if (is_new_cluster) {
             require_undamaged(c.words[0], database);
-            found_new_cluster(database, cluster, part, is_first);
+            auto const wanted = is_first && !is_archive(c.words[0]) ? read_wanted_copies(database) : wanted_copies();
+            found_new_cluster(database, cluster, part, is_first, wanted);
         } else {
             warn_of_damage(c.words[0], database);
         }

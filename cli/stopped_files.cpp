@@ -101,17 +101,6 @@ private:
     }
 };
 
-template <class Struct, class Copy> auto rows_in(lone_node& node, std::string const& space, Copy copy) {
-    std::map<std::string, std::invoke_result_t<Copy, Struct const&>> all;
-    node.await([&](auto done) {
-        dunlin::read_all<Struct>(node->body()->spaces.at(space), copy, [&all, done](auto ec, auto rows) {
-            all = std::move(rows);
-            done(ec);
-        });
-    });
-    return all;
-}
-
 /// What the roster in a file says.
 struct saved_roster {
     std::set<node_id> members, removed;

@@ -84,7 +84,7 @@ awaitable<void> node_archive::restore_or_begin(bool is_alone) {
     bool has_rights = false;
     if (found) has_rights = co_await renew_for_new_cluster(node_, *is_foreign);
     if (has_rights) co_await cut_log_of_restored(node_);
-    for (auto const& [name, copies] : report.named) node_.spaces.note_restored(name, copies);
+    node_.spaces.note_restored(report.named);
     if (writes) {
         bool const has_base = co_await bases_.make_first(report.sharded, report.closed);
         if (!has_base) throw failure("another node has just begun to use it");

@@ -286,6 +286,35 @@ def test_another_node_can_delete_a_restored_space(archive):
         assert not b.space("tenant").all(Page).count()
 
 
+def restore_by_tool(archive, monkeypatch, source):
+    """Makes the folder `a` from the archive, or from a backup of the stopped node `old`."""
+    monkeypatch.delenv("DUNLIN_ARCHIVE")
+    if source == "backup":
+        run("backup", "old", "old.backup")
+        run("restore", "old.backup", "a/", "--new-cluster")
+    else:
+        run("restore", archive, "a/")
+
+
+@pytest.mark.parametrize("source", ["archive", "backup"])
+def test_a_space_from_the_tool_gets_its_copies_and_can_be_deleted(archive, monkeypatch, source):
+    with dunlin.Node(data="old", listen="127.0.0.1:0") as old, dunlin.Node(data="other", join=old.address) as other:
+        tenant = old.space("tenant", copies=2)
+        eventually(lambda: "tenant" in other.status()["spaces"])
+        write(tenant, "old")
+    restore_by_tool(archive, monkeypatch, source)
+    with dunlin.Node(data="a"):  # a run without links has no list of holders
+        pass
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
+        eventually(lambda: "tenant" in b.status()["spaces"])
+        tenant = b.space("tenant")
+        eventually(tenant.all(Page).count)
+        tenant.open(Page, "old").visits += 1
+        tenant.receipt().copies(2, 60)
+        tenant.drop(copies_left=0)
+        eventually(lambda: "tenant" not in a.status()["spaces"])
+
+
 def test_a_short_first_run_begins_the_archive(archive, monkeypatch):
     with monkeypatch.context() as before:
         before.delenv("DUNLIN_ARCHIVE")

@@ -32,6 +32,7 @@ void file_content::on_meta(std::uint32_t key, bytes_view value) {
     if (key == meta_used_seeds) used_seeds = value;
     if (key == meta_archived) archived = value;
     if (key == meta_unarchived_drops) unarchived_drops = value;
+    if (key == meta_restored_spaces) restored_spaces = value;
     if (key == meta_restoring) is_half_restored = !value.empty();
     if (key == meta_cluster) cluster = decoder(value).u();
     if (key > meta_file_runs && key < meta_closed_space) spaces_[key - meta_file_runs].file_runs = value;

@@ -196,19 +196,27 @@ void space_lines::match_own_entry(std::string const& name) {
     auto const kept_for = directory_.kept_for(file_.id(), name);
     if (kept_for && spaces_.is_of_program(name)) directory_.mark_opened(name);
     bool const is_listed = directory_.holders(name).contains(file_.id());
-    if (auto const copies = is_listed ? spaces_.take_restored(name) : std::nullopt) {
-        if (!spaces_.is_of_program(name)) directory_.mark_kept(name);
-        auto const ask = [copies](holder_entry& e) {
-            if (!e.copies.value()) e.copies = *copies;
-        };
-        if (*copies) directory_.change_terms(name, ask);
-    }
+    if (is_listed) describe_restored(name);
     if (!is_listed && !spaces_.holds(name) && node_.settings.all_spaces()) return take_unless_sharded(name);
     if (is_listed == spaces_.holds(name)) return;
     if (!is_listed) return directory_.hold(name, true);
     if (name.starts_with("dunlin") || spaces_.ended().is_unlisted_soon(name)) return;
     // A copy that the file has lost needs a new stay, but remains a kept one.
     kept_for && !unopened_.contains(name) ? keep(name, kept_for) : spaces_.take_up(name);
+}
+
+/// Each write makes the space count as changed. So this is called again, until the directory shows all of them.
+void space_lines::describe_restored(std::string const& name) {
+    auto const copies = spaces_.restored_copies(name);
+    if (!copies) return;
+    bool const lacks_mark = !directory_.kept_for(file_.id(), name) && !spaces_.is_of_program(name);
+    bool const lacks_copies = *copies && !directory_.terms_of(name).copies;
+    auto const ask = [copies](holder_entry& e) {
+        if (!e.copies.value()) e.copies = *copies;
+    };
+    if (lacks_mark) directory_.mark_kept(name);
+    if (lacks_copies) directory_.change_terms(name, ask);
+    if (!lacks_mark && !lacks_copies) spaces_.forget_restored(name);
 }
 
 /// The record of a sharded space is written before any of its shards is listed.

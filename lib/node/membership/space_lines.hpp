@@ -84,6 +84,7 @@ private:
     void name_copies(std::string const& name, cluster_view& view) const;
     void await_filling(std::string const& name, space_peers& side);
     void match_own_entry(std::string const& name);
+    void describe_restored(std::string const& name);
     void take_unless_sharded(std::string const& name);
     bool is_only_sharded(std::string const& name) const;
     bool may_list(std::string const& name) const;

@@ -309,14 +309,28 @@ void space_set::when_named_are_saved(std::function<void()> const& done) {
     end_one({});
 }
 
-void space_set::note_restored(std::string const& name, std::uint32_t copies) {
-    restored_[name] = copies;
-    links->restored(name);
+void space_set::note_restored(by_name<std::uint32_t> const& copies) {
+    for (auto const& [name, count] : copies) {
+        restored_[name] = count;
+        links->restored(name);
+    }
+    if (!copies.empty()) save_restored();
 }
 
-std::optional<std::uint32_t> space_set::take_restored(std::string const& name) {
-    auto const found = restored_.extract(name);
-    return found ? std::optional(found.mapped()) : std::nullopt;
+/// One write covers many spaces.
+void space_set::forget_restored(std::string const& name) {
+    if (!restored_.erase(name) || std::exchange(is_restored_unsaved_, true)) return;
+    boost::asio::post(node_.executor, node_.guarded([this] { save_restored(); }));
+}
+
+void space_set::save_restored() {
+    is_restored_unsaved_ = false;
+    encoder out;
+    for (auto const& [name, copies] : restored_) {
+        out.bytes(name);
+        out.u(copies);
+    }
+    if (file_.store() && !file_.is_doubtful()) file_.store()->write(meta_write{meta_restored_spaces, out.take()});
 }
 
 bool space_set::is_of_program(std::string const& name) {
@@ -387,6 +401,10 @@ awaitable<void> space_set::start(file_content& found) {
         if (!found.is_closed(number)) make_space(name, usual_executor(name));
     first_syncs_.found(found.never_synced);
     ended_.found(found, open_);
+    for (decoder in(found.restored_spaces); in.ok() && !in.done();) {
+        std::string const name(in.bytes());
+        if (auto const copies = std::uint32_t(in.u()); in.ok() && holds(name)) restored_[name] = copies;
+    }
     begin();
     auto const start_one = [&](body const& s, std::function<void(bool)> const& done) {
         auto const number = file_.store()->intern(name_kind::space, s->name());
@@ -476,6 +494,7 @@ void space_set::begin_ending(body const& s, space_ending::order what, bool is_cl
             unlink(name, run);
             if (is_unsent) closed_unsent_.insert(name);
             if (drops) closed_unsent_.erase(name);
+            if (drops) forget_restored(name);
             drops ? ended_.mark_dropped(name) : ended_.mark_closed(name, held);
             if (discards) on_discarded(name, held.heads);
             node_.tasks.spawn(await_mark(drops), answer);

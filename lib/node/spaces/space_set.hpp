@@ -76,13 +76,14 @@ public:
     space named_by_program(std::string const& name, any_io_executor executor);
     /// From now on, the program gets no ordinary space with this name or that of a shard.
     void note_sharded(std::string const& name);
-    /// For a named space from the archive. The roster learns of its copies, and that no program has opened it.
-    void note_restored(std::string const& name, std::uint32_t copies);
-    std::uint32_t restored_copies(std::string const& name) const {
-        return restored_.contains(name) ? restored_.at(name) : 0;
+    /// For the named spaces of a new cluster, and the copies that each has asked for. The roster learns of these, and
+    /// that no program has opened the spaces. Until then the file remembers them.
+    void note_restored(by_name<std::uint32_t> const& copies);
+    /// Nothing unless the roster has yet to learn of the space.
+    std::optional<std::uint32_t> restored_copies(std::string const& name) const {
+        return restored_.contains(name) ? std::optional(restored_.at(name)) : std::nullopt;
     }
-    /// Returns them once.
-    std::optional<std::uint32_t> take_restored(std::string const& name);
+    void forget_restored(std::string const& name);
     /// True if the program has named it since it was opened. Other spaces come from the file, or from peers.
     bool is_of_program(std::string const& name);
     /// The same, also for the spaces of dunlin itself. If the node opens no more, the result refuses all changes.
@@ -139,7 +140,9 @@ private:
     std::mutex mutex_; // for these three sets and changes of open_, and for named() on other threads
     std::set<std::string> of_program_, sharded_, letting_go_;
     std::map<std::string, std::uint32_t> restored_;
+    bool is_restored_unsaved_ = false;
 
+    void save_restored();
     void when_named_are_saved(std::function<void()> const& done);
     std::vector<body> silent_; // they cannot stop, because their executors do not run
     dunlin::first_syncs first_syncs_{node_, file_};
