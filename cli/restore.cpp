@@ -22,7 +22,7 @@ using namespace dunlin;
 
 /// What the roster of the old cluster says about copies.
 struct wanted_copies {
-    std::map<std::string, std::uint32_t> named;
+    std::map<std::string, std::uint32_t> named, sharded;
 };
 
 /// It reads a further copy, because a start changes the file.
@@ -36,6 +36,9 @@ wanted_copies read_wanted_copies(std::string const& database) {
     wanted_copies found;
     for (auto const& [key, terms] : rows_in<holder_entry>(node, "dunlin", terms_in))
         if (terms.second) found.named.insert(terms);
+    auto const records = rows_in<sharding::shards_entry>(node, "dunlin", sharding::shard_record::in);
+    for (auto const& [name, of_space] : sharding::by_sharded_space(records))
+        found.sharded[name] = of_space.common.copies;
     node.await([&](auto done) { node->stop(done); });
     return found;
 }
@@ -79,7 +82,10 @@ void found_new_cluster(std::string const& database, std::uint64_t id, backup_hea
     node.open_spaces();
     note_named_spaces(body.spaces, part, wanted);
     node.await([&](auto done) { body.context.tasks.spawn(renew_for_new_cluster(body.parts, is_first), done); });
-    node.await([&](auto done) { body.context.tasks.spawn(adopt_restored_shards(body.parts, part.sharded), done); });
+    auto sharded = part.sharded;
+    for (auto& [name, shards] : sharded)
+        if (wanted.sharded.contains(name)) shards.copies = wanted.sharded.at(name);
+    node.await([&](auto done) { body.context.tasks.spawn(adopt_restored_shards(body.parts, sharded), done); });
     if (!is_first) // it lacks the decisions, so it must not count as founded
         node.await([&](auto done) {
             change_object<newcomer_entry>(

@@ -286,6 +286,7 @@ awaitable<bool> base_maker::make(bool renews_all) {
     }
     for (auto const& n : work.silent) note_absent(work, n);
     work.made.follows_gap = work.made.follows_gap || shipper_.needs_base();
+    work.made.shard_copies = parts_.shard_copies();
     co_return co_await finish(std::move(work.made));
 }
 
@@ -301,7 +302,10 @@ awaitable<bool> base_maker::make_first(backup_contents sharded, std::set<std::st
         if (auto const shard = read_shard_name(space); shard && sharded.contains(shard->first))
             base.shards = sharded.at(shard->first).count;
         base.is_closed = closed.contains(space);
+        base.copies = parts_.copies_of(space);
     }
+    for (auto const& [name, shards] : sharded)
+        if (shards.copies) made.shard_copies[name] = shards.copies;
     co_return co_await finish(std::move(made));
 }
 

@@ -40,6 +40,13 @@ std::uint32_t archive_parts::copies_of(std::string const& space) const {
                     links ? links->lines.directory().terms_of(space).wanted(false) : 0);
 }
 
+std::map<std::string, std::uint32_t> archive_parts::shard_copies() const {
+    std::map<std::string, std::uint32_t> all;
+    for (auto const& [name, records] : node.members.catalog().all())
+        if (records.common.copies && !records.common.is_dropped) all[name] = records.common.copies;
+    return all;
+}
+
 mark generation::described(mark m) const {
     auto const& view = parts_.node.members.view();
     m.service = service_of(parts_.node.context.settings.join());

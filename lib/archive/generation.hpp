@@ -30,6 +30,8 @@ struct archive_parts {
     }
     /// What the programs have asked for a named space. The roster has that, and is not archived.
     std::uint32_t copies_of(std::string const& space) const;
+    /// The sharded spaces for which an operator has chosen the number of copies.
+    std::map<std::string, std::uint32_t> shard_copies() const;
 };
 
 class generation {

@@ -144,6 +144,8 @@ std::string manifest::bytes() const {
     for (auto const& [uploader, time] : absent) out.u(uploader), out.u(time.from), out.u(time.until);
     write_texts(out, lacking);
     out.u8(follows_gap);
+    out.u(shard_copies.size());
+    for (auto const& [sharded, copies] : shard_copies) out.bytes(sharded), out.u(copies);
     return out.take();
 }
 
@@ -160,6 +162,10 @@ std::optional<manifest> manifest::read(manifest_name const& name, bytes_view byt
     }
     found.lacking = read_texts(in);
     found.follows_gap = in.u8() != 0;
+    for (auto n = in.count(); n && in.ok(); --n) {
+        std::string const sharded(in.bytes());
+        found.shard_copies[sharded] = read_shard_count(in);
+    }
     return in.ok() ? std::optional(std::move(found)) : std::nullopt;
 }
 

@@ -222,6 +222,7 @@ bool node_archive::is_base_due() const {
     if (base && (shipper_.needs_base() || base_check_ == base_check::failed) && outbox_.problem().empty()) return true;
     if (!base) return is_first_uploader() || is_stopping_;
     if (is_stopping_ || !is_first_uploader()) return false;
+    if (node_.members.catalog().is_current() && base->shard_copies != parts_.shard_copies()) return true;
     auto const age = parts_.wall_now() - base->name.time;
     auto const is_back = [&](auto const& peer) { return base->absent.contains(segment_name::tag_of(peer.first)); };
     return weight_ >= std::max<std::uint64_t>(parts_.limits().archive_base_bytes, base->bytes_of_spaces()) ||

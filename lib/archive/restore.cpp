@@ -101,6 +101,7 @@ private:
     space_visitor spaces_;
     std::optional<restore_plan> plan_;
     std::set<std::string> lacking_;
+    std::map<std::string, std::uint32_t> shard_copies_;
     restore_report report_;
     std::uint64_t bytes_ = 0, bytes_done_ = 0;
 
@@ -120,6 +121,7 @@ private:
             plan_.emplace(base, order_.at, std::make_shared<spool>(node_.file.is_simulated() ? "" : node_.file.path()));
             co_await read_log(base);
             lacking_ = base.lacking;
+            shard_copies_ = base.shard_copies;
             if (plan_->settle()) break;
             if (rare_path<"archive: a base has half a transaction">(bases.size() > 1)) continue;
             report_.warnings.emplace_back(
@@ -233,8 +235,10 @@ private:
 
     awaitable<void> finish() {
         for (auto const& one : plan_->spaces()) co_await spaces_.ask(one.first, release_after_restore);
-        for (auto& [name, shards] : report_.sharded) // a shard that was never written is whole too
-            for (std::uint32_t k = 0; k < shards.count; ++k) shards.whole.insert(k);
+        for (auto& [name, shards] : report_.sharded) {
+            for (std::uint32_t k = 0; k < shards.count; ++k) shards.whole.insert(k); // also if it was never written
+            shards.copies = shard_copies_[name];
+        }
         if (!plan_->spaces().contains(deciding::space_name)) co_return;
         auto const withdraw = [this](auto done) {
             change_object<deciding::group_entry>(node_.spaces.at(deciding::space_name), "group",

@@ -25,6 +25,7 @@ namespace dunlin {
 struct backup_shards {
     std::uint32_t count = 0;
     std::set<std::uint32_t> whole; // the shards that this part provides
+    std::uint32_t copies = 0;      // the choice of an operator, for a restore. The head of a part does not store it
 };
 using backup_contents = std::map<std::string, backup_shards>; // by the name of the sharded space
 

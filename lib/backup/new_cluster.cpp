@@ -108,8 +108,10 @@ awaitable<bool> mark_as_whole(restored_space in, backup_contents sharded) {
         co_await change_own(in, "copies", mark);
     if (in->name() != "dunlin") co_return true;
     for (auto const& one : sharded) {
-        std::function<void(sharding::shards_entry&)> const found = [count = one.second.count](auto& e) {
+        std::function<void(sharding::shards_entry&)> const found = [count = one.second.count,
+                                                                    copies = one.second.copies](auto& e) {
             e.count = count;
+            if (copies) e.copies = copies;
             for (std::uint32_t k = 0; k < count; ++k) e.shards.insert(k);
         };
         co_await change_own(in, "/" + one.first, found);

@@ -61,6 +61,10 @@ def said(*words):
     return done.stdout + done.stderr
 
 
+def newest_base():
+    return max(Path("archive/manifests").glob("[0-9]*[0-9]"))
+
+
 def write(node, key, body=None, count=1):
     page = node.open(Page, key)
     page.visits += count
@@ -313,6 +317,25 @@ def test_a_space_from_the_tool_gets_its_copies_and_can_be_deleted(archive, monke
         tenant.receipt().copies(2, 60)
         tenant.drop(copies_left=0)
         eventually(lambda: "tenant" not in a.status()["spaces"])
+
+
+@pytest.mark.parametrize("source", ["archive", "backup", "start"])
+def test_a_restore_keeps_the_copies_that_an_operator_has_chosen(archive, monkeypatch, source):
+    with dunlin.Node(data="old", listen="127.0.0.1:0") as old:
+
+        class Doc(dunlin.Object, sharded=old.sharded("docs", shards=2, copies=1)):
+            text: str
+
+        old.create(Doc, "k", text="kept")
+        eventually(lambda: "kept" in said("export", archive, "-"))
+        before = newest_base()
+        run("shards", "copies", "old", "docs", "2")
+        eventually(lambda: newest_base() != before)
+    if source != "start":
+        restore_by_tool(archive, monkeypatch, source)
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
+        a.sharded("docs", shards=2, copies=1)
+        eventually(lambda: '"copies":2' in said("shards", "list", "a"))
 
 
 def test_a_short_first_run_begins_the_archive(archive, monkeypatch):
