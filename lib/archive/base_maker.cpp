@@ -2,6 +2,7 @@
 #include "../../net/system/rare_path.hpp"
 #include "../decide/commit_feed.hpp"
 #include "../shards/placement.hpp"
+#include "lost_spaces.hpp"
 
 namespace dunlin::archiving {
 
@@ -142,6 +143,8 @@ awaitable<void> base_maker::ask_members(draft& work) {
             holding const told{extent::read(in), in.u8() != 0, in.u8() != 0};
             if (in.ok()) work.held[space][n] = told;
         }
+    work.made.members = {segment_name::tag_of(parts_.node.file.id())};
+    for (auto const& n : members.view().members) work.made.members.insert(segment_name::tag_of(n));
     for (auto const& n : members.view().members)
         if (!answers.contains(n)) work.silent.insert(n);
     if (!members.links()) co_return;
@@ -232,7 +235,7 @@ awaitable<void> base_maker::add_space(draft& work, std::string space, bool renew
             : !work.silent.empty();
     if (!base && !has_silent_holder && (is_open || !stays.empty()))
         throw failure("no member has all of " + named_space(space) + " yet");
-    if (!base && !has_silent_holder) co_return; // it was dropped
+    if (!base && !has_silent_holder) co_return; // it was dropped, or is lost
     if (!base && before) base = *before;
     if (!base && (!work.previous || work.previous->lacking.contains(space))) work.made.lacking.insert(space);
     if (base && before && has_silent_holder && !base->has.covers(before->has) &&
@@ -254,7 +257,7 @@ awaitable<bool> base_maker::finish(manifest made) {
     co_return true;
 }
 
-awaitable<bool> base_maker::make(bool renews_all) {
+awaitable<bool> base_maker::make(bool renews_all, bool forgets_lost) {
     constexpr int surveys_max = 5; // shards may move meanwhile
     auto const mark = co_await generation_.begin_base();
     if (!mark) co_return false;
@@ -287,6 +290,9 @@ awaitable<bool> base_maker::make(bool renews_all) {
     for (auto const& n : work.silent) note_absent(work, n);
     work.made.follows_gap = work.made.follows_gap || shipper_.needs_base();
     work.made.shard_copies = parts_.shard_copies();
+    if (work.previous && !forgets_lost)
+        co_await keep_lost_spaces(parts_.files, parts_.node.context.seams.chance, parts_.limits().archive_file_bytes,
+                                  *work.previous, work.made);
     co_return co_await finish(std::move(work.made));
 }
 
@@ -294,6 +300,7 @@ awaitable<bool> base_maker::make_first(backup_contents sharded, std::set<std::st
     auto const mark = co_await generation_.begin_base();
     if (!mark) co_return false;
     manifest made{{*mark, generation_.newest()->generation}};
+    made.members = {segment_name::tag_of(parts_.node.file.id())};
     for (auto const& one : parts_.node.spaces.all())
         if (one.first != "dunlin") made.spaces[one.first];
     for (auto& [space, base] : made.spaces) {

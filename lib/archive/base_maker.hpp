@@ -21,7 +21,8 @@ public:
         : parts_(parts), generation_(current), shipper_(ledgers), spaces_(parts.node, parts.tasks) {}
 
     /// Returns false if another node has begun a base meanwhile. With `renews_all`, no space keeps its base.
-    awaitable<bool> make(bool renews_all);
+    /// With `forgets_lost`, it leaves out the spaces that have gone with their last holder (lost_spaces.hpp).
+    awaitable<bool> make(bool renews_all, bool forgets_lost);
     /// For a node that founds a cluster, and has all spaces.
     awaitable<bool> make_first(backup_contents sharded, std::set<std::string> closed);
     /// False if the newest base lacks a file, or if it and the log would restore changes of this node that the node no

@@ -146,6 +146,8 @@ std::string manifest::bytes() const {
     out.u8(follows_gap);
     out.u(shard_copies.size());
     for (auto const& [sharded, copies] : shard_copies) out.bytes(sharded), out.u(copies);
+    out.u(members.size());
+    for (auto const tag : members) out.u(tag);
     return out.take();
 }
 
@@ -166,6 +168,7 @@ std::optional<manifest> manifest::read(manifest_name const& name, bytes_view byt
         std::string const sharded(in.bytes());
         found.shard_copies[sharded] = read_shard_count(in);
     }
+    for (auto n = in.count(); n && in.ok(); --n) found.members.insert(in.u());
     return in.ok() ? std::optional(std::move(found)) : std::nullopt;
 }
 

@@ -75,6 +75,7 @@ struct manifest {
     std::set<std::string> lacking{};           // spaces that no reachable member had, and that no earlier base has
     bool follows_gap = false;                  // it has entries that the log will never have
     std::map<std::string, std::uint32_t> shard_copies{}; // see archive_parts::shard_copies()
+    std::set<std::uint64_t> members{};                   // by segment_name::uploader
 
     /// True if a restore from this base must read the segment.
     bool needs(segment_name const& segment) const;

@@ -231,14 +231,14 @@ bool node_archive::is_base_due() const {
            (!generation_.is_described_well() && age >= 10s);
 }
 
-awaitable<bool> node_archive::make_base(bool renews_all) {
+awaitable<bool> node_archive::make_base(bool renews_all, bool forgets_lost) {
     auto const end = [](node_archive* self) { self->is_making_base_ = false; };
     std::unique_ptr<node_archive, decltype(end)> const until_the_end(this, end);
     is_making_base_ = true;
     node_.file.store()->keep_log(UINT64_MAX);
     announce();
     try {
-        bool const is_made = co_await bases_.make(renews_all || base_check_ == base_check::failed);
+        bool const is_made = co_await bases_.make(renews_all || base_check_ == base_check::failed, forgets_lost);
         if (is_made) base_check_ = base_check::passed, outbox_.open();
         co_return is_made;
     } catch (failure const& e) { throw failure(std::string("no new base can be made, because ") + e.what()); }
@@ -270,7 +270,7 @@ awaitable<void> node_archive::make_new_base(bool deletes_older) {
             throw failure(problem().empty() ? "it lacks recent changes; see `dunlin health`" : problem());
         co_await tasks_.sleep(100ms);
     }
-    bool const is_made = co_await make_base(true);
+    bool const is_made = co_await make_base(true, deletes_older);
     if (!is_made || !generation_.base()) throw failure("another node has begun a base meanwhile; try again");
     if (!deletes_older) co_return;
     auto const base = *generation_.base();
@@ -324,7 +324,7 @@ awaitable<void> node_archive::take_step() {
     if (std::exchange(must_refresh_, false) || !generation_.newest()) co_await generation_.refresh();
     co_await check_base();
     if (is_base_due()) {
-        co_await make_base(false);
+        co_await make_base(false, false);
         next_try_ = parts_.now() + milliseconds(is_stopping_ ? 0 : 1000 + node_.context.seams.chance.below(2000));
     }
     auto const now = parts_.wall_now();

@@ -92,7 +92,7 @@ private:
     awaitable<void> watch();
     awaitable<void> take_step();
     awaitable<void> check_base();
-    awaitable<bool> make_base(bool renews_all);
+    awaitable<bool> make_base(bool renews_all, bool forgets_lost);
     awaitable<void> make_new_base(bool deletes_older);
     awaitable<void> renew(bool deletes_older);
     awaitable<void> run(awaitable<void> work);

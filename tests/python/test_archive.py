@@ -307,7 +307,7 @@ def test_a_space_from_the_tool_gets_its_copies_and_can_be_deleted(archive, monke
         eventually(lambda: "tenant" in other.status()["spaces"])
         write(tenant, "old")
     restore_by_tool(archive, monkeypatch, source)
-    with dunlin.Node(data="a"):  # a run without links has no list of holders
+    with dunlin.Node(data="a"):  # a restart forgets nothing
         pass
     with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
         eventually(lambda: "tenant" in b.status()["spaces"])
@@ -336,6 +336,33 @@ def test_a_restore_keeps_the_copies_that_an_operator_has_chosen(archive, monkeyp
     with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
         a.sharded("docs", shards=2, copies=1)
         eventually(lambda: '"copies":2' in said("shards", "list", "a"))
+
+
+@pytest.mark.parametrize("is_in_base", [False, True])
+def test_a_lost_space_stays_in_the_archive_until_a_purge(archive, worker, is_in_base):
+    with dunlin.Node(data="a", listen="127.0.0.1:0") as a:
+        a.sharded("docs", shards=1, copies=2)
+        b = worker(data="b", listen="127.0.0.1:0", join=a.address)
+        for space in "tenant", "match":
+            b.visit("first", space)
+            b.do("here.receipt().archived(60)")
+        if is_in_base:
+            run("purge", "a", "--archive", "--yes")
+        b.do("here.drop(copies_left=0)")
+        b.visit("second", "tenant")
+        b.do("here.receipt().archived(60)")
+        lost = {("tenant", "first"): 1, ("tenant", "second"): 1}
+        eventually(lambda: visits(archive) == lost)
+        b.kill()
+        remove = [PROGRAMS / "dunlin", "remove", "a", b.id, "--force"]
+        eventually(lambda: subprocess.run(remove, input=b"", timeout=120, check=False).returncode == 0)
+        for copies in "3", "4":  # each makes a base due
+            before = newest_base()
+            run("shards", "copies", "a", "docs", copies)
+            eventually(lambda before=before: newest_base() != before)
+            assert visits(archive) == lost
+        run("purge", "a", "--archive", "--yes")
+        assert not visits(archive)
 
 
 def test_a_short_first_run_begins_the_archive(archive, monkeypatch):
