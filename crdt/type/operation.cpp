@@ -139,6 +139,8 @@ void applying::enter(std::string_view type, std::string_view field, field_descri
     keys_taken_ = 0;
     if (!described->is_secret || secret_at_) return;
     secret_at_ = done_;
+    if (what_.relies_on_tag)
+        refuse(place(done_) + ": an ETag does not cover this secret field; change it in a method, or without If-Match");
     if (is_checked() && argument() == secret_text)
         refuse(place(done_) + ": " + secret_text +
                " only stands for the hidden value; leave the field out to keep that");

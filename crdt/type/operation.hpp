@@ -30,6 +30,7 @@ struct operation {
     bool keeps_zero = false;       // for an import: adding 0 to a counter lets it exist
     bool is_verbatim = false; // the value was stored or checked before, so the description of its field is not asked
     std::optional<std::string> bytes{}; // of the value, in place of `argument`
+    bool relies_on_tag = false;         // on an ETag, which does not cover secret fields. Such a field then refuses it
 };
 
 /// The name of a verbatim operation that empties any field of a struct.

@@ -23,7 +23,9 @@ attempt& attempt_of(transaction const& t) { return static_cast<attempt&>(*t.scop
 
 void change_copy(attempt::copy const& one, write_request const& r) {
     auto& o = one->get();
-    service::apply_change(r, one.object, [&](operation const& change) {
+    bool const relies_on_tag = r.condition.if_match && !std::ranges::count(*r.condition.if_match, "*");
+    service::apply_change(r, one.object, [&](operation change) {
+        change.relies_on_tag = relies_on_tag;
         if (o.made_by()->members().empty() && !change.path.empty() &&
             is_guarded_in(one->kinds(), o.type()->name, change.path[0]))
             throw_bad_call("the field " + printable(change.path[0]) +

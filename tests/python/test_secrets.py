@@ -1,6 +1,7 @@
 """A secret leaves only if the program asks for it (docs/guides/schema.md)."""
 
 import copy
+import io
 import json
 import traceback
 import warnings
@@ -232,3 +233,28 @@ def test_an_import_does_not_replace_objects_from_an_export_without_their_secrets
         drawer.row = 5
         assert b"would erase the secret Drawer.code" in run("import", "state", "rows.db", "--replace", status=1).stderr
         assert (drawer.code, drawer.row) == (CODE, 5)
+
+
+def send(node, method, target, body=None, tag=None):
+    """Returns the status and the ETag."""
+    data, head = b"" if body is None else json.dumps(body).encode(), []
+    sent = {"REQUEST_METHOD": method, "QUERY_STRING": f"target={target}", "HTTP_SEC_FETCH_SITE": "same-origin"}
+    sent |= {"CONTENT_LENGTH": str(len(data)), "wsgi.input": io.BytesIO(data)} | ({"HTTP_IF_MATCH": tag} if tag else {})
+    list(dunlin.WsgiInspector(node, lambda _: "write")(sent, lambda *parts: head.extend(parts)))
+    return int(head[0][:3]), dict(head[1]).get("ETag")
+
+
+def test_a_transactional_class_refuses_a_tag_for_a_change_of_a_secret(node):
+    class Duel(dunlin.Object, transactional=True):
+        move: str = field(secret=True)
+        drawers: dunlin.Map[str, Drawer]
+        turn: int
+
+    def change(path, value, tag):
+        return send(node, "PATCH", "/v1/main/Duel/a", {"op": "set", "path": path, "value": value}, tag)[0]
+
+    duel = node.create(Duel, "a", move="none")
+    tag = send(node, "GET", "/v1/main/Duel/a")[1]
+    assert [change(path, "rock", tag) for path in ("/move", "/drawers/top/code")] == [400, 400]
+    assert node.transact(lambda: duel.move) == "none"
+    assert [change("/turn", 1, tag), change("/move", "rock", tag), change("/move", "rock", "*")] == [200, 412, 200]
