@@ -12,6 +12,13 @@
 
 namespace dunlin {
 
+/// True if the last write went to an earlier field of the member, and only the program can convert its value.
+static bool is_overwritten(struct_ops const& type, void const* v, struct_ops::member const& m) {
+    auto const old = type.earlier_value(v, m);
+    return old &&
+           std::ranges::any_of(m.rules->earlier, [&](auto const& was) { return was.kind == old->first && !was.forth; });
+}
+
 void struct_ops::to_json(void const* v, boost::json::value& out) const {
     auto& o = out.emplace_object();
     boost::container::small_vector<member const*, 16> declared;
@@ -20,13 +27,15 @@ void struct_ops::to_json(void const* v, boost::json::value& out) const {
     std::sort(declared.begin(), declared.end(), [](auto a, auto b) { return a->number < b->number; });
     for (auto m : declared) {
         m->type->to_json(at(v, m->offset), o[m->name]);
+        if (converts_ && is_overwritten(*this, v, *m)) o[m->name] = nullptr;
         if (auto const old = converts_to_text_ ? unseeded_text(v, *m) : std::nullopt) o[m->name] = *old;
     }
     if (auto x = unknown(v))
         for (auto& i : *x) {
             if (!i.type->live(i.value) || is_own_field(*i.name)) continue;
             auto const* const now = converts_ ? successor_of(i.id) : nullptr;
-            if (now && (now->type->live(at(v, now->offset)) || !earlier_value(v, *now))) continue; // that shows it
+            bool const is_replaced = now && (now->type->live(at(v, now->offset)) || !earlier_value(v, *now));
+            if (is_replaced && !is_overwritten(*this, v, *now)) continue;
             auto name = json_name(*i.name);
             // Two fields may have the same name and different kinds. The second one is then shown as "name:kind".
             if (o.contains(name)) name = json_name(*i.name + ":" + i.type->kind());

@@ -16,6 +16,7 @@ import pytest
 from conftest import PROGRAMS, eventually, run_script
 from dunlin import Indexed, Ref, Unique, field
 from pydantic import TypeAdapter
+from test_schema import inspect as ask_inspector
 
 
 class Writer(dunlin.Object):
@@ -373,6 +374,8 @@ def test_old_and_new_classes_run_together(pair, caplog):
     level(a, b)
     assert (after.name, after.price, after.sold, after.notes) == ("jug", 200, 8, "red")
     assert b.all(new).where(name="jug").count() == 1
+    stored = json.loads(ask_inspector(b, "GET", "/v1/main/Item/m")[1])
+    assert (stored["price"], stored["price:Rs"]) == (None, "2")
     after.name = None
     del after.sold
     level(a, b)
