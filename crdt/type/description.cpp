@@ -43,6 +43,7 @@ std::span<std::uint32_t const> kept_secrets_of(struct_ops const& type) {
 bool is_declared_secret(struct_ops const& type, std::uint32_t id, struct_ops::member const* own,
                         kind_registry const* schema) {
     if (std::ranges::count(kept_secrets_of(type), id)) return true;
+    if (schema && schema->is_expected_secret(type.name(), id)) return true;
     auto const* const stored = schema ? schema->description(type.name(), id) : nullptr;
     return (own && own->description && own->description->is_secret) || (stored && stored->field->is_secret);
 }

@@ -54,6 +54,7 @@ bool kind_registry::add(std::string_view type, std::string_view name, std::strin
     if (!made) return false;
     types_[std::string(type)].emplace(id, line{std::string(name), made});
     ++lines_;
+    has_secrets_ = has_secrets_ || is_expected_secret(type, id);
     return true;
 }
 
@@ -75,6 +76,22 @@ void kind_registry::describe(std::string_view type, std::uint32_t id, described 
     has_rules_ = has_rules_ || one.field->has_rules();
     has_secrets_ = has_secrets_ || one.field->is_secret;
     descriptions_[std::string(type)].insert_or_assign(id, std::move(one));
+}
+
+void kind_registry::expect_secrets(struct_ops const& type) {
+    if (!type.has_secrets()) return;
+    for (auto const& m : type.members()) {
+        if (m.description && m.description->is_secret) {
+            expected_secrets_.emplace(type.name(), m.name);
+            has_secrets_ = has_secrets_ || names(type.name(), m.name);
+        }
+        if (auto const* const inner = m.type->nested()) expect_secrets(*inner);
+    }
+}
+
+bool kind_registry::is_expected_secret(std::string_view type, std::uint32_t id) const {
+    auto const* const known = expected_secrets_.empty() ? nullptr : find(type, id);
+    return known && expected_secrets_.contains({std::string(type), known->name});
 }
 
 kind_registry::described const* kind_registry::description(std::string_view type, std::uint32_t id) const {

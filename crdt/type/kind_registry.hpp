@@ -12,6 +12,7 @@
 #pragma once
 #include "type_ops.hpp"
 #include <map>
+#include <set>
 
 namespace dunlin {
 
@@ -51,6 +52,10 @@ public:
     /// These two spare most spaces the search for descriptions.
     bool has_rules() const { return has_rules_; }
     bool has_secrets() const { return has_secrets_; }
+    /// For a struct of the program that the space does not know yet. Its secret fields, and those of its elements, are
+    /// hidden from the moment at which they arrive. The schema does not change.
+    void expect_secrets(struct_ops const& type);
+    bool is_expected_secret(std::string_view type, std::uint32_t id) const;
 
     /// Returns false if the kind is not valid, or a bound is reached; then nothing has changed.
     bool add(std::string_view type, std::string_view name, std::string_view kind);
@@ -82,6 +87,7 @@ private:
     std::vector<ops_by_kind::iterator> fresh_;
     std::size_t lines_ = 0, described_ = 0;
     std::map<std::string, std::map<std::uint32_t, described>, std::less<>> descriptions_;
+    std::set<std::pair<std::string, std::string>> expected_secrets_; // the names of the type and of the field
     bool has_rules_ = false, has_secrets_ = false;
 
     std::unique_ptr<type_ops const> make_type(std::string_view& rest, unsigned depth);

@@ -130,6 +130,7 @@ template <class T> nb::object write_one(held<T> const& of, dynamic_type type, st
 }
 
 /// Declares the types that need work or hide secrets without a call, in each space that has had objects of them.
+/// The other spaces only learn which fields are secret, because objects may arrive before the next call.
 void declare_stored(held<node> const& of, std::vector<dynamic_type> const& types) {
     auto const has_work = [](struct_ops const& type) {
         auto const has_target = [](auto const& m) { return m.rules && m.rules->is_set; };
@@ -140,10 +141,14 @@ void declare_stored(held<node> const& of, std::vector<dynamic_type> const& types
         auto& spaces = running.body()->spaces;
         for (auto const& [name, space] : spaces.all()) {
             if (name.starts_with("dunlin") || spaces.is_shard(name) || space->context().ended()) continue;
-            for (struct_ops const& type : types)
-                if (auto const* const used = space->find_type(type.name());
-                    space->types().registry.kinds().knows(type.name()) && !(used && used->known) && has_work(type))
+            auto& kinds = space->types().registry.kinds();
+            for (struct_ops const& type : types) {
+                if (!kinds.knows(type.name()))
+                    kinds.expect_secrets(type);
+                else if (auto const* const used = space->find_type(type.name());
+                         !(used && used->known) && has_work(type))
                     space->type_of(type);
+            }
         }
     });
 }

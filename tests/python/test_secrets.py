@@ -258,3 +258,18 @@ def test_a_transactional_class_refuses_a_tag_for_a_change_of_a_secret(node):
     assert [change(path, "rock", tag) for path in ("/move", "/drawers/top/code")] == [400, 400]
     assert node.transact(lambda: duel.move) == "none"
     assert [change("/turn", 1, tag), change("/move", "rock", tag), change("/move", "rock", "*")] == [200, 412, 200]
+
+
+def test_a_new_secret_is_hidden_as_soon_as_its_object_arrives():
+    class Payee(dunlin.Object):
+        iban: str = field(secret=True)
+
+    with dunlin.Node(data="state", listen="127.0.0.1:0") as node:
+        run_script(f"""
+class Payee(dunlin.Object):
+    iban: str
+with dunlin.Node(data="old", join="{node.address}") as node:
+    node.create(Payee, "a", iban="{CODE}")
+    node.receipt().copies(2, 30)
+""")
+        assert json.loads(tool("get", "state", "Payee", "a")) == {"iban": "(secret)"}
