@@ -38,7 +38,7 @@ from ._arguments import SECRET, shown
 from ._errors import Error
 from ._fields import position
 from ._keys import Keys
-from ._origins import note_removal, one_step, read_from
+from ._origins import check_new_element, note_removal, one_step, read_from
 from ._plain import View, plain, popped
 from ._snapshot import is_of, snapshot, stored
 from ._values import Codec, Watched
@@ -184,9 +184,14 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
     def _sought(self, values: Iterable[object]) -> list[object]:
         return [form for value in values for form in self._keys.sought(self._field, value)]
 
+    def _stored(self, value: T) -> list[object]:
+        if isinstance(value, View):
+            check_new_element(self, value)
+        return self._keys.stored(self._field, value)
+
     def add(self, value: T) -> None:
         """Adds an element."""
-        self._field.insert(self._keys.stored(self._field, value)[0])
+        self._field.insert(self._stored(value)[0])
 
     def discard(self, value: T) -> None:
         """Removes an element, if it is there."""
@@ -216,7 +221,7 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
     def update(self, *others: Iterable[T]) -> None:
         """Adds the elements of the others."""
         values = itertools.chain(*self._others(others))
-        self._field.insert_all([self._keys.stored(self._field, value)[0] for value in values])
+        self._field.insert_all([self._stored(value)[0] for value in values])
 
     def difference_update(self, *others: Iterable[object]) -> None:
         """Removes the elements of the others."""
@@ -233,7 +238,7 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
     def symmetric_difference_update(self, other: Iterable[T]) -> None:
         """Removes those elements of the other that it has, and adds the rest."""
         if self._others([other]):
-            self._field.toggle(list({form for value in other for form in self._keys.stored(self._field, value)}))
+            self._field.toggle(list({form for value in other for form in self._stored(value)}))
         else:
             self.clear()
 

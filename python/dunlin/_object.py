@@ -45,7 +45,7 @@ from ._forms import (
     TextForm,
     ValueForm,
 )
-from ._origins import keep_frozen, name_of_space, note_removal, origin, read_from
+from ._origins import MAY_HAVE_TARGETS, check_target_spaces, keep_frozen, name_of_space, note_removal, origin, read_from
 from ._places import Place
 from ._plain import Secrets, View, plain, secrets_wanted, with_secrets
 from ._pydantic import schema_of
@@ -138,6 +138,8 @@ class _Member:
         return read_from(instance, value) if self.form.has_origin else value
 
     def __set__(self, instance: "Object", value: object) -> None:
+        if isinstance(value, MAY_HAVE_TARGETS) and isinstance(space := origin(instance)[0], _native.Space):
+            check_target_spaces(type(instance), self.name, space, value)
         try:
             self.form.assign(instance._field.member(self.name), value)
         except (TypeError, OverflowError, ValueError) as problem:

@@ -421,14 +421,15 @@ class _Selection(Generic[T]):
         For a transactional class, the transaction that changes an object also tests it. For any other this is no lock: two
         callers may both find an object, and both change it.
         """
-        return self._write_each("update", _rules.states_for_update(self._source.cls, fields))
+        return self._write_each("update", _rules.states_for_update(self._source.cls, fields), fields)
 
     def _erase(self) -> Steps[int]:
         """Erases each selected object, and returns their number. It tests them as `update` does."""
-        return self._write_each("erase", {})
+        return self._write_each("erase", {}, {})
 
-    def _write_each(self, how: str, states: dict[str, Any]) -> Steps[int]:
+    def _write_each(self, how: str, states: dict[str, Any], values: dict[str, object]) -> Steps[int]:
         query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
+        _rules.check_targets(self._source.cls, scope, values)
         selection = query.selection(f"{how}()")
         if not _native.is_in_atomic():  # a view may show a page, and then change all objects that it selects
             yield from count_all(of=self._source.cls)

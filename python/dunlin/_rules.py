@@ -19,7 +19,7 @@ from ._object import (
     type_of,
     warn_of_fragments,
 )
-from ._origins import name_of_space, note_removal, origin, read_from
+from ._origins import MAY_HAVE_TARGETS, check_target_spaces, note_removal, read_from
 from ._references import Ref, key_text, typed_key
 from ._values import require
 from ._waiting import Steps
@@ -56,17 +56,10 @@ def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
     return states
 
 
-_MAY_HAVE_TARGETS = Object, set, frozenset, list, tuple
-
-
 def check_targets(cls: type[Object], scope: Scope, values: dict[str, object]) -> None:
-    """A reference stores only a key, so its erase rule would follow another object in this space."""
     for name, value in values.items():
-        if isinstance(value, _MAY_HAVE_TARGETS) and name in cls._dunlin_declared and cls._dunlin_declared[name].on_erase():
-            here = name_of_space(origin_in(scope)) or "main"
-            for one in [value] if isinstance(value, Object) else value:
-                if isinstance(one, Object) and isinstance(home := origin(one)[0], _native.Space) and here != (name_of_space(home) or "main"):
-                    raise error("bad_call", f"{cls.__name__}.{name}: this {type(one).__name__} is not an object of the space '{here}'")
+        if isinstance(value, MAY_HAVE_TARGETS):
+            check_target_spaces(cls, name, origin_in(scope), value)
 
 
 def life_of(of: Object) -> int | None:
@@ -161,7 +154,7 @@ def _warn_of_first_counts(cls: type[Object], values: dict[str, object], *, merge
             )
 
 
-def new_row(cls: type[Object], name: str | None, values: dict[str, object], *, merges: bool = False) -> Row:
+def new_row(cls: type[Object], scope: Scope, name: str | None, values: dict[str, object], *, merges: bool = False) -> Row:
     """`merges`: it is for get_or_create()."""
     if name is None and "key" not in cls._forms:
         name = key_text(cls, values.pop("key", None))
@@ -176,6 +169,7 @@ def new_row(cls: type[Object], name: str | None, values: dict[str, object], *, m
         warn_of_fragments(cls)
     if name and not cls._dunlin_erase_wins:
         _warn_of_first_counts(cls, values, merges=merges)
+    check_targets(cls, scope, values)
     return name or "", states_of(cls, values), None
 
 
@@ -186,14 +180,15 @@ def states_for_update(cls: type[Object], values: dict[str, object]) -> dict[str,
     return states_of(cls, values)
 
 
-def row_of(of: Object, values: dict[str, object]) -> Row:
+def row_of(of: Object, scope: Scope, values: dict[str, object]) -> Row:
+    check_targets(type(of), scope, values)
     return key(of), states_for_update(type(of), values), life_of(of)
 
 
 def erase(of: Object, scope: Scope) -> Steps[None]:
     if space := origin_in(scope):
         declare_followers(type(of), space)
-    erased, _ = yield from write(type(of), scope, "erase", row_of(of, {}))
+    erased, _ = yield from write(type(of), scope, "erase", row_of(of, scope, {}))
     if erased is not None:
         note_removal(erased._dunlin_own_field, only_parts=True)
 

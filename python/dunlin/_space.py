@@ -349,7 +349,8 @@ class Space:
             return not one._field.member(field).exists() or (is_paired and not getattr(one, field))
 
         def row_of(one: Object) -> Steps[_RowAt]:
-            return cls, (yield from self._scope(cls)), _rules.row_of(one, {field: factory()})
+            scope = yield from self._scope(cls)
+            return cls, scope, _rules.row_of(one, scope, {field: factory()})
 
         while keys := (yield from objects._keys(after=last, limit=_FILLS_MAX)):
             found = (yield from _rules.load(cls, scope, keys)).values()
@@ -370,8 +371,7 @@ class Space:
             values = {**given}
             name = _given_key(cls, None, values)
             scope = yield from self._scope_to_create(cls, name)
-            _rules.check_targets(cls, scope, values)
-            return cls, scope, _rules.new_row(cls, name, values)
+            return cls, scope, _rules.new_row(cls, scope, name, values)
 
         return _write_each("create", rows, new_row)
 
@@ -381,8 +381,7 @@ class Space:
         def row_of(given: Any) -> Steps[_RowAt]:
             one, own = given if isinstance(given, tuple) else (given, {})
             scope, values = (yield from self._scope_of(one, "update_many")), {**fields, **own}
-            _rules.check_targets(type(one), scope, values)
-            return type(one), scope, _rules.row_of(one, values)
+            return type(one), scope, _rules.row_of(one, scope, values)
 
         _refuse_query(objects, "update")
         return _write_each("update", objects, row_of)
@@ -393,7 +392,7 @@ class Space:
         def row_of(one: Object) -> Steps[_RowAt]:
             scope = yield from self._scope_of(one, "erase_many")
             _native.allow_revival(one)
-            return type(one), scope, _rules.row_of(one, {})
+            return type(one), scope, _rules.row_of(one, scope, {})
 
         _refuse_query(objects, "erase")
         return _write_each("erase", objects, row_of)
@@ -443,8 +442,7 @@ class Space:
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
         name = _given_key(cls, key, fields)
         scope = yield from self._scope_to_create(cls, name)
-        _rules.check_targets(cls, scope, fields)
-        made: T = (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, name, fields)))[0]
+        made: T = (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, name, fields)))[0]
         return made
 
     def _find(self, what: type[T] | Ref[T], key: AnyKey | None, unique: dict[str, object]) -> Steps[T]:
@@ -489,13 +487,11 @@ class Space:
         if (found := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:  # so no factory runs in vain
             return found, False
         values = {field: value for field, value in fields.items() if field in cls._forms} | dict(defaults)  # without lookups
-        _rules.check_targets(cls, scope, values)
-        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, _given_key(cls, name, values), values, merges=True), sought))
+        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, _given_key(cls, name, values), values, merges=True), sought))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         scope = in_transaction((yield from self._scope_of(of, "update")))
-        _rules.check_targets(type(of), scope, fields)
-        changed: T = (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, fields)))[0]
+        changed: T = (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, scope, fields)))[0]
         return changed
 
     def _erase(self, of: Object) -> Steps[None]:

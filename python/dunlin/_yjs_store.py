@@ -47,7 +47,8 @@ def _begin(space: Space, stored: Document) -> None:
     if not exists(stored):
         name = key_of(stored)
         with space.atomic():
-            wait(write(Document, space._now(), "create", new_row(Document, name, {}, merges=True), name))
+            scope = space._now()
+            wait(write(Document, scope, "create", new_row(Document, scope, name, {}, merges=True), name))
 
 
 def erase_for_good(space: Space, stored: Document, marker: Marker) -> None:

@@ -571,8 +571,35 @@ def test_only_a_reference_with_an_erase_rule_refuses_an_object_of_another_space(
             lambda story: north.get_or_create(Remark, "new", defaults={"story": story}),
             lambda story: north.update(remark, story=story),
             lambda story: north.update_many([remark], story=story),
+            lambda story: north.all(Remark).update(story=story),
         ):
             with pytest.raises(dunlin.BadCall, match="not an object of the space 'north'"):
                 call(foreign)
     assert [north.get(one.story) for one in north.all(Remark).objects()] == [own]
     assert space.get(north.create(Writer, nick="ada", favorite=foreign).favorite) == foreign
+
+
+def test_assignments_and_sets_refuse_an_object_of_another_space(node):
+    class Shelf(dunlin.Object):
+        stories: dunlin.Set[Ref[Story]] = field(set_none=True)
+        seen: dunlin.Set[Ref[Story]]
+
+    class Folder(dunlin.Object, transactional=True):
+        parent: "Ref[Folder] | None" = field(cascade=True)
+
+    north = node.space("north")
+    own, foreign, shelf = north.create(Story, "a"), node.create(Story, "a"), north.create(Shelf)
+    folder, other = north.create(Folder, "a"), node.create(Folder, "b")
+    for call in (
+        lambda: shelf.stories.add(foreign),
+        lambda: shelf.stories.update([own, foreign]),
+        lambda: shelf.stories.symmetric_difference_update([foreign]),
+        lambda: setattr(shelf, "stories", [foreign]),
+        lambda: node.transact(lambda: setattr(folder, "parent", other)),
+    ):
+        with pytest.raises(dunlin.BadCall, match="not an object of the space 'north'"):
+            call()
+    assert not shelf.stories
+    shelf.stories.add(own)
+    shelf.seen.add(foreign)
+    assert shelf.stories == shelf.seen == {"a"}
