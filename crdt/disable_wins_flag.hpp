@@ -41,6 +41,8 @@ public:
         touch();
         change_ = change::forget;
     }
+    /// True if the last change of the running turn was reset().
+    bool was_reset() const { return change_ == change::forget; }
     disable_wins_flag& operator=(bool on) {
         on ? enable() : disable();
         return *this;

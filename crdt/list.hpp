@@ -84,6 +84,7 @@ public:
 /// A list whose values are bytes. list_ops works on it; list<T> adds the C++ type.
 class list_body : public field {
     friend class list_ops;
+    friend struct turn_marks;
     template <class> friend class list_range;
 
 public:

@@ -39,6 +39,7 @@ class map_body : public field {
     friend class map_ops;
     friend class row_loop;
     friend class tree_shape;
+    friend struct turn_marks;
     class rows;
     std::uint32_t size_ = 0; // live children that this turn has not changed
     std::unique_ptr<rows> rows_;

@@ -6,7 +6,7 @@
 //   counted   the child is live and unchanged in this turn, and is counted in map_body::size_
 //   changed   changed in this turn: the child itself says whether it is live
 //
-// Private to map_ops.hpp. A child follows its header in one block of memory: [header][value].
+// Private to map_ops.hpp and turn_marks.cpp. A child follows its header in one block of memory: [header][value].
 #pragma once
 #include "map.hpp"
 #include "map_clock.hpp"

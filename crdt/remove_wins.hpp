@@ -23,6 +23,7 @@ namespace dunlin {
 class remove_wins_body : public field {
     friend class remove_wins_ops;
     friend struct set_operations;
+    friend struct turn_marks;
     friend class row_loop;
     enum mark : unsigned { settled, added, removed };
     struct dots {

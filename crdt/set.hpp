@@ -33,6 +33,7 @@ void sort_values(std::vector<std::string>& all);
 class set_body : public field {
     friend class set_ops;
     friend struct set_operations;
+    friend struct turn_marks;
     friend class row_loop;
     enum mark : unsigned { settled, added, removed };
     struct rows {

@@ -1,7 +1,8 @@
 #include "rehearsal.hpp"
 #include "../../../crdt/counter.hpp"
+#include "../../../crdt/disable_wins_flag.hpp"
 #include "../../../crdt/json/json_text.hpp"
-#include "../../../crdt/list.hpp"
+#include "../../../crdt/turn_marks.hpp"
 #include "../../../crdt/type/description.hpp"
 #include "../../../crdt/type/register_ops.hpp"
 #include "../../../net/explain.hpp"
@@ -13,83 +14,122 @@
 namespace dunlin::service {
 
 namespace {
-/// Finds the operations that turn one JSON of a field into another. Null stands for an empty field.
+/// Finds the operations that repeat the changes of the running turn. A change counts even if it does not show, because
+/// it may win over a concurrent one. In each function, `old` is the field as it was, or null inside of a new element.
 class difference {
 public:
-    using json = boost::json::value;
     std::vector<operation> all;
 
-    /// The bytes of a single value are more exact than its JSON.
-    void add_member(struct_ops::member const& m, void const* old, void const* field, json const& before,
-                    json const& after) {
-        path_ = {name_of(m)};
-        auto const& kind = m.type->kind();
-        if (kind[0] == 'L' && static_cast<list_body const*>(field)->is_dirty())
-            return follow_list(child_kind(kind), m.type->nested(), *static_cast<list_body const*>(old),
-                               *static_cast<list_body const*>(field), elements(before), elements(after));
-        if (kind[0] == 'C' && static_cast<counter const*>(field)->was_reset()) {
-            add("reset");
-            if (number(after)) add("add", number(after));
-            return;
-        }
-        // Writing the value that a flag has already wins over a concurrent change.
-        if ((kind[0] == 'F' || kind[0] == 'D') && static_cast<dunlin::field const*>(field)->is_dirty())
-            return void(add("set", after));
-        if (m.type->kind()[0] != 'R') return compare(m.type->kind(), m.type->nested(), before, after);
-        if (register_ops::is_written(field))
-            add("set").bytes = static_cast<register_ops const*>(m.type)->shown(field);
-        else if (static_cast<register_body const*>(field)->is_dirty())
-            add("reset");
+    void follow_member(struct_ops::member const& m, void const* old, void const* now) {
+        follow_below(json_name(m.name + ":" + m.type->kind()), *m.type, old ? field_in(old, m) : nullptr,
+                     field_in(now, m));
     }
 
 private:
+    using json = boost::json::value;
     std::vector<std::string> path_;
 
-    static std::string name_of(struct_ops::member const& m) { return json_name(m.name + ":" + m.type->kind()); }
-    static std::int64_t number(json const& v) { return v.is_null() ? 0 : v.to_number<std::int64_t>(); }
-    static std::span<json const> elements(json const& v) {
-        return v.is_array() ? std::span(v.get_array().data(), v.get_array().size()) : std::span<json const>();
+    template <class T> static T const& as(void const* v) { return *static_cast<T const*>(v); }
+    static void const* field_in(void const* v, struct_ops::member const& m) {
+        return static_cast<char const*>(v) + m.offset;
     }
-    static json const* member(json const& v, std::string_view name) {
-        return v.is_object() ? v.get_object().if_contains(name) : nullptr;
+    static std::int64_t number(json const& v) { return v.is_null() ? 0 : v.to_number<std::int64_t>(); }
+    static json json_of(type_ops const& type, void const* v) {
+        json out;
+        if (v) type.to_json(v, out);
+        return out;
     }
 
     operation& add(char const* name, json argument = {}) {
         return all.emplace_back(operation{path_, name, std::move(argument), true, true});
     }
 
-    void compare_below(std::string name, std::string_view kind, struct_ops const* inner, json const* before,
-                       json const& after) {
+    void follow_below(std::string name, type_ops const& type, void const* old, void const* now) {
         path_.push_back(std::move(name));
-        compare(kind, inner, before ? *before : json(), after);
+        follow(type, old, now);
         path_.pop_back();
     }
 
-    void compare_sets(json const& before, json const& after) {
-        std::map<std::string, json const*> gone;
-        for (auto const& one : elements(before)) gone[json_text(one)] = &one;
-        for (auto const& one : elements(after))
-            if (!gone.erase(json_text(one))) add("insert", one);
-        for (auto const& [text, one] : gone) add("erase", *one);
+    void follow(type_ops const& type, void const* old, void const* now) {
+        auto const letter = type.kind()[0];
+        if (letter == '{') {
+            for (auto const& m : type.nested()->members())
+                if (m.id) follow_member(m, old, now);
+            return;
+        }
+        if (!as<field>(now).is_dirty()) return;
+        switch (letter) {
+        case 'C':
+            return follow_counter(type, old, now);
+        case 'D':
+            if (!as<disable_wins_flag>(now).was_reset()) return void(add("set", json_of(type, now)));
+            if (old) add("reset");
+            return;
+        case 'F':
+            if (old || type.live(now)) add("set", json_of(type, now));
+            return;
+        case 'R':
+            if (register_ops::is_written(now))
+                add("set").bytes = static_cast<register_ops const&>(type).shown(now); // more exact than its JSON
+            else if (old)
+                add("reset");
+            return;
+        case 'V':
+            if (auto const values = json_of(type, now); !values.as_array().empty())
+                add("set", type.kind() == "Vy" ? values.at(0) : values);
+            else if (old)
+                add("reset");
+            return;
+        case 'S':
+        case 'G':
+            return follow_set(type, old, turn_marks::changes(as<set_body>(now)));
+        case 'W':
+            return follow_set(type, old, turn_marks::changes(as<remove_wins_body>(now)));
+        case 'M':
+            return follow_map(type, static_cast<map_body const*>(old), as<map_body>(now));
+        case 'L':
+            return follow_list(type, static_cast<list_body const*>(old), as<list_body>(now));
+        default:
+            return compare(letter, json_of(type, old), json_of(type, now));
+        }
     }
 
-    void compare_maps(std::string_view child, struct_ops const* inner, json const& before, json const& after) {
-        if (before.is_object())
-            for (auto const& one : before.get_object())
-                if (!member(after, one.key())) add("erase", one.key());
-        for (auto const& one : after.as_object()) {
-            auto const* const old = member(before, one.key());
-            if (!old && child == "Ra" && one.value().is_null()) add("set").path.emplace_back(one.key());
-            compare_below(one.key(), child, inner, old, one.value());
+    void follow_counter(type_ops const& type, void const* old, void const* now) {
+        bool const was_reset = as<counter>(now).was_reset();
+        if (was_reset && old) add("reset");
+        auto const before = number(json_of(type, was_reset ? nullptr : old)), after = number(json_of(type, now));
+        if (before != after || type.live(now)) add("add", std::int64_t(std::uint64_t(after) - std::uint64_t(before)));
+    }
+
+    void follow_set(type_ops const& type, void const* old, turn_marks::of_set const& changes) {
+        auto const kind = type.kind()[1];
+        if (changes.was_emptied && old) add(type.kind()[0] == 'W' ? "reset" : "clear");
+        for (auto const one : changes.erased) value_to_json(kind, one, add("erase").argument);
+        for (auto const one : changes.inserted) value_to_json(kind, one, add("insert").argument);
+    }
+
+    void follow_map(type_ops const& type, map_body const* old, map_body const& now) {
+        for (auto const& one : turn_marks::changes(now)) {
+            auto const name = value_to_key(type.kind()[1], one.key);
+            auto const* was = old ? turn_marks::child_of(*old, one.key) : nullptr;
+            bool const is_shown = turn_marks::child_of(now, one.key);
+            bool const was_erased =
+                one.type->kind()[0] == '{' && (static_cast<header const*>(one.value)[-1].dirty & header::erased);
+            if (was && (was_erased || !is_shown)) {
+                add("erase", json(name));
+                was = nullptr;
+            }
+            // An empty child may have a disable or an erase that must win. One that has expired needs nothing more.
+            if (is_shown || !one.type->live(one.value)) follow_below(name, *one.type, was, one.value);
         }
     }
 
     /// Matches the elements by their names, so those that the function has not touched are not sent.
-    void follow_list(std::string_view child, struct_ops const* inner, list_body const& old, list_body const& now,
-                     std::span<json const> before, std::span<json const> after) {
+    void follow_list(type_ops const& type, list_body const* old, list_body const& now) {
         constexpr auto is_new = std::size_t(-1);
+        auto const old_size = old ? old->size() : 0;
         std::map<list_cursor::name, std::size_t> had;
-        for (std::size_t k = 0; k < old.size(); ++k) had[old.cursor(k).element()] = k;
+        for (std::size_t k = 0; k < old_size; ++k) had[old->cursor(k).element()] = k;
         std::vector<std::size_t> source, order; // old positions: of each element, and of those at the holder
         for (std::size_t k = 0; k < now.size(); ++k) {
             auto const found = had.extract(now.cursor(k).element());
@@ -98,7 +138,7 @@ private:
         }
         auto wanted = order;
         std::ranges::sort(order);
-        for (std::size_t k = order.size() + 1, end = old.size(); k--; end = k ? order[k - 1] : 0)
+        for (std::size_t k = order.size() + 1, end = old_size; k--; end = k ? order[k - 1] : 0)
             if (auto const from = k ? order[k - 1] + 1 : 0; from < end)
                 add("erase", boost::json::object{{"at", from}, {"count", end - from}});
         for (std::size_t k = 0; k < order.size();) {
@@ -116,72 +156,36 @@ private:
             order.erase(order.begin() + std::ptrdiff_t(from));
             order.insert(order.begin() + std::ptrdiff_t(to), moved);
         }
+        if (child_kind(type.kind()).empty()) {
+            auto const before = json_of(type, old), after = json_of(type, &now);
+            for (std::size_t k = 0; k < source.size(); ++k) {
+                if (source[k] == is_new)
+                    add("insert", boost::json::object{{"at", k}, {"value", after.at(k)}});
+                else if (before.at(source[k]) != after.at(k))
+                    add("set", after.at(k)).path.push_back(std::to_string(k));
+            }
+            return;
+        }
         for (std::size_t k = 0; k < source.size(); ++k) {
-            auto const* const was = source[k] == is_new ? nullptr : &before[source[k]];
-            if (!was)
-                add("insert", child.empty() ? json(boost::json::object{{"at", k}, {"value", after[k]}}) : json(k));
-            if (!child.empty())
-                compare_below(std::to_string(k), child, inner, was, after[k]);
-            else if (was && *was != after[k])
-                add("set", after[k]).path.push_back(std::to_string(k));
+            if (source[k] == is_new) add("insert", json(k));
+            auto const* const was = source[k] == is_new ? nullptr : turn_marks::child_of(*old, source[k]).value;
+            if (auto const one = turn_marks::child_of(now, k); one.value)
+                follow_below(std::to_string(k), *one.type, was, one.value);
         }
     }
 
-    /// The elements at both ends stay, and so do the changes that other nodes make in them.
-    void compare_lists(std::string_view child, struct_ops const* inner, std::span<json const> before,
-                       std::span<json const> after) {
-        std::size_t at = 0;
-        while (!before.empty() && !after.empty() && before.front() == after.front()) {
-            before = before.subspan(1);
-            after = after.subspan(1);
-            ++at;
-        }
-        while (!before.empty() && !after.empty() && before.back() == after.back()) {
-            before = before.first(before.size() - 1);
-            after = after.first(after.size() - 1);
-        }
-        bool const is_in_place = !child.empty() && before.size() == after.size();
-        if (!is_in_place && !before.empty()) add("erase", boost::json::object{{"at", at}, {"count", before.size()}});
-        for (std::size_t k = 0; k < after.size(); ++k) {
-            if (!is_in_place)
-                add("insert",
-                    child.empty() ? json(boost::json::object{{"at", at + k}, {"value", after[k]}}) : json(at + k));
-            if (!child.empty())
-                compare_below(std::to_string(at + k), child, inner, is_in_place ? &before[k] : nullptr, after[k]);
-        }
-    }
-
-    void compare(std::string_view kind, struct_ops const* inner, json const& before, json const& after) {
+    /// For the other kinds. Null stands for an empty field.
+    void compare(char letter, json const& before, json const& after) {
         if (before == after) return;
-        switch (kind[0]) {
-        case 'C':
-            return void(add("add", std::int64_t(std::uint64_t(number(after)) - std::uint64_t(number(before)))));
-        case 'F':
-        case 'D':
+        switch (letter) {
         case 'A':
         case 'E':
-            if (!before.is_null() || (after != false && after != "")) add("set", after);
+            if (!before.is_null() || after != "") add("set", after);
             return;
-        case 'R':
-            return void(add(after.is_null() && kind != "Ra" ? "reset" : "set", after));
         case 'X':
         case 'N':
             if (!before.is_null()) add("reset");
-            if (!after.is_null()) add(kind[0] == 'X' ? "raise" : "lower", after);
-            return;
-        case 'V':
-            return void(elements(after).empty() ? add("reset") : add("set", kind == "Vy" ? after.at(0) : after));
-        case 'S':
-        case 'G':
-        case 'W':
-            return compare_sets(before, after);
-        case 'M':
-            return compare_maps(child_kind(kind), inner, before, after);
-        case 'L':
-            return compare_lists(child_kind(kind), inner, elements(before), elements(after));
-        case '{':
-            for (auto const& m : inner->members())
-                compare_below(name_of(m), m.type->kind(), m.type->nested(), member(before, m.name), after.at(m.name));
+            if (!after.is_null()) add(letter == 'X' ? "raise" : "lower", after);
             return;
         default:
             return; // the second copy shows that this change is missing
@@ -248,8 +252,7 @@ std::vector<operation> rehearsal::run(write_request const& r, bytes_view snapsho
     for (auto const& m : type.members()) {
         if (!m.id) continue;
         auto const first = found.all.size();
-        found.add_member(m, rules::field_in(second, m), rules::field_in(fields, m), before.at(m.name),
-                         after.at(m.name));
+        found.follow_member(m, second, fields);
         try {
             for (auto const& one : std::span(found.all).subspan(first)) dunlin::apply(type, second, one);
         } catch (boost::system::system_error const&) { throw_cannot_travel(type, m.name); }

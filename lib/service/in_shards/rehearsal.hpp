@@ -1,4 +1,4 @@
-// Rehearsal: a C++ function cannot travel to a holder. So it runs on a copy of the object, and the difference travels
+// Rehearsal: a C++ function cannot travel to a holder. So it runs on a copy of the object, and its changes travel
 // as operations. These are tried on a second copy, and must give the same result there.
 // Errors  What the function throws, or bad_call for a change that operations cannot repeat.
 #pragma once

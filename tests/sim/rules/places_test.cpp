@@ -38,6 +38,21 @@ struct lounge {
 };
 DUNLIN_OBJECT(lounge, log, unread, is_open, warning)
 
+struct corner {
+    dunlin::counter visits;
+    dunlin::list<text> log;
+    dunlin::set<text> tags;
+};
+DUNLIN_OBJECT(corner, visits, log, tags)
+struct lobby {
+    static constexpr dunlin::sharded_in home{"club"};
+    dunlin::set<text> tags;
+    dunlin::set<text, dunlin::remove_wins> guests;
+    dunlin::map<text, dunlin::disable_wins_flag> rights;
+    dunlin::map<text, corner> corners;
+    dunlin::list<corner> row;
+};
+DUNLIN_OBJECT(lobby, tags, guests, rights, corners, row)
 struct stray {
     latest<int> size;
     dunlin::map<int, with_rules<latest<text>, "choices(red, blue)">> colours;
@@ -323,6 +338,39 @@ TEST(sharded_updates, at_two_holders_merge_as_ordinary_changes_do) {
     EXPECT_EQ(std::vector<text>(now->log.begin(), now->log.end()), (std::vector<text>{"2", "3", "new", "new"}));
     EXPECT_EQ(now->unread, 0);
     EXPECT_FALSE(now->is_open);
+}
+
+TEST(sharded_updates, send_changes_that_do_not_show_and_those_inside_of_elements) {
+    club c(2);
+    auto const made = c.result(c.node(0).create<lobby>("a", [](lobby& l) {
+        l.tags.insert("x");
+        for (auto* const one : {l.corners["north"].operator->(), l.corners["gone"].operator->(), &l.row.push_back()}) {
+            one->visits += 5;
+            one->tags.insert("x");
+            for (auto const* const line : {"1", "2", "3"}) one->log.push_back(line);
+        }
+    }));
+    c.advance(5s);
+    for (std::size_t const i : {0U, 1U}) {
+        auto const change = [i](lobby& l) {
+            i ? l.tags.erase("x") : l.tags.insert("x");
+            i ? l.guests.insert("bob") : l.guests.erase("bob");
+            l.rights["bob"] = i == 1;
+            l.corners.erase("gone");
+            for (auto* const one : {l.corners["north"].operator->(), &l.row[0]}) {
+                one->visits.reset();
+                i ? one->tags.erase("x") : one->tags.insert("x");
+                one->log.push_back("new");
+                one->log.erase(0);
+            }
+        };
+        boost::asio::co_spawn(c.node(i).executor(), c.node(i).update(made, change),
+                              [](std::exception_ptr const& failure, auto const&) { EXPECT_FALSE(failure); });
+    }
+    c.advance(5s);
+    text const each = R"({"visits":0,"log":["2","3","new","new"],"tags":["x"]})";
+    EXPECT_EQ(c.result(c.node(0).get<lobby>("a")).json(),
+              R"({"tags":["x"],"guests":[],"rights":{},"corners":{"north":)" + each + R"(},"row":[)" + each + "]}");
 }
 
 TEST(a_sharded_update, may_write_an_empty_string_when_it_runs_again) {
