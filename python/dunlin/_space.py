@@ -377,6 +377,7 @@ class Space:
 
     def _update_many(self, objects: Iterable[Object | tuple[Object, Mapping[str, object]]], /, **fields: object) -> Steps[int]:
         """Calls `update` for each object, or for each pair of an object and its own values. Returns how many still existed."""
+        fields = {name: list(value) if isinstance(value, Iterator) else value for name, value in fields.items()}  # each object reads them
 
         def row_of(given: Any) -> Steps[_RowAt]:
             one, own = given if isinstance(given, tuple) else (given, {})
