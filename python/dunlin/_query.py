@@ -32,7 +32,7 @@ from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, declare_followers, type_of
 from ._origins import name_of_space
-from ._references import AnyKey, key_text, typed_key
+from ._references import AnyKey, Ref, key_of, key_text, typed_key
 from ._totals import LaterTotal, count_all
 from ._values import Codec, as_number, stored_native
 from ._waiting import Steps, await_, twins, wait
@@ -283,6 +283,21 @@ class _Selection(Generic[T]):
         if (found := self._part(slice(at, operator.index(at) + 1)).first()) is None:
             raise IndexError(f"this query has no row {at}")
         return found
+
+    def __contains__(self, sought: object) -> bool:
+        """True if the query selects this object. It also takes a Ref, a key or a row."""
+        source, cls = self._source, self._source.cls
+        loop: Any = self
+        if isinstance(sought, tuple):
+            return any(row == sought for row in loop)
+        name = key_of(sought) if isinstance(sought, Object) else key_text(cls, sought)
+        if not (name and isinstance(name, str)) or (isinstance(sought, Ref) and not issubclass(cls, sought.target())):
+            return False
+        if source.skip or source.after or source.limit is not None:
+            found = next((one for one in self.objects() if key_of(one) == str(name)), None)
+        else:
+            found = self._with_expression(_native.Lookup.test(type_of(cls), "$key", "exact", "s", [str(name)], False)).first()
+        return found == sought if isinstance(sought, Object) else found is not None
 
     def _part(self, at: slice) -> "Query[T]":
         start, stop = (usual if one is None else operator.index(one) for one, usual in ((at.start, 0), (at.stop, sys.maxsize)))

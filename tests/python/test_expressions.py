@@ -369,6 +369,20 @@ def test_a_bulk_erase_spares_an_object_that_has_got_a_child(library):
     assert list(library.all) == ["2999"]
 
 
+def test_in_finds_an_object_its_reference_and_its_key(served):
+    class Member(dunlin.Object):
+        id: dunlin.Key[int]
+        age: Indexed[int]
+
+    young, old, older = (served.create(Member, n, age=n * 10) for n in (1, 5, 6))
+    members = served.all(Member)
+    adults = members.where(age__gte=18)
+    for query in (members, adults, adults.limit(1), members.order_by("-age")):
+        assert all(one in query for one in (old, dunlin.snapshot(old), dunlin.ref(old), 5, "5"))
+        assert not any(one in query for one in (None, "", 7, "x", served.space("other").open(Member, 5)))
+    assert young not in adults and older not in adults.limit(1) and adults.rows()[0] in adults
+
+
 def test_integer_keys_compare_as_numbers(served):
     class Invoice(dunlin.Object):
         id: dunlin.Key[int]
