@@ -51,6 +51,10 @@ class Q:
         parts = [*map(repr, self._parts), *(f"{name}=..." for name in self._conditions)]
         return f"{'~' * (self._how == 'none')}Q({(' | ' if self._how == 'any' else ', ').join(parts)})"
 
+    def _has_value(self, kind: type, depth: int = 0) -> bool:
+        own = any(isinstance(value, kind) for value in self._conditions.values())
+        return own or (depth <= 32 and any(one._has_value(kind, depth + 1) for one in self._parts))
+
     def _as(self, how: str) -> "Q":
         """A loop with `|=` must not make it deeper each time."""
         self._how = how if self else "all"

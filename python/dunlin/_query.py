@@ -163,6 +163,7 @@ class Source(Generic[T]):
     after: tuple[str, Any] | None = None
     has_order: bool = False  # a change can move an object to a later row
     may_join: bool = False  # a condition may lead to another class
+    has_subquery: bool = False  # so each read needs a new native query
     expects_sequence: bool = False  # the program orders by integer keys, probably to get the newest or the oldest
 
     def __init__(self, cls: type[T], scope: Callable[[], Steps[Scope]]) -> None:
@@ -230,7 +231,10 @@ class _Selection(Generic[T]):
                 query = narrowed = query._with_condition(name, how, value)
             else:
                 joins[path] = value
-        return query._with_expression(Q(*others, **joins)._lookup(cls)) if others or joins else narrowed
+        if not (others or joins):
+            return narrowed
+        rest = Q(*others, **joins)
+        return query._with_subquery(lambda: rest._lookup(cls)) if rest._has_value(_Selection) else query._with_expression(rest._lookup(cls))
 
     def exclude(self, /, *others: Q, **conditions: object) -> "Query[T]":
         """Selects the objects that `where` would leave out. As in Django, `exclude(year=2020)` keeps those with None."""
@@ -505,6 +509,8 @@ class _Selection(Generic[T]):
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         cls = self._source.cls
+        if how == "in" and isinstance(value, _Selection):
+            return self._with_subquery(lambda: _conditions.test(cls, field, how, value))
         if how in ("date", "date__exact") and isinstance(value, date):
             how, value = "date__range", (value, value)
         if how in _HALVES and isinstance(value, tuple | list) and len(value) == 2:  # two bounds can be watched
@@ -523,6 +529,10 @@ class _Selection(Generic[T]):
     def _with_expression(self, condition: _native.Lookup) -> "Query[T]":
         joining = self if self._source.may_join else Query(self._source.changed({"may_join": True}), self._changes)
         return joining._narrowed((_Native.where, (condition,)), (), False)
+
+    def _with_subquery(self, condition: Callable[[], _native.Lookup]) -> "Query[T]":
+        joining = Query(self._source.changed({"may_join": True, "has_subquery": True}), self._changes)
+        return joining._narrowed((lambda query: query.where(condition()), ()), (), False)
 
     def _narrowed(self, change: _Change, codecs: tuple[Codec, ...], has_order: bool) -> "Query[T]":
         source = self._source
@@ -568,7 +578,7 @@ class _Selection(Generic[T]):
         source, made = self._source, self._made
         if source.may_join:
             scope = in_transaction(scope)
-        if not made or made[0] is not scope:
+        if not made or made[0] is not scope or source.has_subquery:
             query = scope.query(type_of(source.cls))
             for change, arguments in self._changes:
                 change(query, *arguments)

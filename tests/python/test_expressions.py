@@ -394,6 +394,23 @@ def test_integer_keys_compare_as_numbers(served):
     assert tool(served, "query", "Invoice", "id__gt=9", "--scan", "--count") == "1\n"
 
 
+def test_each_read_runs_a_subquery_again(served):
+    class Writer(dunlin.Object):
+        banned: Indexed[bool]
+
+    class Post(dunlin.Object):
+        by: Ref[Writer]
+
+    writer = served.create(Writer, banned=False)
+    served.create(Post, by=writer)
+    posts, banned = served.all(Post), served.all(Writer).where(banned=True)
+    queries = posts.where(by__in=banned), posts.where(Post.by).one_of(banned), posts.exclude(by__in=banned)
+    assert [one.count() for one in queries] == [0, 0, 1]
+    writer.banned = True
+    assert [one.count() for one in queries] == [asyncio.run(one.acount()) for one in queries] == [1, 1, 0]
+    assert queries[0].erase() == 1
+
+
 def test_conditions_through_one_reference_hold_for_one_object(served):
     of = library_on(served)
     served.create_many(of.Volume, [{"key": "apart"}, {"key": "together"}])
