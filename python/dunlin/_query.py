@@ -673,11 +673,14 @@ class Objects(_Selection[T]):
         return Loop(begin)
 
     def _pages_of_keys(self) -> Pages[str]:
-        keys = [""]
+        after: str | None = ""
 
         def read() -> Steps[list[str] | None]:
-            nonlocal keys
-            keys = yield from self._keys(after=keys[-1], limit=_PAGE)
+            nonlocal after
+            if after is None:
+                return None
+            keys = yield from self._keys(after=after, limit=_PAGE)
+            after = keys[-1] if len(keys) == _PAGE else None  # a further read would find what the loop has created
             return keys or None
 
         return read

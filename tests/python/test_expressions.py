@@ -259,6 +259,17 @@ def test_loops_and_bulk_changes_meet_each_object_once(library):
             refused()
 
 
+def test_a_loop_over_keys_ends_with_its_last_page(served):
+    class Step(dunlin.Object):
+        id: dunlin.Key[int]
+        done: bool
+
+    served.create(Step, 1, done=True)
+    for key in served.all(Step):
+        assert key == "1"
+        served.create(Step, 2, done=False)
+
+
 def test_a_missing_object_has_none_in_its_fields(served):
     of = library_on(served)
     served.create(of.Volume, "a", shelf=served.create(of.Shelf, year=1))
