@@ -16,22 +16,30 @@ class _Replay:
     def __init__(self, source: Iterator[Any], count_reads: Callable[[], int]) -> None:
         self._source, self._count_reads, self._at = source, count_reads, 0
         self._seen: list[Any] = []
-        self._is_sound = True
+        self._is_sound, self._has_ended, self._may_be_restarted = True, False, False
 
     def __iter__(self) -> "_Replay":
         return self
 
     def __next__(self) -> Any:
-        """Elements that come from transactional objects hold only for their run. An exception ends a generator."""
+        """A source that had ended and has elements again was restarted by this run, as by `execute` of a cursor."""
+        element = self._take() if self._may_be_restarted else self
+        if element is not self:
+            self._seen.clear()
         if self._at == len(self._seen):
-            was_sound, self._is_sound, reads = self._is_sound, False, self._count_reads()
-            element = next(self._source, self)
-            self._is_sound = was_sound and reads == self._count_reads()
-            if element is self:
+            if element is self and (element := self._take()) is self:
                 raise StopIteration
             self._seen.append(element)
         self._at += 1
         return self._seen[self._at - 1]
+
+    def _take(self) -> Any:
+        """Elements that come from transactional objects hold only for their run. An exception ends a generator."""
+        was_sound, self._is_sound, reads = self._is_sound, False, self._count_reads()
+        element = next(self._source, self)
+        self._is_sound = was_sound and reads == self._count_reads()
+        self._has_ended, self._may_be_restarted = element is self, False
+        return element
 
     def __getattr__(self, name: str) -> Any:
         """A method, such as `fetchall` of a cursor, may take elements too."""
@@ -40,8 +48,9 @@ class _Replay:
         return found
 
     def _rewind(self) -> bool:
-        self._at = 0
-        return self._is_sound
+        """A cursor that has not ended does not show whether the next run executes it again."""
+        self._at, self._may_be_restarted = 0, self._has_ended
+        return self._is_sound and (self._has_ended or not hasattr(self._source, "fetchone"))
 
 
 def _rewinder(stream: Any) -> Callable[[], bool]:

@@ -5,6 +5,7 @@ import contextlib
 import csv
 import io
 import itertools
+import sqlite3
 import threading
 import types
 from concurrent.futures import ThreadPoolExecutor
@@ -145,6 +146,15 @@ def test_a_rerun_gets_no_stale_elements_and_leaves_containers_alone(inn):
     stay.add_lines(shared, once_elsewhere(lambda: (shared.append("b"), inn.node.update(stay, night=3))))
     stay.add_lines(stack, once_elsewhere(lambda: (stack.clear(), inn.node.update(stay, night=4))))
     assert (shared, list(inn.node.get(inn.Stay, 1).lines)) == (["a", "b"], ["a", "b", "1", "2"])
+
+
+def test_a_rerun_reads_a_cursor_that_it_has_executed_again_only_once(inn):
+    stay = inn.node.create(inn.Stay, 1)
+    meanwhile = once_elsewhere(lambda: inn.node.update(stay, night=2))
+    with contextlib.closing(sqlite3.connect(":memory:")) as db:
+        cursor = db.cursor()
+        inn.node.transact(lambda: stay.add_lines(cursor.execute("values (?), (7)", [stay.night]), meanwhile))
+    assert inn.node.get(inn.Stay, 1).lines == ["(2,)", "(7,)"]
 
 
 class Hand(dunlin.Object, transactional=True):
