@@ -133,6 +133,16 @@ def warn_if_beside() -> None:
         )
 
 
+def count_reads() -> int:
+    return attempt.reads if (attempt := running()) else 0
+
+
+def for_each_run(elements: Any) -> Any:
+    """For a call that uses up an iterator, which the function of a transaction may have from outside."""
+    attempt = running()
+    return attempt.arguments.for_run(elements, count_reads) if attempt and isinstance(elements, Iterator) else elements
+
+
 def note_write(*, is_made: bool) -> None:
     """A call that fails has changed nothing, so it counts only afterwards."""
     if is_made and (attempt := running()):

@@ -35,6 +35,7 @@ from typing import (
 
 from . import _native
 from ._arguments import SECRET, shown
+from ._attempt import for_each_run
 from ._errors import Error
 from ._fields import position
 from ._keys import Keys
@@ -216,7 +217,7 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
         self._field.erase()
 
     def _others(self, others: Iterable[Iterable[K]]) -> list[Iterable[K]]:
-        return [other for other in others if not (isinstance(other, Set) and is_of(self._field, other))]
+        return [for_each_run(other) for other in others if not (isinstance(other, Set) and is_of(self._field, other))]
 
     def update(self, *others: Iterable[T]) -> None:
         """Adds the elements of the others."""
@@ -228,7 +229,7 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
         if len(self._others(others)) < len(others):
             self.clear()
         else:
-            self._field.remove_all(self._sought(itertools.chain(*others)))
+            self._field.remove_all(self._sought(itertools.chain(*self._others(others))))
 
     def intersection_update(self, *others: Iterable[object]) -> None:
         """Keeps only the elements that all the others have too."""
@@ -419,7 +420,7 @@ class Map(_Collection, MutableMapping[K, T]):
         elif hasattr(other, "keys"):
             other = dict(other).items()
         states, sums = [], []
-        for key, value in itertools.chain(other, named.items()):
+        for key, value in itertools.chain(for_each_run(other), named.items()):
             if self._element.replaces(value):
                 states.append((self._keys.stored(self._field, key)[0], self._element.state_of(value)))
             else:
@@ -595,7 +596,7 @@ class List(_Collection, MutableSequence[T]):
 
     def __setitem__(self, index: int | slice, value: Any) -> None:
         if isinstance(index, slice):
-            self._splice(index, tuple(map(self._codec().to_native, value)))
+            self._splice(index, tuple(map(self._codec().to_native, for_each_run(value))))
         elif isinstance(self._element, Watched):
             self._field.set_at(_index(index), self._element.assigned(value))
         else:

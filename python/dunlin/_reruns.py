@@ -10,6 +10,11 @@ from ._errors import error
 _CONTAINERS = (list, dict, set, deque, bytearray)
 
 
+def _own(element: Any) -> Any:
+    """A generator may fill one dict again for each row, and a run may change it."""
+    return element.copy() if type(element) in _CONTAINERS else element
+
+
 class _Replay:
     """Stands for an iterator, and remembers its elements."""
 
@@ -29,9 +34,11 @@ class _Replay:
         if self._at == len(self._seen):
             if element is self and (element := self._take()) is self:
                 raise StopIteration
-            self._seen.append(element)
+            self._seen.append(_own(element))
+        else:
+            element = _own(self._seen[self._at])
         self._at += 1
-        return self._seen[self._at - 1]
+        return element
 
     def _take(self) -> Any:
         """Elements that come from transactional objects hold only for their run. An exception ends a generator."""

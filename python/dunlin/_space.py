@@ -10,7 +10,7 @@ from typing import Any, TypeAlias, TypeVar, cast, overload
 
 from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed, whole
-from ._attempt import Scope, in_transaction, origin_in, refuse_in_transaction, running
+from ._attempt import Scope, for_each_run, in_transaction, origin_in, refuse_in_transaction, running
 from ._board import USUAL_WAIT
 from ._errors import Error, error
 from ._life import Life, Part
@@ -80,7 +80,7 @@ def _refuse_query(objects: object, call: str) -> None:
 
 def _write_each(how: str, elements: Iterable[Any], row_of: Callable[[Any], Steps[_RowAt]]) -> Steps[int]:
     """Gathers the rows that follow each other in one place. If Python refuses one, those before it are still written."""
-    rest, count, at = iter(elements), 0, 0
+    rest, count, at = iter(for_each_run(elements)), 0, 0
     size = 1 if running() or _native.is_in_atomic() else _ROWS_MAX  # there, a generator sees the earlier rows for free
     while True:
         some, refusal = [], None

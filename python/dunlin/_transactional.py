@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any, TypeAlias
 
 from . import _native
-from ._attempt import Attempt, Home, Scope, running, warn_if_beside
+from ._attempt import Attempt, Home, Scope, count_reads, running, warn_if_beside
 from ._errors import error
 from ._origins import is_kept_frozen, origin, read_from
 from ._places import Found, Handle, Place
@@ -103,10 +103,6 @@ def _made_live(found: Found) -> Steps[Found]:
     return found
 
 
-def _count_reads() -> int:
-    return attempt.reads if (attempt := running()) else 0
-
-
 class MethodCall:
     """A method as a transaction. The object on which it was called then shows its changes."""
 
@@ -131,7 +127,7 @@ class MethodCall:
             raise error("not_found", f"{self._of._name} {copy.key()!r:.80}: there is no such object")
         attempt = running()
         assert attempt
-        for_run = functools.partial(attempt.arguments.for_run, count_reads=_count_reads)
+        for_run = functools.partial(attempt.arguments.for_run, count_reads=count_reads)
         named = {name: for_run(value) for name, value in self._named.items()}
         return self._code(read_from(origin(self._of)[0], self._of._of(copy)), *map(for_run, self._arguments), **named)
 

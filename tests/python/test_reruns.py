@@ -173,6 +173,19 @@ def test_the_methods_of_a_rerun_take_from_one_list(node):
     assert (first.cards, second.cards, deck, len(meanwhile.runs)) == ([4], [3], [1, 2], 2)
 
 
+def test_each_run_of_a_bulk_call_gets_the_whole_iterator(inn):
+    def rows():
+        row = {}
+        for row["night"] in 5, 6:
+            yield row
+
+    stay, new, lines, guests = inn.node.create(inn.Stay, 1), rows(), iter("ab"), iter("cd")
+    meanwhile = once_elsewhere(lambda: inn.node.update(stay, night=2))
+    inn.node.transact(lambda: (inn.node.create_many(inn.Stay, new), stay.lines.extend(lines), stay.guests.update(guests), meanwhile()))
+    stay = inn.node.get(inn.Stay, 1)
+    assert (inn.all.sum("night"), stay.lines, stay.guests, len(meanwhile.runs)) == (13, ["a", "b"], {"c", "d"}, 2)
+
+
 def test_a_rerun_refuses_a_list_that_it_has_filled_with_other_elements(node):
     def draw_top():
         deck[:] = [hand.top]
