@@ -68,6 +68,14 @@ def _rewinder(stream: Any) -> Callable[[], bool]:
     return lambda: place is not None and not stream.closed and stream.seek(place) == place
 
 
+def _is_rest_of(value: Any, content: Any) -> bool:
+    """Whether elements were only taken."""
+    if isinstance(value, set | dict):
+        return all(one in content and (isinstance(value, set) or value[one] is content[one]) for one in list(value))
+    rest = iter(content)
+    return all(any(one is other for other in rest) for one in list(value))
+
+
 class Arguments:
     """Belongs to one call, and outlasts its runs. So it also covers the methods that a function calls.
 
@@ -115,6 +123,21 @@ class Arguments:
                 )
             self._refilled[id(value)] = content.copy() if is_untouched else value
         return self._refilled[id(value)]
+
+    def settle(self) -> None:
+        """Call it after the commit. The caller gets what the last run has left, unless anything was added meanwhile."""
+        for number, left in self._refilled.items():
+            value, content = self._contents[number]
+            if left is value or len(value) != self._shrunk[number] or not _is_rest_of(value, content):
+                continue
+            if isinstance(value, set | dict):
+                value.clear()
+                value.update(left)
+            elif isinstance(value, deque):
+                value.clear()
+                value.extend(left)
+            else:
+                value[: self._shrunk[number]] = left
 
     def restore(self) -> None:
         """Call it before each later run. Other threads may use a container, so that stays as it is."""

@@ -57,6 +57,7 @@ class _Call:
             if self._failure:
                 raise self._failure
             self._attempt.clear()
+            self._arguments.settle()
             self._attempt.note_shard_changes(self._call)
             return False
         else:

@@ -199,6 +199,14 @@ def test_a_rerun_refuses_a_list_that_it_has_filled_with_other_elements(node):
     assert hand.cards == []
 
 
+@pytest.mark.parametrize(("first", "then"), [(3, 1), (1, 3)])
+def test_the_caller_keeps_what_the_committed_run_has_left(node, first, then):
+    hand, deck = node.create(Hand, top=first), [1, 2, 3, 4]
+    meanwhile = once_elsewhere(lambda: node.update(hand, top=then))
+    node.transact(lambda: ([hand.draw(deck) for _ in range(hand.top)], meanwhile()))
+    assert (len(hand.cards), deck + hand.cards[::-1]) == (then, [1, 2, 3, 4])
+
+
 def test_objects_that_keep_expiring_do_not_starve_a_transaction(inn):
     now = datetime.now(UTC)
     inn.node.create_many(inn.Stay, [{"night": 1, "ends": now + timedelta(milliseconds=20 * n)} for n in range(10, 1000)])
