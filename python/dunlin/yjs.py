@@ -161,7 +161,8 @@ class _Connection:
         while await self._has_work.wait():
             self._has_work.clear()
             while self._unsent:
-                await send({"type": "websocket.send", "bytes": self._unsent[0]})
+                with contextlib.suppress(OSError, RuntimeError):  # the client has left, but its last edits may still be unread
+                    await send({"type": "websocket.send", "bytes": self._unsent[0]})
                 self._room_left += len(self._unsent.popleft())
 
 

@@ -192,6 +192,25 @@ def test_bad_messages_close_only_their_own_connection(node):
     asyncio.run(work())
 
 
+@pytest.mark.parametrize("failure", [OSError, RuntimeError])
+def test_the_last_edits_of_a_client_that_has_left_are_kept(node, failure):
+    class Leaver(Client):
+        async def _take(self, message):
+            if self.is_synced:
+                raise failure("the connection is closed")
+            await super()._take(message)
+
+    async def work():
+        one = Leaver(yjs.Endpoint(node, authorize=by_query))
+        await until(lambda: one.is_synced)
+        for _ in range(100):
+            one.text += "x"
+        await one.leave()
+
+    asyncio.run(work())
+    assert text_at(node) == "x" * 100
+
+
 def test_deleted_text_leaves_and_makes_room(node):
     async def work():
         endpoint = yjs.Endpoint(node, authorize=by_query, max_bytes=10_000)
