@@ -132,6 +132,7 @@ class _Connection:
     def __init__(self, may_write: bool, unsent_max: int) -> None:
         self.may_write = may_write
         self.clocks: dict[int, int] = {}  # of the clients for which it speaks
+        self.repeats_due = 0  # y-websocket sends back each awareness message that it gets
         self._has_warned = False
         self._unsent: deque[bytes] = deque()
         self._room_left = unsent_max
@@ -139,6 +140,7 @@ class _Connection:
         self._end: asyncio.Future[_Closed] = asyncio.get_running_loop().create_future()
 
     def post(self, message: bytes) -> None:
+        self.repeats_due += message[0] == wire.AWARENESS
         self._room_left -= len(message)
         if self._room_left < 0:
             return self.close(_TRY_AGAIN, "this client reads too slowly")
@@ -238,13 +240,15 @@ class _Room:
         if self._told:
             to.post(wire.awareness_message(self._told.values()))
 
-    def take_awareness(self, sender: _Connection, data: bytes) -> None:
-        """A client also repeats the states of others, which are then not newer."""
+    def take_awareness(self, sender: _Connection, data: bytes) -> bool:
+        """Returns whether it has news. A client also repeats the states of others, which are then not newer."""
+        has_news = False
         for one in wire.read_awareness(data):
             known = self._told.get(one.client)
             if one.json == b"null":
                 if sender.clocks.pop(one.client, None) is not None:
                     self._states.pop(one.client, None)
+                    has_news = True
             elif not known or known.clock < one.clock:
                 if len(one.json) > _AWARENESS_BYTES_MAX or len({one.client, *sender.clocks}) > _CLIENTS_PER_CONNECTION:
                     sender.warn_of_awareness()  # its edits must still arrive
@@ -252,7 +256,10 @@ class _Room:
                 json.loads(one.json.decode(), parse_constant=int)  # the other clients would throw
                 sender.clocks[one.client] = one.clock
                 self._states[one.client] = wire.encoded(int(time.time()), one.clock, one.json)
-        self._follow_awareness()
+                has_news = True
+        if has_news:
+            self._follow_awareness()
+        return has_news
 
     def part_with(self, old: _Connection) -> None:
         """A client may have connected elsewhere meanwhile, and has a later clock then."""
@@ -272,7 +279,7 @@ class Endpoint:
             again every 30 seconds.
         origins: Further sites whose pages may connect, such as "https://app.example.com".
         max_bytes: The size of a stored document, and of a message; at most 32 MiB.
-        max_rate: Messages a second from one connection. Further ones wait.
+        max_rate: Messages a second from one connection. Further ones wait. Repeats of the awareness of others do not count.
     """
 
     def __init__(
@@ -375,29 +382,30 @@ class Endpoint:
                 raise _Closed(_TOO_LARGE, f"a message has at most {self._max_bytes} bytes")
             try:
                 await self._space.aready()
-                work = len(data) + self._take(room, own, wire.Reader(data))
+                cost = len(data) / self._max_bytes + self._take(room, own, wire.Reader(data))
             except (ValueError, RecursionError) as failure:
                 raise _Closed(_BAD_DATA, str(failure)) from None
             except Error as failure:
                 raise _Closed(_TRY_AGAIN, failure.code) from None
             now = time.monotonic()
-            free_at = max(free_at, now) + 1 / self._max_rate + work / self._max_bytes
+            free_at = max(free_at, now) + cost
             await asyncio.sleep(max(0, free_at - now - 2))
 
-    def _take(self, room: _Room, own: _Connection, message: wire.Reader) -> int:
-        """Returns the size of the answer."""
-        kind = message.number()
-        if kind == wire.AWARENESS:
-            room.take_awareness(own, message.part())
+    def _take(self, room: _Room, own: _Connection, message: wire.Reader) -> float:
+        """Returns the seconds that the message and its answer take at the allowed rate."""
+        kind, cost = message.number(), 1 / self._max_rate
+        if kind == wire.AWARENESS and not room.take_awareness(own, message.part()) and own.repeats_due:
+            own.repeats_due -= 1
+            return 0
         if kind == wire.QUERY_AWARENESS:
             room.tell_awareness(own)
         if kind != wire.SYNC:
-            return 0
+            return cost
         step, data = message.number(), message.part()
         if step == wire.STEP_1:
             wire.read_state_vector(data)
             own.post(answer := wire.encoded(wire.SYNC, wire.STEP_2, room.replica.doc.get_update(data)))
-            return len(answer)
+            return cost + len(answer) / self._max_bytes
         if not own.may_write:
             if step == wire.UPDATE:
                 own.post(wire.encoded(wire.AUTH, 0, b"you may only read this document"))
@@ -405,7 +413,7 @@ class Endpoint:
             raise _Closed(_TOO_LARGE, f"a document has at most {self._max_bytes} bytes")
         else:
             room.replica.add(data, may_be_known=step == wire.STEP_2)
-        return 0
+        return cost
 
     def _is_full(self, replica: Replica) -> bool:
         if replica.size() > self._max_bytes:

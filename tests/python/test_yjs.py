@@ -146,6 +146,21 @@ def test_awareness_crosses_nodes_and_ends_with_its_connection(pair):
     assert not pair[0].all(yjs.Document).count()
 
 
+def test_repeats_of_the_awareness_of_others_do_not_hold_up_an_edit(node):
+    async def work():
+        mover = Client(yjs.Endpoint(node, authorize=by_query, max_rate=100_000))
+        ada = Client(yjs.Endpoint(node, authorize=by_query, max_rate=1))
+        await until(lambda: ada.is_synced)
+        for clock in range(1, 100):
+            mover.announce(1, clock, state := b"%d" % clock)
+            await until(lambda state=state: ada.others.get(1) == state)
+            ada.announce(1, clock, state)
+        ada.text += "hello"
+        await until(lambda: str(mover.text) == "hello")
+
+    asyncio.run(work())
+
+
 def test_rights_origins_and_limits(node, monkeypatch):
     async def work():
         rights = {"write": "write", "read": "read"}
