@@ -131,6 +131,26 @@ std::vector<tree_shape::edge> tree_shape::edges_of(std::string_view key) const {
     return all;
 }
 
+/// Whether moves lead from this item to the top, or into a ring.
+bool tree_shape::is_alive(std::string const& key, std::map<std::string, bool>& known) const {
+    if (key.empty()) return true;
+    auto const [at, is_new] = known.emplace(key, true);
+    if (!is_new) return at->second;
+    auto const all = edges_of(key);
+    auto const mark = all.empty() ? erased : std::ranges::max(all, {}, &edge::as_winner).mark;
+    auto const leads_up = [&](edge const& e) { return e.mark == mark && is_alive(e.parent, known); };
+    return at->second = mark != erased && std::ranges::any_of(all, leads_up);
+}
+
+tree_shape::edge tree_shape::winner(std::vector<edge> all) const {
+    std::ranges::sort(all, std::greater(), &edge::as_winner);
+    if (all.size() == 1 || all[1].mark != moved) return all[0];
+    std::map<std::string, bool> known;
+    for (auto const& e : all)
+        if (e.mark == moved && is_alive(e.parent, known)) return e;
+    return all[0];
+}
+
 tree_shape::way tree_shape::way_up(std::string_view key) const {
     way up;
     std::map<std::string, std::size_t> passed;
@@ -150,7 +170,7 @@ tree_shape::way tree_shape::way_up(std::string_view key) const {
             break;
         }
         auto const fallen = up.fallen_back.find(at);
-        auto taken = fallen == up.fallen_back.end() ? std::ranges::max(all, {}, &edge::as_winner) : fallen->second;
+        auto taken = fallen == up.fallen_back.end() ? winner(all) : fallen->second;
         up.is_shown = taken.mark != erased;
         auto next = up.is_shown ? taken.parent : "";
         up.steps.push_back(
@@ -230,6 +250,20 @@ void tree_shape::keep_fallbacks(way const& up) {
     }
 }
 
+/// The losing moves keep their ranks and parents, because one of them may be the fallback.
+void tree_shape::settle(std::string_view key) {
+    auto all = edges_of(key);
+    if (std::ranges::count(all, moved, &edge::mark) < 2) return;
+    auto const kept = winner(all).text();
+    for (auto& e : all) {
+        if (e.mark != moved || e.text() == kept) continue;
+        order_->erase(e.in_order(key));
+        (*edges_)[key]->erase(e.text());
+        e.mark = raised;
+        write(key, e);
+    }
+}
+
 void tree_shape::hide(std::string_view key) {
     auto const rank = std::ranges::max(edges_of(key), {}, &edge::rank).rank + 1;
     drop(key);
@@ -296,6 +330,15 @@ void tree_shape::add(std::string_view key, std::string_view parent, std::string_
     if (values_) values_->erase_key(key);
     fill();
     keep_fallbacks(was);
+    std::vector<std::string> former; // they have an edge to an erased item with this key
+    auto const range = range_of(key);
+    for (auto const [line, is_set] : order_->from(range)) {
+        if (!line.starts_with(range)) break;
+        auto child = line.substr(range.size());
+        for (int words = 3; words--;) cut_word(child);
+        former.emplace_back(child);
+    }
+    for (auto const& child : former) settle(child);
     for (auto const& child : below(key)) hide(child); // of an erased item with this key
     place(key, target, before);
 }
@@ -316,6 +359,7 @@ bool tree_shape::erase(std::string_view key) {
         for (auto const& one : items(key)) free(one.key);
         free(key);
     } else {
+        for (auto const& one : items(key)) settle(one.key);
         hide(key);
     }
     return true;

@@ -5,8 +5,9 @@
 //   values   item -> its value
 //
 // A move replaces all edges that it has seen by one with the mark m, and an erase by one with the mark e, which leads
-// to no parent. So an item has several only after concurrent changes. Then a move beats an erase, and then the higher
-// rank wins.
+// to no parent. So an item has several only after concurrent changes. Then a move beats an erase, then a move to a
+// parent that is not erased, and then the higher rank wins. An erase or an add would change that order, so it first
+// *settles* the items concerned: their losing moves get the mark r.
 //
 // Rings. The edge of an item with the highest rank is its *fallback*. A writer makes sure that the parent's fallback
 // has a higher rank than the edge that it writes. If needed, it *raises* the parent with an edge of the mark r, which
@@ -77,6 +78,8 @@ private:
     map_body* values_;
 
     std::vector<edge> edges_of(std::string_view key) const;
+    bool is_alive(std::string const& key, std::map<std::string, bool>& known) const;
+    edge winner(std::vector<edge> all) const;
     way way_up(std::string_view key) const;
     way way_of_item(std::string_view key) const;
     std::vector<std::string> below(std::string_view parent) const;
@@ -85,6 +88,7 @@ private:
     void write(std::string_view key, edge const& e);
     void drop(std::string_view key, char only_mark = 0);
     void keep_fallbacks(way const& up);
+    void settle(std::string_view key);
     void hide(std::string_view key);
     void place(std::string_view key, way const& target, std::string_view before);
 };

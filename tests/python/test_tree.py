@@ -7,7 +7,7 @@ from pathlib import Path
 import dunlin
 import pydantic
 import pytest
-from test_live import settle
+from test_live import concurrently, settle
 from test_tool import run
 
 
@@ -126,6 +126,29 @@ def test_crossed_moves_and_an_erase_lose_no_page():
             assert names == b.open(Binder, "b").names
         assert {key: names[key] for key in names} == {"x": "x", "y": "y", "rescued": "rescued"}
         assert not [file for file in Path().glob("*/*.db*") if b"PRIVATE" in file.read_bytes()]
+
+
+@pytest.mark.parametrize("first_site_moves_out", [True, False])
+def test_a_page_that_was_moved_out_of_an_erased_folder_survives_a_move_within_it(sites, first_site_moves_out):
+    def names(node):
+        return node.open(Binder, "b").names
+
+    def move_out(node):
+        names(node).move("page", "new")
+        del names(node)["old"]
+
+    def reorder(node):
+        for before in "other", None:
+            names(node).move("page", "old", before=before)
+
+    for key, parent in ("old", None), ("new", None), ("other", "old"), ("page", "old"):
+        names(sites[0]).add(key, parent=parent)
+    concurrently(sites, *((move_out, reorder) if first_site_moves_out else (reorder, move_out)))
+    assert [names(node).walk() for node in sites] == [[("new", None), ("page", "new")]] * 2
+    names(sites[0]).add("old")
+    assert names(sites[0]).parent("page") == "new"
+    del names(sites[0])["new"]
+    assert list(names(sites[0])) == ["old"]
 
 
 def test_a_transaction_frees_what_it_erases():
