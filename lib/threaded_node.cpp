@@ -336,11 +336,12 @@ void threaded_node::prepare_restart() const {
 }
 
 void threaded_node::stop() const {
+    auto const at = node_; // another thread may run the destructor meanwhile
     std::exception_ptr failure;
     try {
-        node_->stop();
+        at->stop();
     } catch (...) { failure = std::current_exception(); }
-    if (!would_wait_for_itself() && !node_->is_forked()) node_->await_threads();
+    if (!would_wait_for_itself() && !at->is_forked()) at->await_threads();
     if (failure) std::rethrow_exception(failure);
 }
 

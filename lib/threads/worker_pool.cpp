@@ -63,6 +63,7 @@ void worker_pool::finish(task one, std::exception_ptr thrown) {
 }
 
 void worker_pool::close() {
+    std::lock_guard const until_all_have_ended(closing_);
     std::unique_lock locked(mutex_);
     is_closed_ = true;
     auto all = std::exchange(threads_, {});

@@ -16,7 +16,7 @@ public:
 
     /// Calls f on a thread, and throws what it throws. A cancellation has no effect, because f may still run.
     awaitable<void> run(std::function<void()> f);
-    /// Waits for the running functions. Those that have not begun fail with `stopped`.
+    /// Waits for the running functions, in each thread that calls it. Those that have not begun fail with `stopped`.
     void close();
     /// True on a thread of any pool.
     static bool is_here();
@@ -30,6 +30,7 @@ private:
     };
     locked_loop& loop_;
     std::size_t const threads_max_;
+    std::mutex closing_; // only one caller of close() gets the threads, and the others wait for it
     std::mutex mutex_;
     std::condition_variable has_task_;
     std::deque<task> tasks_; // each caller waits for its own, so their number is limited

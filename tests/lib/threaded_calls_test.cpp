@@ -600,6 +600,31 @@ TEST(a_threaded_job, may_block_beside_others_and_the_destructor_waits_for_it) {
     EXPECT_EQ(ended, 3);
 }
 
+TEST(a_threaded_job, is_awaited_by_the_destructor_while_another_thread_stops_the_node) {
+    std::latch runs(1);
+    std::atomic<bool> has_ended = false;
+    std::jthread other;
+    {
+        threaded_node const db(dunlin::options().stop_grace(1ms));
+        auto const jobs = db.queue("jobs");
+        auto const stops = db.watch<gamer>("nobody");
+        stops.next();
+        jobs.work([&, stops](dunlin::queued_job const&) {
+            runs.count_down();
+            stops.next();
+            std::this_thread::sleep_for(2s);
+            has_ended = true;
+        });
+        jobs.push("long");
+        runs.wait();
+        auto const halls = db.watch<hall>();
+        other = std::jthread([&] { db.stop(); });
+        halls.next(); // it ends with the node
+        std::this_thread::sleep_for(500ms); // until the other thread waits for the job
+    }
+    EXPECT_TRUE(has_ended);
+}
+
 TEST(a_threaded_job, that_throws_is_set_aside_and_can_be_retried) {
     inbox<std::string> alarms;
     std::binary_semaphore is_done(0);
