@@ -142,6 +142,24 @@ void departures::advance() {
             node_.tasks.spawn(answer(n, what));
 }
 
+/// The spaces in which `n` has written, or a node from which it has inherited.
+std::set<std::string> departures::estate_of(node_id const& n) const {
+    std::map<node_id, std::vector<node_id>> by_heir;
+    for (auto const& one : removals_.all())
+        if (auto const heir = removals_.ended_by(one)) by_heir[*heir].push_back(one);
+    std::set<std::string> spaces;
+    for (std::vector<node_id> open{n}; !open.empty();) {
+        auto const one = open.back();
+        open.pop_back();
+        if (auto const found = accepted_.find(one); found != accepted_.end())
+            for (auto const& [space, runs] : found->second)
+                if (!runs.empty()) spaces.insert(space);
+        if (auto const earlier = by_heir.extract(one))
+            open.insert(open.end(), earlier.mapped().begin(), earlier.mapped().end());
+    }
+    return spaces;
+}
+
 /// Writes this node's next step into the record. That change starts the step after it.
 awaitable<void> departures::answer(node_id n, removals::step what) {
     bool const tells = what == removals::step::tell;
@@ -158,6 +176,9 @@ awaitable<void> departures::answer(node_id n, removals::step what) {
                                                  "drop some of them here, and restart this node"});
         co_return;
     }
+    // A node that leaves has given its spaces to its heir. Nobody has done that for any other.
+    if (is_possible && what == removals::step::end && !removals_.has_removed_itself(n) && on_inheritance)
+        on_inheritance(estate_of(n));
     // The record may have changed meanwhile, so check that this step is not written yet.
     auto const write = [in = roster_space_, key = hex_of(n), self = hex_of(file_.id()), what, tells,
                         text](ref<removed_entry> const& e) {

@@ -43,6 +43,8 @@ public:
     std::function<void(node_id const& by)> on_own_removal;
     std::function<void()> on_removing_self;
     std::function<void()> on_silence; // called now and then while a node is silent
+    /// This node is the heir of one that has not left in order, and that may have had rights in these spaces.
+    std::function<void(std::set<std::string>)> on_inheritance;
     std::function<std::vector<node_id>()> voters;
 
     /// Reads the records of all removed nodes, then calls `then` once, also if they cannot be read.
@@ -108,6 +110,7 @@ private:
     void advance();
     awaitable<void> answer(node_id n, removals::step what);
     awaitable<std::optional<node_holdings>> gather(node_id n, bool limit);
+    std::set<std::string> estate_of(node_id const& n) const;
     awaitable<void> read_lines();
     void write_lines();
     void remove_silent();

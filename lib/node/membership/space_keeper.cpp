@@ -15,10 +15,17 @@ constexpr std::size_t room_for_program = 1024; // spaces
 void space_keeper::start() {
     tick_ = node_.context.make_timer();
     links().lines.on_holders = [this](std::set<std::string> const& changed) { look(changed); };
+    // Only a holder can pass rights on. A copy that turns out to have none goes again, if it is surplus.
+    links().departures.on_inheritance = [this](std::set<std::string> spaces) {
+        std::erase_if(spaces, [this](std::string const& space) { return !is_named(space) || holds(space); });
+        inherited_.merge(spaces);
+        wake();
+    };
 }
 
 bool space_keeper::is_needed() const {
-    return !links().roster.disposable().empty() || directory().has_terms() || !bequeathed_.empty();
+    return !links().roster.disposable().empty() || directory().has_terms() || !bequeathed_.empty() ||
+           !inherited_.empty();
 }
 
 /// The directory calls look() as soon as it is current.
@@ -234,7 +241,7 @@ void space_keeper::take_some() {
         auto const& [space, since] = one;
         return now >= since + filling_time || (!directory().is_pending(space) && directory().is_filled(self(), space));
     });
-    for (auto* const queue : {&bequeathed_, &missing_})
+    for (auto* const queue : {&bequeathed_, &inherited_, &missing_})
         while (filling_.size() < moves_max && !queue->empty()) take(queue->extract(queue->begin()).value());
 }
 

@@ -63,6 +63,7 @@ private:
     std::set<std::string> changed_;              // look_at() is due
     std::map<std::string, instant> settling_;    // it is due again at that time
     std::set<std::string> missing_, bequeathed_; // to be taken: by the plan, or for a node that leaves
+    std::set<std::string> inherited_;            // to be taken for the rights of a removed node
     std::map<std::string, instant> filling_;     // the latest that were taken, and when
     std::set<std::string> ending_;               // the keeper is dropping them
     std::multiset<std::string> dropping_;        // the program is

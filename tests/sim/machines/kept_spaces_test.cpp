@@ -342,6 +342,21 @@ TEST(kept_spaces, leave_the_rights_of_a_leaving_member_with_a_holder) {
     EXPECT_TRUE(std::ranges::any_of(numbers{1, 2, 3, 4, 5}, has_all));
 }
 
+TEST(kept_spaces, bring_the_rights_of_a_removed_member_to_a_holder) {
+    tenants c(6, seed(10));
+    for (int k = 0; k < 12; ++k) {
+        ask_for(c, 0, tenant(k), 2);
+        matches::edit(c, 0, tenant(k), [](matches::board& b) { b.coins.deposit(5); });
+    }
+    c.advance(20s);
+    auto const lost = dunlin::hex_of(c.node(0).id());
+    c.kill(0);
+    c.advance(10s);
+    value_of(call<bool>(c, 5, [&](dunlin::node& n, auto done) { n.remove(lost, done); }));
+    c.advance(20s);
+    for (int k = 0; k < 12; ++k) EXPECT_TRUE(c.node(5).body()->spaces.holds(tenant(k))) << k;
+}
+
 TEST(kept_spaces, survive_a_crash_after_each_step_of_a_rollout) {
     for (std::size_t const size : {3, 5}) {
         platform c(seed(11), disposable, shards(2, 3));
