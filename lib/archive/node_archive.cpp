@@ -147,6 +147,7 @@ void node_archive::generation_changed() {
 
 void node_archive::save() {
     constexpr std::size_t bytes_each_second = 10'000;
+    if (lacks_drop_) return; // the next start must know that too
     if (!parts_.uploads() || !generation_.id() || std::exchange(saved_version_, shipper_.version()) == saved_version_)
         return;
     encoder out;
@@ -308,7 +309,8 @@ awaitable<void> node_archive::check_base() {
     auto const* const base = generation_.base();
     if (!base || base_check_ == base_check::passed || base->name.mark == unusable_base_) co_return;
     auto const mark = base->name.mark;
-    bool const is_usable = co_await bases_.is_base_usable();
+    bool is_usable = false;
+    if (!lacks_drop_) is_usable = co_await bases_.is_base_usable();
     base_check_ = is_usable ? base_check::passed : base_check::failed;
     if (!is_usable) unusable_base_ = mark;
     if (is_usable) outbox_.follow(bases_.last_segment());
@@ -386,6 +388,7 @@ void node_archive::begin_work(bytes_view saved) {
     decoder in(saved);
     if (!in.done()) {
         generation_.recall(in.u());
+        lacks_drop_ = !generation_.id();
         weight_since_ = in.u();
         weight_ = in.u();
     }
@@ -395,6 +398,15 @@ void node_archive::begin_work(bytes_view saved) {
     tasks_.spawn(outbox_.run());
     tasks_.spawn(work());
     tasks_.spawn(watch());
+}
+
+/// No generation has the id 0, so save() never writes these numbers.
+void node_archive::note_drops_without_it(node_parts node) {
+    node.spaces.on_discarded = [&file = node.file](std::string const&, bytes_view) {
+        encoder out;
+        for (int k = 0; k < 3; ++k) out.u(0);
+        if (file.store() && !file.is_doubtful()) file.store()->write(meta_write{meta_archived, out.take()});
+    };
 }
 
 void node_archive::start_without_file() { begin_work({}); }

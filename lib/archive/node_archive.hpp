@@ -27,6 +27,8 @@ public:
     /// A short run may stop before it has begun its generation. Only a running node can do that, so its stop waits.
     bool may_begin_generation() const;
     awaitable<void> await_generation();
+    /// For a run that does not write to the archive of its file. If it drops a space, the next one makes a new base.
+    static void note_drops_without_it(node_parts node);
     void start_without_file();
     void halt();
 
@@ -69,6 +71,7 @@ private:
     /// At each start, the node checks that the base fits its file. Nothing counts as archived before that.
     enum class base_check : std::uint8_t { due, failed, passed } base_check_ = base_check::due;
     std::uint64_t unusable_base_ = 0; // its mark
+    bool lacks_drop_ = false;         // of a run without the archive, so only a new base can tell it
     bool must_refresh_ = true, is_making_base_ = false, is_stopping_ = false;
     enum class restore_stage : std::uint8_t { none, partial, done } restore_ = restore_stage::none;
 

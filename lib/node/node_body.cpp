@@ -169,6 +169,7 @@ awaitable<void> node_body::start_from_file() {
         auto const found = co_await file.open();
         co_await spaces.start(*found);
         if (archive) archive->recall_drops(found->unarchived_drops);
+        if (!(archive && archive->writes()) && !found->archived.empty()) node_archive::note_drops_without_it(parts);
         if (archive) co_await start_archive(std::move(found->archived));
         members.start();
     } catch (boost::system::system_error const& e) { ec = e.code(); }

@@ -264,6 +264,22 @@ def test_a_drop_reaches_the_archive_after_a_restart(archive, worker, event):
     assert visits(archive) == {("main", "a"): 1, ("tenant", "home"): 5}
 
 
+def test_a_drop_by_a_script_without_the_archive_reaches_it(archive, monkeypatch):
+    with dunlin.Node(data="state") as node:
+        write(node, "a")
+        write(node.space("gone"), "old")
+        write(node.space("tenant"), "home", count=100)
+        write(node, "a")
+    with monkeypatch.context() as script:
+        script.delenv("DUNLIN_ARCHIVE")
+        with dunlin.Node(data="state") as node:
+            for name in "gone", "tenant":
+                node.space(name).drop(copies_left=0)
+    with dunlin.Node(data="state") as node:
+        write(node.space("tenant"), "home")
+    assert visits(archive) == {("main", "a"): 2, ("tenant", "home"): 1}
+
+
 def lose_a_tenant_with_two_copies():
     with dunlin.Node(data="lost") as node:
         write(node.space("tenant", copies=2), "old")
