@@ -167,16 +167,27 @@ private:
             auto const found = segment_name::read(name);
             return found && base.needs(*found) && found->earliest <= order_.at;
         };
+        // Only the first later segment of an uploader can show that its last needed one is missing.
         std::vector<std::string> needed;
-        std::ranges::copy_if(all, std::back_inserter(needed), is_needed);
+        std::set<std::uint64_t> followed;
+        for (auto const& name : all)
+            if (auto const found = segment_name::read(name); found && base.needs(*found))
+                if (is_needed(name) || followed.insert(found->uploader).second) needed.push_back(name);
         archive_files::reader log(files_, needed);
         for (std::size_t done = 0; log.has_more(); ++done) try {
                 order_.on_progress("reading the log", double(done) / double(needed.size()));
                 auto const name = log.next_name();
-                auto const bytes = co_await log.next();
-                auto const content = segment::read(bytes);
+                std::optional<segment> content;
+                try {
+                    auto const bytes = co_await log.next();
+                    content = segment::read(bytes);
+                } catch (failure const& e) {
+                    if (is_needed(name) || e.is == failure::cause::other) throw;
+                }
+                if (!content && !is_needed(name)) continue;
                 if (!content) throw damage_of(name);
-                for (auto const& part : content->portions) plan_->add(part);
+                if (is_needed(name))
+                    for (auto const& part : content->portions) plan_->add(part);
                 if (!is_needed(content->previous) || std::ranges::binary_search(all, content->previous)) continue;
                 // A cluster that is still running may have written both during the listing.
                 auto const late = co_await files_.read(content->previous);

@@ -471,6 +471,20 @@ def test_a_missing_segment_before_a_restart_is_named(archive):
         pass
 
 
+def test_a_missing_segment_just_before_the_time_is_named(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "first")
+        write(node, "second")
+        early = now()
+        write(node, "good")
+        last, moment = max(Path("archive/log").iterdir()), now()
+        write(node, "mistake")
+    last.write_bytes(last.read_bytes()[:-1])
+    assert visits(archive, "--at", early) == {("main", "first"): 1, ("main", "second"): 1}
+    last.unlink()
+    assert last.name in refusal("verify", archive, "--at", moment)
+
+
 def test_a_missing_manifest_does_not_restore_an_older_generation(archive):
     with dunlin.Node(data="first") as node:
         write(node, "a", "old")
