@@ -51,7 +51,8 @@ public:
                 bool const is_damage = e.is != archiving::failure::cause::other;
                 if (!is_damage || !order_.skips_damage)
                     throw std::runtime_error(text + (is_damage ? ". With --skip-damaged, the rest is restored" : ""));
-                report_warnings({text + ", so an older base is used"}, nullptr);
+                if (base_mark_ >= order_.below_mark) throw std::runtime_error(text + ", and no other base is whole");
+                report_warnings({text + ", so an older base is tried"}, nullptr);
                 findings.warnings.push_back(text);
                 order_.below_mark = base_mark_;
             }

@@ -76,11 +76,15 @@ public:
         if (bases.empty())
             throw failure("the earliest time that it can restore is " +
                           time_text(std::chrono::ceil<std::chrono::seconds>(report_.earliest)));
-        std::erase_if(bases, [&, generation = bases.back().generation](auto const& one) {
-            return one.generation != generation || one.mark >= order_.below_mark;
-        });
-        if (bases.empty()) throw failure("it has no older base that could replace the damaged one");
+        auto const wanted = bases.back();
+        omits_damaged_spaces_ = bases.front().mark >= order_.below_mark;
+        if (!omits_damaged_spaces_)
+            std::erase_if(bases, [&](auto const& one) { return one.mark >= order_.below_mark; });
+        std::erase_if(bases, [last = bases.back().generation](auto const& one) { return one.generation != last; });
         auto const chosen = co_await choose_plan(bases);
+        if (chosen.generation != wanted.generation)
+            report_.warnings.push_back("only the older generation " + std::to_string(chosen.generation) +
+                                       " has a whole base, so all changes of later generations are missing");
         co_await require_manifests(all, chosen.generation);
         for (auto const& later : all)
             if (later.generation == chosen.generation && later.mark > chosen.mark) {
@@ -104,6 +108,7 @@ private:
     std::map<std::string, std::uint32_t> shard_copies_;
     restore_report report_;
     std::uint64_t bytes_ = 0, bytes_done_ = 0;
+    bool omits_damaged_spaces_ = false; // because no base is whole
 
     void note_damage(failure const& damage) {
         if (!order_.skips_damage || damage.is != failure::cause::damaged_log) throw failure(damage);
@@ -197,6 +202,20 @@ private:
             } catch (failure const& e) { note_damage(e); }
     }
 
+    /// Warns if a file is missing or damaged.
+    awaitable<bool> is_readable(std::string name, space_base base) {
+        std::vector<std::string> names;
+        for (std::uint64_t k = 0; k < base.files; ++k) names.push_back(base.file(k));
+        try {
+            for (archive_files::reader from(files_, names); from.has_more();) co_await from.next();
+            co_return true;
+        } catch (failure const& e) {
+            if (e.is == failure::cause::other) throw;
+            report_.warnings.push_back(std::string(e.what()) + ", so the space '" + printable(name) + "' is empty");
+        }
+        co_return false;
+    }
+
     awaitable<void> take_base(std::string name, space_base base) {
         std::vector<std::string> names;
         for (std::uint64_t k = 0; k < base.files; ++k) names.push_back(base.file(k));
@@ -224,6 +243,10 @@ private:
         co_await spaces_.open(name);
         auto const hold = [](space_body& s) { return hold_for_restore(s), true; };
         co_await spaces_.ask(name, hold);
+        if (planned.base && omits_damaged_spaces_) {
+            bool const is_whole = co_await is_readable(name, *planned.base);
+            if (!is_whole) co_return;
+        }
         if (planned.base) co_await take_base(name, *planned.base);
         auto const order = std::make_shared<replay_order>(plan_->replay_of(name));
         auto const replay = [order](space_body& s) { return replay_some(s, *order); };

@@ -12,7 +12,7 @@ namespace dunlin::archiving {
 struct restore_order {
     milliseconds at = milliseconds::max();
     bool skips_damage = false;             // in the log, and spaces that the base lacks
-    std::uint64_t below_mark = UINT64_MAX; // later bases are not used
+    std::uint64_t below_mark = UINT64_MAX; // later bases are used only if there is no other, without damaged spaces
     /// `done` is from 0 to 1.
     std::function<void(std::string const& what, double done)> on_progress = [](auto const&, double) {};
     /// Called when the base is chosen, before the first space is changed.

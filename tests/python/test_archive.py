@@ -458,6 +458,19 @@ def test_the_files_are_encrypted_and_damage_is_named(archive):
     assert visits(archive, "--skip-damaged") == {("main", "first"): 1}
 
 
+def test_a_damaged_base_does_not_take_the_whole_archive(archive):
+    with dunlin.Node(data="first") as node:
+        write(node, "a")
+        write(node.space("tenant"), "large", os.urandom(20_000).hex())
+    with dunlin.Node(data="second") as node:
+        write(node, "b")
+    largest = max(Path("archive/bases").iterdir(), key=lambda file: file.stat().st_size)
+    largest.unlink()
+    assert visits(archive, "--skip-damaged") == {("main", "a"): 1, ("tenant", "large"): 1}
+    min(Path("archive/manifests").iterdir()).unlink()
+    assert visits(archive, "--skip-damaged") == {("main", "a"): 1, ("main", "b"): 1}
+
+
 def test_a_missing_segment_before_a_restart_is_named(archive):
     with dunlin.Node(data="state") as node:
         write(node, "first")
