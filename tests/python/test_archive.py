@@ -512,6 +512,15 @@ def test_a_missing_manifest_does_not_restore_an_older_generation(archive):
         pass
 
 
+def test_a_damaged_mark_does_not_prevent_a_restore(archive):
+    with dunlin.Node(data="state") as node:
+        write(node, "a")
+    newest = min(Path("archive/marks").iterdir())
+    newest.write_bytes(b"")
+    assert newest.name in refusal("verify", archive)
+    assert visits(archive, "--skip-damaged") == {("main", "a"): 1}
+
+
 def test_a_restore_names_the_right_take_over_after_a_failed_start(archive):
     with dunlin.Node(data="state") as node:
         write(node, "first")
