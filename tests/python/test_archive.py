@@ -286,8 +286,12 @@ def lose_a_tenant_with_two_copies():
     shutil.rmtree("lost")
 
 
-def test_a_restored_space_gets_its_copies_again(archive):
+@pytest.mark.parametrize("earlier_restores", [0, 1])
+def test_a_restored_space_gets_its_copies_again(archive, earlier_restores):
     lose_a_tenant_with_two_copies()
+    for k in range(earlier_restores):
+        with dunlin.Node(data=f"earlier{k}") as node:
+            write(node, "a")
     with dunlin.Node(data="a", listen="127.0.0.1:0") as a, dunlin.Node(data="b", join=a.address) as b:
         eventually(lambda: "tenant" in b.status()["spaces"])
 
