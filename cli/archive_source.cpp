@@ -76,7 +76,14 @@ private:
         order_.on_base = [this](archiving::manifest_name const& base) { base_mark_ = base.mark; };
         auto const report = node.finish(archiving::restore(node->body()->parts, context.tasks, files, order_));
         if (!report) throw archiving::failure("it has no base, so there is nothing to restore; check the address");
-        auto const newest = node.finish(files.newest_mark()); // a failed start leaves a mark, but no base
+        std::optional<archiving::mark> newest; // a failed start leaves a mark, but no base
+        try {
+            newest = node.finish(files.newest_mark());
+        } catch (archiving::failure const& e) {
+            if (!order_.skips_damage) throw archiving::failure(e.what(), archiving::failure::cause::damaged_log);
+            findings.warnings.push_back(std::string(e.what()) + ", so the new cluster needs a new archive");
+            report_warnings({findings.warnings.back()}, nullptr);
+        }
         node->body()->spaces.note_restored(report->named);
         node.require_sound();
         for (auto const& name : report->closed) node.await([&](auto done) { node->space(name).close(done); });

@@ -240,7 +240,11 @@ awaitable<bool> node_archive::make_base(bool renews_all, bool forgets_lost) {
     announce();
     try {
         bool const is_made = co_await bases_.make(renews_all || base_check_ == base_check::failed, forgets_lost);
-        if (is_made) base_check_ = base_check::passed, outbox_.open();
+        if (is_made) {
+            base_check_ = base_check::passed;
+            lacks_drop_ = false;
+            outbox_.open();
+        }
         co_return is_made;
     } catch (failure const& e) { throw failure(std::string("no new base can be made, because ") + e.what()); }
 }

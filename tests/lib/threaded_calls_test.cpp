@@ -600,7 +600,7 @@ TEST(a_threaded_job, may_block_beside_others_and_the_destructor_waits_for_it) {
     EXPECT_EQ(ended, 3);
 }
 
-TEST(a_threaded_job, is_awaited_by_the_destructor_while_another_thread_stops_the_node) {
+TEST(heavy_threaded_job, is_awaited_by_the_destructor_while_another_thread_stops_the_node) {
     std::latch runs(1);
     std::atomic<bool> has_ended = false;
     std::jthread other;
