@@ -326,12 +326,16 @@ TEST(heavy_machine_histories, of_300_replacements_leave_a_small_roster_and_a_sma
         c.await_ready(all);
         return double(bytes);
     };
+    auto const replace = [&](int count) {
+        for (int k = 0; k < count && !HasFailure(); ++k) {
+            c.replace_oldest();
+            if (k % 15 == 0) c.pass_a_day(); // five deployments a day; ended runs are closed daily
+        }
+    };
     constexpr int replacements = 300;
+    replace(45); // the log and the records of closings then have their usual size
     auto const before = file_bytes();
-    for (int k = 0; k < replacements && !HasFailure(); ++k) {
-        c.replace_oldest();
-        if (k % 15 == 0) c.pass_a_day(); // five deployments a day; ended runs are closed daily
-    }
+    replace(replacements);
     auto const each = (file_bytes() - before) / replacements;
     std::cout << each << " bytes for each replacement\n";
     EXPECT_LE(each, 1000);
