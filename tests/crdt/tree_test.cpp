@@ -132,6 +132,47 @@ TEST(tree, loses_no_item_by_concurrent_moves) {
     }
 }
 
+// Both sites move one item, and erase others.
+TEST(tree, keeps_an_item_if_one_of_its_moves_leads_to_a_parent_that_stays) {
+    for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+        SCOPED_TRACE(seed);
+        dunlin::sim::generator chance(seed, "tree");
+        std::array<site, 2> sites{site(1), site(2)};
+        for (int step = 0; step < 20; ++step) sites[0].edit([&](pages& t) { change_at_random(t, chance, false); });
+        sites[0].meet(sites[1]);
+        plain_tree const first(sites[0].tree());
+        auto const items = sites[0].tree().items();
+        auto const any = [&] { return items.at(chance.below(items.size())).key; };
+        auto const item = any();
+        keys targets, erased; // a target is that of the last move of a site
+        for (auto& one : sites) {
+            std::string target;
+            for (auto moves = 1 + chance.below(3); moves--;) {
+                target = any();
+                if (first.is_within(target, item)) target.clear();
+                one.edit([&](pages& t) { t.move(item, target); });
+            }
+            targets.push_back(target);
+            auto const other = any();
+            if (other != item) one.edit([&](pages& t) { t.erase(other), erased.push_back(other); });
+        }
+        sites[0].meet(sites[1]);
+        auto const& merged = sites[0].tree();
+        ASSERT_EQ(merged.items(), sites[1].tree().items());
+        ASSERT_EQ(is_one_tree(merged), "");
+        std::erase_if(targets, [&](auto const& target) {
+            return std::ranges::any_of(erased, [&](auto const& top) { return first.is_within(target, top); });
+        });
+        ASSERT_EQ(merged.contains(item), !targets.empty()) << item;
+        ASSERT_TRUE(targets.empty() || std::ranges::count(targets, merged.parent(item))) << item;
+        for (int step = 0; step < 12; ++step) // no later add or erase lets the other move win
+            sites[0].edit([&](pages& t) {
+                auto const made = change_at_random(t, chance, true);
+                EXPECT_TRUE(!made || made->was_plain);
+            });
+    }
+}
+
 class trees_at_two_sites : public testing::Test {
 public:
     site a{1}, b{2};
