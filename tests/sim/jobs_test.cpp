@@ -91,6 +91,20 @@ TEST(jobs, run_once_without_faults_and_leave_nothing) {
     EXPECT_SETTLES(c);
 }
 
+TEST(jobs, outlive_a_suspension_of_a_coroutine_that_takes_them_by_reference) {
+    std::vector<std::string> const pushed{std::string(100, 'p')}; // too long to be stored inside of a string
+    std::vector<std::string> seen;
+    cluster c(1, seed(93), make_lone);
+    auto const parcels = c.node(0).queue("parcels");
+    parcels.work([&](queued_job const& job) -> awaitable<void> {
+        co_await c.time().sleep(1s);
+        seen.push_back(job.payload);
+    });
+    parcels.push(pushed[0]);
+    c.advance(10s);
+    EXPECT_EQ(seen, pushed);
+}
+
 TEST(spread_jobs, use_all_nodes_and_run_once_while_nodes_stop_and_come) {
     mailers c(3, seed(91), dunlin::job_options().spread(true).concurrency(2));
     c.takes = 50ms;
