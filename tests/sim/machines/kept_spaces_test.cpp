@@ -486,6 +486,30 @@ TEST(kept_spaces, that_were_dropped_hold_up_no_removal) {
 
 // ---- histories
 
+/// The node must hold the space already, or it would get a copy only because of this test.
+void expect_to_spend(cluster& c, std::size_t i, std::string const& space, std::int64_t coins) {
+    auto const outcome = c.run(i, [&](dunlin::node& n) -> awaitable<std::string> {
+        auto const s = n.space(space);
+        auto const b = co_await s.open<matches::board>("b");
+        auto [failed, change] = co_await b.spend(b->coins, coins, 2min, matches::no_throw);
+        if (failed) co_return failed.message();
+        co_return change ? "" : "the counter is too low";
+    });
+    EXPECT_EQ(outcome, "") << coins << " coins of " << space << " at node " << i;
+}
+
+/// The member that holds the fewest spaces removes the lost one.
+void remove_lost(platform& c, std::string const& lost, int spaces) {
+    auto const held = [&](std::size_t i) {
+        int count = 0;
+        for (int k = 0; k < spaces; ++k) count += c.node(i).body()->spaces.holds(tenant(k));
+        return count;
+    };
+    // It may have been the only holder of a space that is still empty.
+    value_of(call<bool>(c, std::ranges::min(c.live, {}, held),
+                        [&](dunlin::node& n, auto done) { n.force_remove(lost, done); }));
+}
+
 void random_history(std::uint64_t of_seed) {
     constexpr int spaces = 6;
     platform c(of_seed, disposable, shards(2, 3));
@@ -493,21 +517,28 @@ void random_history(std::uint64_t of_seed) {
     std::mt19937_64 dice(of_seed);
     auto const any = [&] { return c.live.at(dice() % c.live.size()); };
     std::map<std::string, long> totals;
+    std::map<std::size_t, std::map<std::string, std::int64_t>> deposits; // by node, since its last kill
     for (int step = 0; step < 24; ++step) {
-        auto const space = tenant(int(dice() % spaces));
+        auto const k = int(dice() % spaces);
+        auto const space = tenant(k);
+        bool const has_coins = k % 2; // surplus copies go only in the other spaces
         auto const i = any();
         switch (dice() % 8) {
         case 0: // a machine is replaced
             c.start(1);
             c.retire({i});
             break;
-        case 1: // or lost
+        case 1: { // or lost, and removed by an operator or after five minutes
+            auto const lost = dunlin::hex_of(c.node(i).id());
             c.lose(i);
             c.start(1);
             c.advance(1min);
+            if (dice() % 2) remove_lost(c, lost, spaces);
             break;
+        }
         case 2:
             c.kill(i);
+            deposits.erase(i); // they may be stranded in its pocket
             c.advance(dice() % 60 * 1s);
             c.restart(i);
             c.await_ready({i});
@@ -519,7 +550,11 @@ void random_history(std::uint64_t of_seed) {
             c.advance(dice() % 8 * 1min);
             break;
         default:
-            bill(c, i, space, 1, 2);
+            if (has_coins) {
+                matches::edit(c, i, space, [](matches::board& b) { b.coins.deposit(5); });
+                deposits[i][space] += 5;
+            }
+            bill(c, i, space, 1, 2); // its two copies also have the deposit
             ++totals[space];
         }
         c.advance(dice() % 2000 * 1ms);
@@ -527,10 +562,17 @@ void random_history(std::uint64_t of_seed) {
     c.advance(1min);
     for (auto const& [space, total] : totals) {
         auto const asked = directory_at(c, any()).terms_of(space).copies;
-        EXPECT_GE(copies_of(c, space), asked ? asked : 3) << space;
-        EXPECT_EQ(billed(c, any(), space), total) << space;
+        ASSERT_GE(copies_of(c, space), asked ? asked : 3) << space;
     }
     EXPECT_EQ(at_risk(c, any()), 0U);
+
+    for (int k = 0; k < 10 && roster_size(c, c.live.front()) > c.live.size(); ++k) c.advance(1min);
+    ASSERT_EQ(roster_size(c, c.live.front()), c.live.size()) << "nobody can spend the rights of a lost member";
+    std::map<std::string, std::int64_t> spendable;
+    for (auto const& [i, of_node] : deposits)
+        for (auto const& [space, coins] : of_node) spendable[space] += coins;
+    for (auto const& [space, coins] : spendable) expect_to_spend(c, holders_of(c, space).at(0), space, coins);
+    for (auto const& [space, total] : totals) EXPECT_EQ(billed(c, any(), space), total) << space;
 }
 
 TEST(kept_spaces, lose_nothing_in_a_random_history) { random_history(seed(19)); }
