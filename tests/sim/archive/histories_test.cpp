@@ -2,6 +2,9 @@
 //
 // Each change has a number. It adds that to the diary of its space, and creates a receipt, in one atomic. Its causes
 // are the numbers that the diary had before. A transaction does the same in two spaces.
+//
+// Guests are named spaces that are created, dropped and created again. They change only while nothing fails, so their
+// model is exact.
 #include "../menu.hpp"
 #include "fixture.hpp"
 
@@ -80,6 +83,11 @@ awaitable<contents> read_space(dunlin::space s) {
     co_return found;
 }
 
+struct guest {
+    long points = 0;
+    std::uint32_t copies = 0; // that it has asked for
+};
+
 class history {
 public:
     explicit history(std::uint64_t of_seed)
@@ -97,6 +105,7 @@ public:
         EXPECT_EQ(c_.come_to_rest(), "");
         for (auto const i : c_.live) c_.node(i).space("tenant");
         EXPECT_FALSE(archive_points(c_, 0, 1, 1min));
+        change_guests();
         begun_ = now();
     }
 
@@ -121,13 +130,11 @@ public:
             auto const copy = restored(c_, at, false, &warnings);
             warned += !warnings.empty();
             check(copy, at, is_orderly, warnings.empty());
+            if (warnings.empty()) check_guests({copy});
             c_.crash(copy);
         }
         SCOPED_TRACE("the new cluster");
-        auto const fresh = c_.boot(3);
-        for (c_.advance(65s); health_says(c_, fresh.back(), "is restoring the archive") && now() < ended + 20min;)
-            c_.advance(5s); // the store may be slow, and list two names at a time
-        c_.await_ready(fresh);
+        auto const fresh = start_new_cluster();
         if (testing::Test::HasFailure()) return;
         check(fresh.back(), milliseconds::max(), is_orderly, true);
         for (auto const& [key, sum] : points_) {
@@ -136,6 +143,9 @@ public:
             EXPECT_LE(found, sum.tried) << key;
         }
         EXPECT_FALSE(archive_points(c_, fresh.front(), 1, 1min));
+        check_copies_of_guests();
+        check_guests(c_.live);
+        if (!testing::Test::HasFailure()) restore_again();
     }
     std::size_t confirmed() const { return std::size_t(std::ranges::count_if(all_, &change_record::is_confirmed)); }
 
@@ -147,6 +157,7 @@ private:
     records all_;
     std::map<std::string, point_sum> points_;
     std::map<std::string, contents> at_the_end_;
+    std::map<std::string, guest> guests_;
     platform c_;
     milliseconds begun_{};
     bool has_transactions_ = false;
@@ -155,6 +166,7 @@ private:
         return [](std::size_t i, dunlin::options& o) { with_archive(i, o.expect(3)); };
     }
     static std::vector<std::string> spaces() { return {"main", "tenant"}; }
+    static std::vector<std::string> guest_names() { return {"guest 0", "guest 1", "guest 2"}; }
     milliseconds now() { return c_.clock(0).wall_now(); }
     std::size_t any_node() { return c_.live[chance_.below(c_.live.size())]; }
 
@@ -227,12 +239,93 @@ private:
         calm_down();
         EXPECT_EQ(c_.come_to_rest(), "");
         c_.advance(1min);
+        await_archive();
+        for (auto const& name : spaces()) at_the_end_[name] = read(c_.live.front(), name);
+    }
+
+    void await_archive() {
         auto const has_caught_up = [&] {
             return std::ranges::all_of(c_.live, [&](auto i) { return archive_of(c_, i).lag_seconds == 0; });
         };
         for (int k = 0; k < 400 && !has_caught_up(); ++k) c_.advance(1s);
         for (auto const i : c_.live) EXPECT_EQ(archive_of(c_, i).lag_seconds, 0) << archive_of(c_, i).problem;
-        for (auto const& name : spaces()) at_the_end_[name] = read(c_.live.front(), name);
+    }
+
+    numbers start_new_cluster() {
+        auto const until = now() + 20min;
+        auto fresh = c_.boot(3);
+        for (c_.advance(65s); health_says(c_, fresh.back(), "is restoring the archive") && now() < until;)
+            c_.advance(5s); // the store may be slow, and list two names at a time
+        c_.await_ready(fresh);
+        return fresh;
+    }
+
+    void restore_again() {
+        SCOPED_TRACE("the second restore");
+        change_guests();
+        end_in_order();
+        for (auto const i : numbers(c_.live)) c_.lose(i);
+        auto const fresh = start_new_cluster();
+        if (testing::Test::HasFailure()) return;
+        for (auto const& name : spaces()) {
+            auto const found = read(fresh.back(), name);
+            EXPECT_EQ(found.in_diary, at_the_end_[name].in_diary) << name;
+            EXPECT_EQ(found.slips, at_the_end_[name].slips) << name;
+        }
+        check_copies_of_guests();
+        check_guests(c_.live);
+    }
+
+    dunlin::space_directory& directory_at(std::size_t i) {
+        return c_.node(i).body()->members.links()->lines.directory();
+    }
+    /// It opens nothing.
+    numbers holders_of(std::string const& name, numbers among) {
+        std::erase_if(among, [&](std::size_t i) { return !c_.node(i).body()->spaces.holds(name); });
+        return among;
+    }
+
+    void change_guests() {
+        for (int k = 0; k < 8; ++k) {
+            auto const name = guest_names()[chance_.below(guest_names().size())];
+            auto const i = any_node();
+            auto const [at, is_new] = guests_.try_emplace(name);
+            if (is_new) at->second.copies = std::uint32_t(chance_.below(4));
+            if (is_new && at->second.copies) c_.node(i).space(name, dunlin::space_options().copies(at->second.copies));
+            c_.advance(1s);
+            matches::add_points(c_, i, name, 1);
+            ++at->second.points;
+            c_.advance(2s);
+            if (chance_.happens(0.4)) drop_guest(name);
+        }
+        await_archive();
+    }
+
+    /// The kept copies go with the last of the others.
+    void drop_guest(std::string const& name) {
+        for (auto const i : holders_of(name, c_.live)) {
+            if (!c_.node(i).body()->spaces.holds(name) || directory_at(i).kept_for(c_.node(i).id(), name)) continue;
+            EXPECT_FALSE(matches::drop(c_, i, name, dunlin::drop_options().copies_left(0))) << name;
+            c_.advance(2s);
+        }
+        guests_.erase(name);
+        c_.advance(10s);
+    }
+
+    void check_copies_of_guests() {
+        for (auto const& [name, expected] : guests_) {
+            for (int k = 0; k < 60 && holders_of(name, c_.live).size() < expected.copies; ++k) c_.advance(1s);
+            EXPECT_GE(holders_of(name, c_.live).size(), expected.copies) << name;
+            EXPECT_EQ(directory_at(c_.live.front()).terms_of(name).copies, expected.copies) << name;
+        }
+    }
+
+    void check_guests(numbers const& nodes) {
+        for (auto const& name : guest_names()) {
+            auto const holders = holders_of(name, nodes);
+            ASSERT_EQ(!holders.empty(), guests_.contains(name)) << name;
+            if (!holders.empty()) { EXPECT_EQ(matches::points(c_, holders[0], name), guests_.at(name).points) << name; }
+        }
     }
 
     contents read(std::size_t i, std::string const& name) {
