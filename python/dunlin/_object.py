@@ -45,7 +45,15 @@ from ._forms import (
     TextForm,
     ValueForm,
 )
-from ._origins import MAY_HAVE_TARGETS, check_target_spaces, keep_frozen, name_of_space, note_removal, origin, read_from
+from ._origins import (
+    MAY_HAVE_TARGETS,
+    check_target_spaces,
+    keep_frozen,
+    name_of_space,
+    note_removal,
+    origin,
+    read_from,
+)
 from ._places import Place
 from ._plain import Secrets, View, plain, secrets_wanted, with_secrets
 from ._pydantic import schema_of

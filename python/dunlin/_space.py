@@ -10,7 +10,14 @@ from typing import Any, TypeAlias, TypeVar, cast, overload
 
 from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed, whole
-from ._attempt import Scope, for_each_run, in_transaction, origin_in, refuse_in_transaction, running
+from ._attempt import (
+    Scope,
+    for_each_run,
+    in_transaction,
+    origin_in,
+    refuse_in_transaction,
+    running,
+)
 from ._board import USUAL_WAIT
 from ._errors import Error, error
 from ._life import Life, Part
