@@ -238,8 +238,8 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
 
     def symmetric_difference_update(self, other: Iterable[T]) -> None:
         """Removes those elements of the other that it has, and adds the rest."""
-        if self._others([other]):
-            self._field.toggle(list({form for value in other for form in self._stored(value)}))
+        if others := self._others([other]):
+            self._field.toggle(list({form for value in others[0] for form in self._stored(value)}))
         else:
             self.clear()
 

@@ -7,6 +7,7 @@ from typing import Any
 
 from . import _native
 from ._arguments import SECRET, shown, text
+from ._attempt import for_each_run
 from ._caller import warn
 from ._declarations import target_of
 from ._errors import Error, error
@@ -32,7 +33,7 @@ class Q:
                 raise TypeError(f'{shown(one)} is no condition; write one as in Q(country="NO")')
         self._how = "all"
         self._parts = [one for one in others if one]
-        self._conditions = {name: list(v) if hasattr(v, "__next__") and isinstance(v, Iterable) else v for name, v in conditions.items()}
+        self._conditions = {name: list(for_each_run(v)) if hasattr(v, "__next__") and isinstance(v, Iterable) else v for name, v in conditions.items()}
 
     def __bool__(self) -> bool:
         return bool(self._parts or self._conditions)
@@ -127,7 +128,7 @@ def is_test(cls: type[Object], name: str, rest: str) -> bool:
 def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
     """Its errors do not repeat a value for a secret field."""
     try:
-        return _test(cls, name, how, value)
+        return _test(cls, name, how, for_each_run(value))
     except (TypeError, ValueError, ArithmeticError) as problem:
         if isinstance(problem, Error) or how.partition("__")[0] not in (*_LOOKUPS, "date") or not (name in cls._forms and cls._forms[name].has_secret):
             raise

@@ -15,7 +15,7 @@ from uuid import UUID
 
 from . import _native
 from ._arguments import SECRET, shown, text
-from ._attempt import running
+from ._attempt import for_each_run, running
 from ._caller import warn
 from ._collections import List, Map, Presence, Set
 from ._declarations import (
@@ -182,7 +182,7 @@ class _TransactionalMember(_Member):
                 f"'{type(instance).__name__}' is transactional; assign to '{self.name}' in a method with @dunlin.method or in "
                 f"node.transact(function), or call node.update(object, {self.name}=...)",
             )
-        _Member.__set__(self, instance, value)
+        _Member.__set__(self, instance, for_each_run(value))
 
 
 class _ValueMember(_native.ValueMember):

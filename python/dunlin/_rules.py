@@ -6,7 +6,7 @@ from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
 from ._arguments import shown, text
-from ._attempt import Scope, note_write, origin_in
+from ._attempt import Scope, for_each_run, note_write, origin_in, running
 from ._caller import warn
 from ._declarations import NO_DEFAULT
 from ._errors import Error, error
@@ -45,12 +45,12 @@ def _no_field(cls: type[Object], name: str) -> TypeError:
 
 
 def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
-    states = {}
+    states, may_rerun = {}, running() is not None
     for name, value in values.items():
         if name not in cls._forms:
             raise _no_field(cls, name)
         try:
-            states[name] = cls._forms[name].state_of(value)
+            states[name] = cls._forms[name].state_of(for_each_run(value) if may_rerun else value)
         except (TypeError, OverflowError, ValueError) as problem:
             raise refusal_of(cls, name, value, problem) from None
     return states
@@ -239,7 +239,7 @@ def get_same(cls: type[T], scope: Scope, name: str, life: int | None) -> Steps[T
 
 
 def load(cls: type[T], scope: Scope, keys: Iterable[Any]) -> Steps[dict[Any, T]]:
-    is_typed = cls._dunlin_key_type is not str
+    is_typed, keys = cls._dunlin_key_type is not str, for_each_run(keys)
     names = list(dict.fromkeys([key_text(cls, one) for one in keys] if is_typed else keys))
     try:
         loading = _native.load(scope, type_of(cls), names)

@@ -384,7 +384,7 @@ class Space:
 
     def _update_many(self, objects: Iterable[Object | tuple[Object, Mapping[str, object]]], /, **fields: object) -> Steps[int]:
         """Calls `update` for each object, or for each pair of an object and its own values. Returns how many still existed."""
-        fields = {name: list(value) if isinstance(value, Iterator) else value for name, value in fields.items()}  # each object reads them
+        fields = {name: list(for_each_run(value)) if isinstance(value, Iterator) else value for name, value in fields.items()}  # each object reads them
 
         def row_of(given: Any) -> Steps[_RowAt]:
             one, own = given if isinstance(given, tuple) else (given, {})
@@ -508,7 +508,7 @@ class Space:
 
     def _load(self, what: Any, keys: Iterable[AnyKey] | None) -> Steps[dict[Any, Any]]:
         if keys is None:
-            keys = refs = [] if isinstance(what, type) else [one for one in what if one is not None]
+            keys = refs = [] if isinstance(what, type) else [one for one in for_each_run(what) if one is not None]
             if not refs and not isinstance(what, type):
                 return {}
             what = _rules.class_of(refs)
