@@ -9,6 +9,7 @@ import json
 import random
 import re
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from pathlib import Path
@@ -112,6 +113,22 @@ def in_two_atomics(at):
         return at.node.update(at.ready, age=5).age
 
 
+def in_query(at):
+    one, other, query = at.new(age=90), at.new(age=91), at.all.where(age=90)
+    return [sought in query for sought in (one, dunlin.ref(one), dunlin.key(one), other, dunlin.key(other), "nobody")]
+
+
+def counts_of_kept_subquery(at):
+    one, other = at.new(age=92), at.new(age=93)
+    for owner in one, other:
+        at.node.create(at.Locker, owner=owner, number=1)
+    lockers, owners = at.node.all(at.Locker), at.all.where(age=92)
+    kept = lockers.where(owner__in=owners), lockers.where(Q(owner__in=owners) | Q(size=92))
+    before = [query.count() for query in kept]
+    at.node.update(other, age=92)
+    return before, [query.count() for query in kept]
+
+
 # Each row is a call, and its result or the class of its error.
 CALLS = {
     "create": (lambda at: at.new(age=3).age, 3),
@@ -165,10 +182,41 @@ CALLS = {
     "two objects": (lambda at: at.new() == at.new(), False),
     "a loop over objects": (lambda at: [at.new(age=80), [one.age for one in at.all.where(age=80).objects()]][1], [80]),
     "a loop over all objects": (lambda at: len(list(at.all.objects())) == len(list(at.all.json())) == at.all.count(), True),
+    "`in` a query": (in_query, [True, True, True, False, False, False]),
+    "a kept subquery": (counts_of_kept_subquery, ([1, 1], [2, 2])),
     "a method": (lambda at: falls_after(at, at.new(), is_hurt=False), 1),
     "a method of a snapshot": (lambda at: [falls_after(at, copy := dunlin.snapshot(at.new()), is_hurt=False), int(copy.falls)], [1, 0]),
 }
-# The same, but with a result for each of KINDS. The manual has a row with each of these names.
+REFUSED_IN_A_TRANSACTION = ["an object and its copies", "a loop over all objects", "a method of a snapshot"]  # for snapshot() and json()
+NOT_IN_A_TRANSACTION = [
+    "erase with children",  # it waits for what follows the commit
+    "update of a replaced object",  # in one transaction, the old and the new object of a key are the same copy
+]
+# Each row has the elements of an iterator, a call that uses it up, and the result. `one` is a new object with the grips a and b.
+BULK_CALLS = {
+    "create_many": (lambda at: [{"email": f"bulk{n}", "age": 110} for n in range(3)], lambda at, one, rows: [at.node.create_many(at.Climber, rows), at.all.where(age=110).count()][1], 3),
+    "update_many": (lambda at: [at.new(), at.new()], lambda at, one, objects: (at.node.update_many(objects, age=111), at.all.where(age=111).count()), (2, 2)),
+    "update_many of pairs": (lambda at: [(at.new(), {"age": 112}) for _ in "ab"], lambda at, one, pairs: (at.node.update_many(pairs), at.all.where(age=112).count()), (2, 2)),
+    "erase_many": (lambda at: [at.new(age=113), at.new(age=113)], lambda at, one, objects: (at.node.erase_many(objects), at.all.where(age=113).count()), (2, 0)),
+    "load": (lambda at: [dunlin.key(at.new()) for _ in "ab"], lambda at, one, keys: len(at.node.load(at.Climber, keys)), 2),
+    "a value of create": (lambda at: "xy", lambda at, one, routes: list(at.new(routes=routes).routes), ["x", "y"]),
+    "a value of update": (lambda at: "xy", lambda at, one, routes: list(at.node.update(one, routes=routes).routes), ["x", "y"]),
+    "a value of update_many": (lambda at: "xy", lambda at, one, routes: [at.node.update_many([one, at.new()], age=114, routes=routes), [list(each.routes) for each in at.all.where(age=114).objects()]][1], [["x", "y"]] * 2),
+    "a value of a query's update": (lambda at: "xy", lambda at, one, routes: [at.new(age=115), at.new(age=115), at.all.where(age=115).update(routes=routes), [list(each.routes) for each in at.all.where(age=115).objects()]][3], [["x", "y"]] * 2),
+    "the values of a lookup": (lambda at: [at.new(age=116).age], lambda at, one, ages: at.all.where(age__in=ages).count(), 1),
+    "the values of a Q": (lambda at: [at.new(age=117).age], lambda at, one, ages: at.all.where(Q(age__in=ages)).count(), 1),
+    "load of references": (lambda at: [dunlin.ref(at.new()) for _ in "ab"], lambda at, one, refs: len(at.node.load(refs)), 2),
+}
+# The same, for changes that a transactional object takes only in a transaction.
+BULK_CHANGES = {
+    "assign": (lambda at: "xy", lambda at, one, routes: list(after(one, lambda one: setattr(one, "routes", routes)).routes), ["x", "y"]),
+    "extend": (lambda at: "xy", lambda at, one, routes: list(after(one, lambda one: one.routes.extend(routes)).routes), ["x", "y"]),
+    "update of a set": (lambda at: "c", lambda at, one, grips: set(after(one, lambda one: one.grips.update(grips)).grips), {"a", "b", "c"}),
+    "difference_update": (lambda at: "a", lambda at, one, grips: set(after(one, lambda one: one.grips.difference_update(grips)).grips), {"b"}),
+    "intersection_update": (lambda at: "a", lambda at, one, grips: set(after(one, lambda one: one.grips.intersection_update(grips)).grips), {"a"}),
+    "symmetric_difference_update": (lambda at: "ac", lambda at, one, grips: set(after(one, lambda one: one.grips.symmetric_difference_update(grips)).grips), {"b", "c"}),
+}
+# Like CALLS, but with a result for each of KINDS. The manual has a row with each of these names.
 DIFFERENCES = {
     "Read an object after its `update`": (lambda at: after(at.node.get_or_create(at.Climber, email="read")[0], lambda one: at.node.update(one, age=4)).age, [4, 4, 0, 0]),
     "`exists` after its `erase`": (lambda at: dunlin.exists(erased(at)), [False, False, True, True]),
@@ -196,6 +244,42 @@ def test_the_table_of_calls(at):
     wanted = {name: (call, result) for name, (call, result) in CALLS.items()}
     wanted |= {name: (call, results[KINDS.index(at.kind)]) for name, (call, results) in DIFFERENCES.items()}
     assert {name: outcome(call, at) for name, (call, _) in wanted.items()} == {name: result for name, (_, result) in wanted.items()}
+
+
+def after_a_conflict(at, call):
+    """Makes the call in a transaction whose first run loses. Returns the outcome of the run that commits."""
+    rival, runs = at.new(), []
+
+    def run():
+        at.node.update(rival, age=at.node.get(at.Climber, dunlin.key(rival)).age + 1)
+        runs.append(outcome(call, at))
+        if len(runs) == 1:
+            with ThreadPoolExecutor(1) as pool:
+                pool.submit(at.node.update, rival, age=1000).result()
+
+    at.node.transact(run)
+    assert len(runs) > 1
+    return runs[-1]
+
+
+@pytest.mark.filterwarnings("ignore:a transaction has given this call to a thread pool")
+@pytest.mark.parametrize("at", [one for one in KINDS if "transactional" in one], indirect=True)
+def test_the_table_of_calls_after_a_conflict(at):
+    at.ready = at.new("ready", email="ready", age=1)
+    wanted = {name: row for name, row in CALLS.items() if name not in NOT_IN_A_TRANSACTION}
+    wanted |= {name: (CALLS[name][0], dunlin.BadCall) for name in REFUSED_IN_A_TRANSACTION}
+    assert {name: after_a_conflict(at, call) for name, (call, _) in wanted.items()} == {name: result for name, (_, result) in wanted.items()}
+
+
+@pytest.mark.filterwarnings("ignore:a transaction has given this call to a thread pool")
+@pytest.mark.parametrize(("at", "has_conflict"), [(one, False) for one in KINDS] + [(one, True) for one in KINDS if "transactional" in one], indirect=["at"])
+def test_the_table_of_calls_with_iterators(at, has_conflict):
+    def result(elements, call):
+        one, iterator = at.new(grips={"a", "b"}), iter(elements(at))
+        return after_a_conflict(at, lambda at: call(at, one, iterator)) if has_conflict else outcome(lambda at: call(at, one, iterator), at)
+
+    rows = BULK_CALLS | BULK_CHANGES if has_conflict else BULK_CALLS
+    assert {name: result(*row[:2]) for name, row in rows.items()} == {name: row[2] for name, row in rows.items()}
 
 
 def test_the_manual_lists_the_differences():
