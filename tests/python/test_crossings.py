@@ -19,11 +19,12 @@ import time
 from unittest import mock
 
 import dunlin
+import pycrdt
 import pytest
 from conftest import PROGRAMS, eventually
 from django.conf import UserSettingsHolder, global_settings, settings
 from django.contrib.sessions.backends.base import UpdateError
-from dunlin import Indexed, Q, Ref, Unique
+from dunlin import Indexed, Q, Ref, Unique, yjs
 from dunlin.django_sessions import DjangoLogOuts, DjangoSession, SessionStore
 
 pytestmark = pytest.mark.usefixtures("like_processes")
@@ -32,6 +33,7 @@ SECONDS = float(os.environ.get("DUNLIN_CROSSING_SECONDS", "0"))
 FEATURES = ["create", "rename", "swap", "edit", "method", "erase", "recreate", "expire", "child", "move", "cart", "claim"]
 FEATURES += ["stock", "job", "tenant", "erase_by_tool", "break_rule", "fill_cart", "pay", "seat", "reseat", "bulk"]
 FEATURES += ["log_in", "save_session", "cycle_key", "log_out", "early_log_out", "found_circle", "share_circle", "tree"]
+FEATURES += ["write_document", "erase_document"]
 EVENTS = ["restart", "worker", "kill", "backup", "jsonl", "csv", "shard", "lose_shards", "verify", "purge", "leave"]
 EVENTS += ["replace"]
 VALUES = {"days": [None, 0, 7], "active": [False, True], "title": ["", "null", "Dr"]}
@@ -64,6 +66,10 @@ def take_branch(items, top):
             branch[one["key"]] = one
     items[:] = [one for one in items if one["key"] not in branch]
     return list(branch.values())
+
+
+def text_of(doc):
+    return doc.get("text", type=pycrdt.Text)
 
 
 class Shop:
@@ -143,6 +149,8 @@ class Shop:
         self.Seat, self.Purse, self.Circle = map(node.declare, (Seat, Purse, Circle))
         node.declare(DjangoSession)
         node.declare(DjangoLogOuts)
+        node.declare(yjs.Document)
+        node.declare(yjs.Marker)
         if stage == "moving":
             shards.declare(User)
         self.tenant, self.gifts = node.space("tenant"), node.queue("gifts")
@@ -173,7 +181,7 @@ class History:
         self.users, self.orders, self.carts, self.wishes, self.claims = {}, {}, {}, {}, {}
         self.tenants, self.seats, self.purses, self.left = {}, {}, {}, 0
         self.sessions, self.logged_out, self.overtaken = {}, [], []
-        self.circles = {}
+        self.circles, self.documents, self.erased_documents = {}, {}, {}
         self.stage, self.folder = "main", next(self.names)
         self.shop = Shop(self.stage, data=self.folder)
         self.tenant()
@@ -203,6 +211,19 @@ class History:
         self.compare_seats_and_purses(shop)
         self.compare_sessions(shop)
         eventually(lambda: shop.read(shop.Circle) == self.circles)
+        self.compare_documents(shop)
+
+    def compare_documents(self, shop):
+        """The editor of an erased document sends its copy again."""
+        for name, editor in self.erased_documents.items():
+            with pytest.raises(ValueError, match="erased for good"):
+                yjs.save(shop.node, name, editor.get_update())
+            assert not str(text_of(yjs.load(shop.node, name)))
+        stored = shop.read(yjs.Document)
+        assert set(stored) == set(self.documents)
+        for name, editor in self.documents.items():
+            assert str(text_of(yjs.load(shop.node, name))) == str(text_of(editor))
+            assert not any(b"PRIVATE" in part for part in stored[name]["updates"].values())
 
     def compare_sessions(self, shop):
         """The objects come first, because a tombstone would hide a lost erase."""
@@ -292,6 +313,29 @@ class History:
             end = keys.index(parent) + len(take_branch(items.copy(), parent)) if parent else len(items)
             at = keys.index(before) if before else end
             items[at:at] = [{"key": key, "parent": parent, "value": f"name of {key}"}, *branch[1:]]
+
+    def write_document(self):
+        """The model is the Yjs document of an editor that outlives the nodes. It sends only its changes."""
+        name = self.dice.choice([*self.documents, *[next(self.names)] * (len(self.documents) < 2)])
+        editor = self.documents.setdefault(name, pycrdt.Doc())
+        text = text_of(editor)
+
+        def send(change, *arguments):
+            state = editor.get_state()
+            change(*arguments)
+            yjs.save(self.node, name, editor.get_update(state))
+
+        for word in self.dice.choices(["tea ", "null", '",\n'], k=3):
+            send(text.insert, self.dice.randint(0, len(text)), word)
+        send(text.insert, at := self.dice.randint(0, len(text)), "PRIVATE")
+        send(text.__delitem__, slice(at, at + len("PRIVATE")))
+
+    def erase_document(self):
+        while len(self.documents) < 2:
+            self.write_document()
+        name = self.dice.choice(sorted(self.documents))
+        yjs.erase(self.node, name)
+        self.erased_documents[name] = self.documents.pop(name)
 
     def forget(self, key):
         del self.users[key]
@@ -536,6 +580,7 @@ class History:
         files = {f"{next(self.names)}.{suffix}": ("--type=Cart", "--space=tenant")}
         names = ["User", "Order", "Cart", "Wish", *["Seat"] * bool(self.seats), *["Purse"] * bool(self.purses)]
         names += ["DjangoSession"] * bool(self.sessions) + ["DjangoLogOuts"] * bool(self.overtaken)
+        names += ["Circle"] * bool(self.circles) + ["yjs_document"] * bool(self.documents) + ["yjs_erased"] * bool(self.erased_documents)
         for name in self.dice.sample(names, len(names)):
             space = "users" if (name, self.stage) == ("User", "shards") else "main"
             files[f"{next(self.names)}.{suffix}"] = f"--type={name}", f"--space={space}"
@@ -655,6 +700,11 @@ def test_the_pairs_that_have_lost_data(steps):
 
 def test_a_tree_comes_through_the_events():
     play(1, [("tree", event) for event in ("jsonl", "csv", "kill", "backup", "purge", "shard", "worker")])
+
+
+def test_yjs_documents_come_through_the_events():
+    events = "restart", "jsonl", "csv", "kill", "backup", "purge", "worker", "leave", "replace"
+    play(1, list(zip(itertools.cycle(["erase_document", "write_document"]), events)))
 
 
 def test_random_steps():
