@@ -29,6 +29,13 @@ dunlin._native.Node.prepare_stop = prepare_stop
 SITE = """
 if Path("slow").exists():
     time.sleep(2)
+if Path("late").exists():
+    try:
+        os.mkdir("first")
+    except FileExistsError:
+        Path("importing").touch()
+        while not signal.getsignal(signal.SIGTERM).__self__.should_exit:
+            time.sleep(0.01)
 def answer():
     node.open(Till, "a").sales += 1
     return json.dumps(os.getpid()).encode()
@@ -101,7 +108,7 @@ class Machine:
         self.process = subprocess.Popen(command, env=os.environ | own | settings, stdin=subprocess.DEVNULL, process_group=0)
         self._stack.callback(self._kill, self.process)
 
-    def serve(self, name):
+    def serve(self, name, *, late=0):
         command, count = SERVERS[name]
         Path("site_.py").write_text(NODE + SITE)
         Path("hooks.py").write_text(HOOKS)
@@ -109,7 +116,7 @@ class Machine:
         eventually(lambda: listens(self.web_port))
         if "idle" in name:
             self.ask()
-        eventually(lambda: len(workers()) == count)
+        eventually(lambda: len(workers()) == count - late)
 
     def ask(self):
         return ask("GET", f"http://127.0.0.1:{self.web_port}/")
@@ -181,6 +188,16 @@ def test_a_machine_leaves_if_all_its_processes_get_sigterm_at_once(machine, name
     machine.serve(name)
     peer = machine.peer()
     os.killpg(machine.process.pid, signal.SIGTERM)  # as under systemd
+    machine.process.wait(60)
+    assert_has_left(peer)
+
+
+def test_a_machine_leaves_if_sigterm_reaches_a_worker_of_uvicorn_during_its_imports(machine):
+    Path("late").touch()
+    machine.serve("uvicorn with workers", late=1)
+    peer = machine.peer()
+    eventually(Path("importing").exists)
+    machine.process.terminate()
     machine.process.wait(60)
     assert_has_left(peer)
 
