@@ -178,6 +178,20 @@ TEST(a_plain_transaction, stores_what_its_first_run_has_moved) {
     EXPECT_EQ(sent.take(), text);
 }
 
+TEST(a_plain_transaction, creates_the_rows_that_its_first_run_has_moved) {
+    threaded_node const db;
+    db.create<ticket>("a", [](ticket& t) { t.number = 1; });
+    std::vector<int> numbers{2, 3};
+    int runs = 0;
+    db.transact([&] {
+        db.get<ticket>("a")->note = "own";
+        db.all<ticket>().create_many(std::move(numbers), [](ticket& t, int number) { t.number = number; });
+        if (++runs == 1) std::thread([&] { db.update<ticket>("a", [](ticket& t) { t.note = "rival"; }); }).join();
+    });
+    EXPECT_EQ(runs, 2);
+    EXPECT_EQ(db.all<ticket>().count(), 3U);
+}
+
 TEST(a_lookup, does_not_cut_a_number_to_its_field) {
     threaded_node const db;
     db.create<ticket>("a", [](ticket& t) { t.number = 1; });
