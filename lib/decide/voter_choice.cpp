@@ -110,10 +110,6 @@ node_set voter_choice::wanted(node_set const& present, instant now) {
     auto const leaves = [&](node_id const& n) { return is_fresh(n, now) && last(n).plan == intent::leaves; };
     if (!can_decide() && std::ranges::any_of(present, leaves))
         std::erase_if(chosen, [&](node_id const& n) { return !is_fresh(n, now) && is_silent(n, 2 * fresh_for, now); });
-    // The loss of either of two voters stops the decisions, so a newcomer only adds its own risk.
-    auto const is_new = [&](node_id const& n) { return roster_.on_probation.contains(n); };
-    auto const is_reliable = [&](node_id const& n) { return !is_new(n) && answers(n) && !is_paused(n, now); };
-    if (chosen.size() == 2 && std::ranges::any_of(chosen, is_reliable)) std::erase_if(chosen, is_new);
     return can_decide() ? chosen : present;
 }
 

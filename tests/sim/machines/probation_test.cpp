@@ -347,18 +347,6 @@ TEST(disposable_voters, prefer_a_proven_member_to_a_newcomer) {
     EXPECT_FALSE(votes(c, fresh));
 }
 
-TEST(disposable_voters, are_one_proven_member_rather_than_it_and_a_newcomer) {
-    rollouts c(seed(27), 3);
-    c.found();
-    auto const fresh = c.start(1).front();
-    c.retire({0});
-    c.retire({1});
-    c.advance(5s);
-    EXPECT_EQ(figures(c, 2).voters, std::vector{c.node(2).id()});
-    c.lose(fresh);
-    c.expect_decisions(2);
-}
-
 TEST(disposable_voters, are_three_again_when_the_successor_of_an_evicted_one_is_there) {
     rollouts c(seed(11), 3);
     c.found();
