@@ -3,6 +3,7 @@
 #include "json/value_from_json.hpp"
 #include <boost/json/value.hpp>
 #include <charconv>
+#include <set>
 #include <unordered_set>
 
 namespace dunlin {
@@ -62,6 +63,22 @@ std::string position_between(std::string_view low, std::string_view high) {
         put_number(made, least);
         if (least != most) high = {};
     }
+}
+
+/// The items from which any edges lead to `top`, also the hidden ones.
+std::set<std::string> linked_below(map<std::string, flag> const& order, std::string_view top) {
+    std::set<std::string> found;
+    for (std::vector<std::string> waiting{std::string(top)}; !waiting.empty();) {
+        auto const range = range_of(waiting.back());
+        waiting.pop_back();
+        for (auto const [line, is_set] : order.from(range)) {
+            if (!line.starts_with(range)) break;
+            auto key = line.substr(range.size());
+            for (int words = 3; words--;) cut_word(key);
+            if (found.emplace(key).second) waiting.emplace_back(key);
+        }
+    }
+    return found;
 }
 } // namespace
 
@@ -329,16 +346,10 @@ void tree_shape::add(std::string_view key, std::string_view parent, std::string_
     auto const target = checked_target(key, parent, before);
     if (values_) values_->erase_key(key);
     fill();
+    auto concerned = linked_below(*order_, key);
+    for (auto const& [opener, fallback] : was.fallen_back) concerned.merge(linked_below(*order_, opener));
+    for (auto const& one : concerned) settle(one);
     keep_fallbacks(was);
-    std::vector<std::string> former; // they have an edge to an erased item with this key
-    auto const range = range_of(key);
-    for (auto const [line, is_set] : order_->from(range)) {
-        if (!line.starts_with(range)) break;
-        auto child = line.substr(range.size());
-        for (int words = 3; words--;) cut_word(child);
-        former.emplace_back(child);
-    }
-    for (auto const& child : former) settle(child);
     for (auto const& child : below(key)) hide(child); // of an erased item with this key
     place(key, target, before);
 }
@@ -359,7 +370,7 @@ bool tree_shape::erase(std::string_view key) {
         for (auto const& one : items(key)) free(one.key);
         free(key);
     } else {
-        for (auto const& one : items(key)) settle(one.key);
+        for (auto const& one : linked_below(*order_, key)) settle(one);
         hide(key);
     }
     return true;

@@ -41,10 +41,7 @@ bool is_dropped_in(restore_plan::space const& s, writer_id const& w) {
 
 restore_plan::restore_plan(manifest const& base, milliseconds at, std::shared_ptr<spool> to)
     : at_(at), spool_(std::move(to)) {
-    for (auto const& [name, one] : base.spaces) {
-        spaces_[name].base = one;
-        spaces_[name].copies = one.copies;
-    }
+    for (auto const& [name, one] : base.spaces) spaces_[name].base = one;
 }
 
 void restore_plan::add(portion const& part) {
@@ -52,8 +49,9 @@ void restore_plan::add(portion const& part) {
     for (auto const& one : part.entries) {
         if (hybrid_clock::time_of(one.first_stamp) > at_) continue;
         spaces_[part.space].entries[one.writer].push_back(spool_->add(one));
-        spaces_[part.space].copies = std::max(spaces_[part.space].copies, part.copies);
-        if (part.shards) shard_counts_[part.space][one.writer] = part.shards;
+        auto& told = counts_[part.space][one.writer];
+        told.copies = std::max(told.copies, part.copies);
+        if (part.shards) told.shards = part.shards;
     }
 }
 
@@ -64,8 +62,12 @@ void restore_plan::forget_dropped() {
         for (auto const& gone : s.dropped)
             if (s.base && (s.base->has.numbers.empty() || gone.shares_history_with(s.base->has))) s.base.reset();
         s.shards = s.base ? s.base->shards : 0;
-        for (auto const& [w, count] : shard_counts_[name])
-            if (s.entries.contains(w)) s.shards = count;
+        s.copies = s.base ? s.base->copies : 0;
+        for (auto const& [w, told] : counts_[name]) {
+            if (!s.entries.contains(w)) continue;
+            if (told.shards) s.shards = told.shards;
+            s.copies = std::max(s.copies, told.copies);
+        }
     }
 }
 

@@ -32,7 +32,10 @@ private:
     milliseconds const at_;
     std::shared_ptr<spool> const spool_;
     std::map<std::string, space> spaces_;
-    std::map<std::string, std::map<writer_id, std::uint32_t>> shard_counts_;
+    struct counts {
+        std::uint32_t shards = 0, copies = 0;
+    };
+    std::map<std::string, std::map<writer_id, counts>> counts_; // what the portions of each writer say
     std::uint64_t cut_ = UINT64_MAX; // the position of the first commit that is left out
 
     void forget_dropped();

@@ -614,29 +614,24 @@ TEST(a_threaded_job, may_block_beside_others_and_the_destructor_waits_for_it) {
     EXPECT_EQ(ended, 3);
 }
 
-TEST(heavy_threaded_job, is_awaited_by_the_destructor_while_another_thread_stops_the_node) {
-    std::latch runs(1);
-    std::atomic<bool> has_ended = false;
-    std::jthread other;
-    {
-        threaded_node const db(dunlin::options().stop_grace(1ms));
-        auto const jobs = db.queue("jobs");
-        auto const stops = db.watch<gamer>("nobody");
-        stops.next();
-        jobs.work([&, stops](dunlin::queued_job const&) {
-            runs.count_down();
-            stops.next();
-            std::this_thread::sleep_for(2s);
-            has_ended = true;
-        });
-        jobs.push("long");
-        runs.wait();
-        auto const halls = db.watch<hall>();
-        other = std::jthread([&] { db.stop(); });
-        halls.next(); // it ends with the node
-        std::this_thread::sleep_for(500ms); // until the other thread waits for the job
-    }
-    EXPECT_TRUE(has_ended);
+TEST(heavy_threaded_job, is_awaited_by_each_thread_that_stops_the_node) {
+    std::latch runs(1), may_end(1);
+    std::counting_semaphore<2> has_returned(0);
+    threaded_node const db(dunlin::options().stop_grace(1ms));
+    auto const jobs = db.queue("jobs");
+    jobs.work([&](dunlin::queued_job const&) {
+        runs.count_down();
+        may_end.wait();
+    });
+    jobs.push("long");
+    runs.wait();
+    auto const stop = [&] {
+        db.stop();
+        has_returned.release();
+    };
+    std::jthread const first(stop), second(stop);
+    EXPECT_FALSE(has_returned.try_acquire_for(3s)); // the node gives a job up after about a second
+    may_end.count_down();
 }
 
 TEST(a_threaded_job, that_throws_is_set_aside_and_can_be_retried) {

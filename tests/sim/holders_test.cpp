@@ -141,7 +141,7 @@ TEST(holders, let_a_node_be_removed_whose_heir_lacks_its_space) {
     c.run(0, [&](dunlin::node& n) -> awaitable<void> { co_await n.remove(gone); });
     c.advance(10s);
     EXPECT_EQ(status(c, 0).at("being_removed").as_array().size(), 0U);
-    EXPECT_EQ(members(c, 1, "part"), 2U);
+    EXPECT_EQ(members(c, 1, "part"), 3U); // the heir has taken a copy
     for (std::size_t const i : {0, 1, 2}) EXPECT_EQ(points(c, i, "part"), 3) << i;
     EXPECT_FALSE(has_alarm(c, 2, "no other node has taken"));
 }
