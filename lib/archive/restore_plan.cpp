@@ -37,6 +37,25 @@ template <class F> void each_batch(entry_body const& body, F f) {
 bool is_dropped_in(restore_plan::space const& s, writer_id const& w) {
     return std::ranges::any_of(s.dropped, [&](extent const& gone) { return gone.has(w, 1); });
 }
+
+/// A copy that a member only keeps may still write after the drop, so the drop does not name that writer.
+bool follows_dropped(restore_plan::space const& s, spool const& from, writer_id const& w) {
+    auto const first = from.read(std::ranges::min(s.entries.at(w), {}, &spool::place::first));
+    series_cursor at(first);
+    entry_body body;
+    auto const is_dropped = [&](dependency const& d) { return is_dropped_in(s, body.writer(d.writer, w)); };
+    return at.next() && body.read(at.entry().body) && std::ranges::any_of(body.dependencies, is_dropped);
+}
+
+void add_followers_to_drops(restore_plan::space& s, spool const& from) {
+    for (std::size_t known = 0; known != s.dropped.size();) {
+        known = s.dropped.size();
+        extent more;
+        for (auto const& one : s.entries)
+            if (!is_dropped_in(s, one.first) && follows_dropped(s, from, one.first)) more.raise(one.first, 1);
+        if (!more.numbers.empty()) s.dropped.push_back(std::move(more));
+    }
+}
 } // namespace
 
 restore_plan::restore_plan(manifest const& base, milliseconds at, std::shared_ptr<spool> to)
@@ -58,6 +77,7 @@ void restore_plan::add(portion const& part) {
 /// A later space of the same name has other writers.
 void restore_plan::forget_dropped() {
     for (auto& [name, s] : spaces_) {
+        add_followers_to_drops(s, *spool_);
         std::erase_if(s.entries, [&, &in = s](auto const& one) { return is_dropped_in(in, one.first); });
         for (auto const& gone : s.dropped)
             if (s.base && (s.base->has.numbers.empty() || gone.shares_history_with(s.base->has))) s.base.reset();
