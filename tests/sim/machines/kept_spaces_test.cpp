@@ -581,7 +581,8 @@ TEST(heavy_kept_spaces, lose_nothing_in_random_histories) {
     for (std::uint64_t k = 0; k < 12 && !HasFailure(); ++k) random_history(seed(100 + k));
 }
 
-/// Returns the CPU time of all nodes for the stop, in seconds.
+/// Returns the CPU time of all nodes, in seconds, for the 15 seconds after the stop has begun. A short stop leaves some
+/// of its work to the others.
 double hand_over_many(int count) {
     platform c(seed(20), disposable, shards(2, 3));
     c.install(3);
@@ -600,16 +601,17 @@ double hand_over_many(int count) {
     auto const began = c.time().now();
     auto const cpu_before = cpu();
     c.stop(0);
-    auto const cpu_time = cpu() - cpu_before;
     std::chrono::duration<double> const time = c.time().now() - began;
-    std::cout << count << " spaces: " << time.count() << " s, and " << cpu_time << " s of CPU time\n";
-    EXPECT_LT(time, 15s);
+    EXPECT_LT(time, 12s);
     auto& taken = c.node(3).body()->spaces;
     for (int k = 1; k < count && !testing::Test::HasFailure(); ++k)
         EXPECT_TRUE(taken.holds(tenant(k)) && taken.at(tenant(k))->known().of(writer).number) << k;
     c.advance(2s); // the directory counts a copy a moment after it is saved
     for (int k = 0; k < count && !testing::Test::HasFailure(); ++k) EXPECT_EQ(copies_of(c, tenant(k)), 3U) << k;
-    c.advance(30s);
+    c.advance(began + 15s - c.time().now());
+    auto const cpu_time = cpu() - cpu_before;
+    std::cout << count << " spaces: " << time.count() << " s, and " << cpu_time << " s of CPU time\n";
+    c.advance(20s);
     EXPECT_EQ(roster_size(c, 3), 3U);
     EXPECT_TRUE(matches::status(c, 3).at("being_removed").as_array().empty());
     EXPECT_EQ(billed(c, 3, tenant(count - 1)), count - 1);
