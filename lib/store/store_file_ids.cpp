@@ -16,7 +16,7 @@ store_file::learning store_file::next_windows(std::vector<std::int64_t>& windows
     BOOST_ASSERT(connection_ && !in_batch_);
     auto& census = now_.census;
     if (census.index_to.first != row_census::end) return count_in_index(windows) ? learning::more : learning::unsure;
-    if (rare_path<"file: the ids are read from the table">(census.of_index != census.kept)) {
+    if (rare_path<"census: the ids are read from the table">(census.of_index != census.kept)) {
         if (census.table_to != row_census::end) return count_in_table() ? learning::more : learning::unsure;
         if (census.of_table != census.of_index) return learning::unsure;
         census.kept = census.of_table;

@@ -4,6 +4,7 @@
 #include <dunlin/lib/store/sqlite.hpp>
 #include <dunlin/lib/store/store_format.hpp>
 #include <dunlin/lib/store/store_opener.hpp>
+#include <dunlin/net/system/rare_path.hpp>
 
 namespace dunlin {
 namespace {
@@ -210,6 +211,8 @@ TEST(row_census, lets_a_start_learn_all_ids_without_reading_the_rows) {
         EXPECT_EQ(found, store_file::learning::whole);
         EXPECT_EQ(disk.counts.reads - before < 300, is_known);
     }
+    for (auto const* m = path_mark::first; m; m = m->next)
+        EXPECT_TRUE(m->count || !std::string_view(m->name).starts_with("census:")) << m->name;
 }
 
 } // namespace

@@ -42,8 +42,9 @@ TEST(heavy_seeds, reach_every_rare_path) {
     auto missed = [] {
         std::string names;
         // The tests of these features assert that they reach their paths.
-        std::set<std::string> const elsewhere{"index",  "open_now", "names", "cleanup", "alone", "jobs",
-                                              "commit", "write",    "query", "archive", "slow"};
+        std::set<std::string> const elsewhere{"index",  "open_now", "names",      "cleanup", "alone", "jobs",
+                                              "commit", "write",    "query",      "archive", "slow",  "report",
+                                              "lookup", "origins",  "references", "census"};
         for (auto m = path_mark::first; m; m = m->next)
             if (std::string const name = m->name; !m->count && !elsewhere.contains(name.substr(0, name.find(':'))))
                 names += name + "\n";

@@ -244,6 +244,7 @@ TEST(get_or_create, agrees_with_a_model_in_random_histories) {
 
 TEST(heavy_get_or_create, agrees_with_a_model_in_random_histories) {
     for (std::uint64_t first = seed(100), n = 0; n < 100; ++n) play_history(first + n);
+    expect_paths_reached("origins:");
 }
 
 } // namespace

@@ -92,6 +92,7 @@ TEST(set_none, keeps_its_object_whenever_the_target_is_erased_during_an_update) 
         ASSERT_TRUE(found) << step;
         EXPECT_EQ(found->captain.value(), std::nullopt) << step;
     }
+    expect_paths_reached("references:");
 }
 
 TEST(set_none, takes_an_erased_target_out_of_a_set_also_if_it_was_added_meanwhile) {
