@@ -16,7 +16,8 @@
 //
 // An erased item keeps its value until a purge, because a node that has not seen the erase may still move it.
 // State   It is made of maps, sets and flags (tree_shape.hpp), so every node can store it.
-// Cost    A call on one item is O(depth + log n), and children() adds O(children). Past moves cost nothing.
+// Cost    A call on one item is O(depth + log n), and children() adds O(children). erase() visits all that is below
+//         the item. Past moves cost nothing.
 // Errors  invalid_value for a key that is missing or taken, and for a move below the item itself. Nothing has changed.
 // Source  the rules: Kleppmann, Mulligan, Gomes, Beresford 2022 (IEEE TPDS 33), but without their log of moves.
 #pragma once
