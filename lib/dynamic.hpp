@@ -79,6 +79,7 @@ public:
     char value_kind() const;
     /// For the functions of query_builder.hpp.
     query_builder const& builder() const { return built_; }
+    /// The same, to change the query in place.
     query_builder& builder() { return built_; }
     dynamic_type type() const { return type_; }
     std::optional<std::size_t> rank(std::string_view key) const { return body().rank(key); }

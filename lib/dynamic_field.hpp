@@ -133,7 +133,9 @@ public:
     void move(std::size_t from, std::size_t to) const;
 
     // ---- a tree. The results last until the next wait.
+    /// For reading. It creates nothing.
     tree_shape view_tree() const;
+    /// For changing.
     tree_shape as_tree() const;
     /// The value of an item.
     dynamic_field in_tree(std::string const& key) const;

@@ -99,6 +99,7 @@ protected:
     void* user_struct(bool has_expiry) const;
     /// The same, but it does not look for defaults.
     void* fields(bool has_expiry) const;
+    /// True if the object does not exist, unless the running turn has only emptied it and may fill it again.
     bool has_ended() const;
     /// Throws not_found if it is tied, and its object is gone.
     void require_tied_object() const;

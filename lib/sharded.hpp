@@ -126,6 +126,7 @@ public:
 
     std::string const& name() const { return in_.name; }
     sharding::address const& address() const { return in_; }
+    /// The executor on which the calls for objects must be awaited.
     any_io_executor executor() const { return in_.executor; }
 
     /// Offers `f` to all nodes, and returns what calls it. `f` takes the shard, the key as a std::string, and further

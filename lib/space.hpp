@@ -44,6 +44,7 @@ public:
 
     std::string const& name() const;
     any_io_executor executor() const;
+    /// This space, as the first argument of a dynamic_query or a key_query.
     query_scope scope() const;
 
     /// Gets or creates the object. First starts the node if it has not started. Then waits until the space is synced

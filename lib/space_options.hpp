@@ -16,6 +16,7 @@ public:
         return *this;
     }
 
+    /// The number that was set. Empty by default.
     std::optional<std::uint32_t> copies() const { return copies_; }
 
 private:

@@ -154,6 +154,7 @@ struct health_stats {
     bool is_founded = true;     // it has found or founded its cluster
 };
 
+/// Of the archive, as this node sees it.
 struct archive_stats {
     std::string address;
     double lag_seconds = 0;                // the age of the oldest change that this node has, and the archive lacks

@@ -205,8 +205,9 @@ public:
     /// `stopped`. So do later reads and changes. Then it waits for the running functions of transactions, jobs and
     /// watches.
     void stop() const;
-    /// See node::prepare_stop() and node::prepare_restart().
+    /// See node::prepare_stop().
     void prepare_stop() const;
+    /// See node::prepare_restart().
     void prepare_restart() const;
 
     ///@{

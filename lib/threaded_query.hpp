@@ -154,12 +154,16 @@ public:
 
         iterator() = default;
         explicit iterator(blocking::cursor all) : rest_(std::move(all)) { ++*this; }
+        /// The present object.
         reference operator*() const { return present_; }
+        /// The present object.
         pointer operator->() const { return &present_; }
+        /// Goes to the next object, and may wait for it.
         iterator& operator++() {
             present_ = ref<T>(rest_->next());
             return *this;
         }
+        /// The same, but returns an iterator that still has the object before.
         iterator operator++(int) {
             auto before = *this;
             ++*this;
@@ -167,8 +171,11 @@ public:
         }
         friend bool operator==(iterator const& a, iterator const& b) { return a.present_ == b.present_; }
     };
+    /// Begins a loop, and waits for its first object.
     iterator begin() const { return iterator(blocking::cursor(db_, builder_of(query_))); }
+    /// An iterator equals this one after the last object.
     iterator end() const { return {}; }
+    /// A usual mistake, which stops the compiler. Loop over the query itself.
     template <class U = T> void objects() const {
         static_assert(blocking::never<U>, "on threads, loop over the query itself: for (auto const& one : query)");
     }
@@ -192,6 +199,7 @@ public:
     template <class M, class B> auto count_by(M B::*member, std::size_t most = 100) const {
         return result_of([&](Query const& q) { return q.count_by(member).limit(most).read(); });
     }
+    /// A query of the keys of all objects of the type, see key_query.
     threaded_keys keys() const requires std::same_as<Query, objects_of<T>> {
         std::optional<key_query> all;
         db_.locked([&] { all = query_.keys(); });

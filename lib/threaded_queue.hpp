@@ -16,6 +16,7 @@ public:
 
     /// threaded_node::queue() calls this.
     threaded_queue(blocking::link const& db, job_queue queue) : db_(db), queue_(std::move(queue)) {}
+    /// As it was given to threaded_node::queue().
     std::string const& name() const { return queue_.name(); }
 
     ///@{

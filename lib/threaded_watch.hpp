@@ -57,7 +57,9 @@ public:
     any_watch& operator=(any_watch const&);
     ~any_watch();
 
+    /// Waits for the next report, as threaded_watch::next() does.
     std::optional<watch_report> next(std::optional<std::chrono::nanoseconds> limit, std::stop_token const& stop) const;
+    /// Calls `f` with each report, until the subscription ends.
     subscription follow(std::function<void(watch_report&)> f) const;
     /// The same with a snapshot of each changed object.
     subscription follow_objects(std::function<void(pinned)> f) const;

@@ -37,6 +37,7 @@ public:
     }
     /// For bindings, and for queries of dynamic types.
     query_scope const& scope() const { return scope_; }
+    /// The executor on which the calls for objects must be awaited.
     any_io_executor executor() const { return scope_.executor(); }
 
 private:

@@ -72,6 +72,7 @@ public:
     /// Cancels a call that waits, unless it was made for a temporary.
     ~shared_watch();
 
+    /// The call that waits for the next change. With `is_temporary`, the destructor does not cancel it.
     call_start<std::optional<reported_change>> next(bool is_temporary) const;
 
 private:
