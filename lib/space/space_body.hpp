@@ -133,6 +133,7 @@ public:
     void stage_state(std::string piece) override { intake_.take(std::move(piece)); }
     void finish_state() override { intake_.finish(); }
     void abandon_state() override { intake_.abandon(); }
+    bool is_short_of_memory() const override { return objects_.cache().bytes() > context_.setup.memory_bytes; }
     std::uint64_t most_in_state_of(node_id const& node, writer_id const& w) const override;
 
     // ---- object_host (object.hpp explains each): a field reports that the program changes it, which may throw, and

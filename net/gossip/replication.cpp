@@ -340,7 +340,7 @@ void replication::ask(instant now, chance& random, actions& out) {
     next_pull_ = now + pause * 4 / 5 + instant(random.below(std::uint64_t(pause.count()) * 2 / 5 + 1));
     if (is_whole_) next_pull_ = next_beat(next_pull_);
     bool const has_work = !synced_ || wanted_ || source_ || holding() || !waiting_.empty() || !is_level();
-    if (in_.is_paused && in_.is_first && synced_ && !in_.last) abandon(now);
+    if (in_.is_paused && in_.is_first && !in_.last && (synced_ || space_.is_short_of_memory())) abandon(now);
     bool const is_cut_off = stall_ && stall_->is_owed && std::ranges::count(peers_, stall_->peer, &peer::node) == 0;
     if (!in_.active && !pull_.ticket && !wanted_ && is_level() && !is_cut_off) stall_.reset();
     quiet_rounds_ = has_work ? 0 : std::min(quiet_rounds_ + 1, quiet_after + doublings_max);

@@ -124,6 +124,8 @@ public:
     /// Joins the incoming state and its heads, once all pieces are stored. The space answers with state_finished().
     virtual void finish_state() = 0;
     virtual void abandon_state() = 0;
+    /// True if the objects in memory exceed their limit. They cannot leave it while a first state is incomplete.
+    virtual bool is_short_of_memory() const { return false; }
     /// Like most_of(), for a state of `node` that has all entries of that node which we have. The limit for a closing
     /// does not hold for the node that proposed it: it has more entries only after it has withdrawn the proposal.
     virtual std::uint64_t most_in_state_of(node_id const&, writer_id const& w) const { return most_of(w); }

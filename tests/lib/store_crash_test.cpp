@@ -13,6 +13,7 @@ namespace {
 
 struct finding {
     int cuts = 0, again = 0, faults = 0, lost = 0, broken = 0;
+    bool is_unsynced = false; // the file was written without syncs, and must be opened so
     std::string first;
     void bad(int& kind, std::string const& what) {
         ++kind;
@@ -27,8 +28,9 @@ void check_cut(workload const& w, sim::image const& image, int attempted, int co
     store_file file;
     store_summary summary;
     reading_sink sink;
-    if (auto error = file.open(on(disk)))
-        return found.bad(found.broken, "open: " + error.message() + file.last_message());
+    auto with = on(disk);
+    with.forget_power_loss = found.is_unsynced;
+    if (auto error = file.open(with)) return found.bad(found.broken, "open: " + error.message() + file.last_message());
     if (auto error = file.scan(sink, summary)) return found.bad(found.broken, "scan: " + error.message());
     if (sink.commit > attempted) return found.bad(found.broken, "a commit that was never made");
     if (sink.commit < confirmed)
@@ -91,14 +93,14 @@ void fail_recovery(workload const& w, sim::image const& image, int attempted, in
 }
 
 /// Records one run of the workload, and checks power cuts after each of its events.
-void cut_everywhere(std::uint64_t seed, int commits, bool forget_power_loss, finding& found) {
+void cut_everywhere(std::uint64_t seed, int commits, finding& found) {
     sim::recording recorded;
     workload w(seed);
     {
         sim::disk disk("recorded", seed);
         sim::disk_registration first(disk);
         auto with = on(disk);
-        with.forget_power_loss = forget_power_loss;
+        with.forget_power_loss = found.is_unsynced;
         seen_at_start seen;
         store_summary summary;
         ASSERT_FALSE(w.file.open(with)) << w.file.last_message();
@@ -122,7 +124,7 @@ void cut_everywhere(std::uint64_t seed, int commits, bool forget_power_loss, fin
         if (found.cuts % 3 == 0) check_cut(w, disk_model.cut(chance, noisy), attempted, confirmed, found);
         if (event.what == sim::disk_op::sync || event.what == sim::disk_op::mark)
             check_cut(w, disk_model.cut(chance, sure), attempted, confirmed, found);
-        if (forget_power_loss || event.what == sim::disk_op::mark) continue;
+        if (found.is_unsynced || event.what == sim::disk_op::mark) continue;
         auto more = ++recoveries;
         if (more % 16 == 0) cut_recovery(w, disk_model.cut(chance), attempted, confirmed, found);
         if (more % 16 == 8) fail_recovery(w, disk_model.cut(chance), attempted, confirmed, found);
@@ -132,7 +134,7 @@ void cut_everywhere(std::uint64_t seed, int commits, bool forget_power_loss, fin
 void cut_until(int cuts) {
     finding found;
     for (std::uint64_t seed = 1; found.cuts < cuts && !found.lost && !found.broken; ++seed)
-        cut_everywhere(seed, 60, false, found);
+        cut_everywhere(seed, 60, found);
     EXPECT_EQ(found.lost, 0) << found.first;
     EXPECT_EQ(found.broken, 0) << found.first;
     EXPECT_GE(found.cuts, cuts);
@@ -147,7 +149,8 @@ TEST(heavy_store_crash, no_power_cut_loses_what_was_confirmed_or_breaks_what_is_
 
 TEST(store_crash, without_full_syncs_the_same_check_finds_losses) {
     finding found;
-    cut_everywhere(1, 60, true, found);
+    found.is_unsynced = true;
+    cut_everywhere(1, 60, found);
     EXPECT_GT(found.lost, 100) << "a check that cannot fail shows nothing";
     EXPECT_EQ(found.broken, 0) << found.first;
 }

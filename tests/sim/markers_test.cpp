@@ -127,7 +127,9 @@ template <class F> void put_old_copies_back(std::uint64_t seed, F change) {
 TEST(markers, nodes_agree_while_all_type_and_runs_are_closed) {
     for (auto s : {821, 822}) {
         typing c(seed(s));
-        c.advance(61s); // if no run has ended, closings begin a minute after the start
+        c.advance(61s); // if no run has ended, closings begin one or two minutes after the start
+        c.resting = true;
+        c.await_closings(1);
         for (auto k = 0; k < 20; ++k) {
             c.resting = false;
             c.advance(1s + k * 10ms);

@@ -116,6 +116,7 @@ void scene::begin_visits() {
     start("edits a text", &scene::edits_a_text);
     start("reads slowly", &scene::reads_slowly);
     start("watches an object", &scene::watches_object);
+    start("holds a pointer", &scene::holds_a_pointer);
     start("watches a type", &scene::watches_type);
     start("watches an order", &scene::watches_order);
     start("watches another executor", &scene::watches_elsewhere);

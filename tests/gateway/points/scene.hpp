@@ -26,8 +26,9 @@ struct thing {
     dunlin::indexed<dunlin::counter> n;
     dunlin::latest<std::string> text;
     dunlin::text note;
+    dunlin::map<std::string, dunlin::ephemeral<std::int64_t>> pointers;
 };
-DUNLIN_OBJECT(thing, n, text, note)
+DUNLIN_OBJECT(thing, n, text, note, pointers)
 
 struct purse {
     dunlin::bounded_counter coins;
@@ -132,7 +133,8 @@ private:
         auto const& line = points.target_line;
         return authorizes_ && (line.empty() || line.starts_with("lib/gateway/ordered_watch.cpp"));
     }
-    awaitable<bool> watches_elsewhere(tcp::socket& s) { return watches(s, "/v1/side/thing/small?watch"); }
+    awaitable<bool> watches_elsewhere(tcp::socket& s) { return watches(s, "/v1/side/thing/small?watch&patches"); }
+    awaitable<bool> holds_a_pointer(tcp::socket& s);
     awaitable<bool> asks_shard(tcp::socket& s);
     awaitable<bool> watches_at_holder(tcp::socket& s) { return watches(s, "/v1/far/thing/small?watch"); }
     awaitable<bool> watches_shards(tcp::socket& s) { return watches(s, "/v1/far/thing?watch"); }

@@ -199,6 +199,14 @@ awaitable<bool> scene::watches(tcp::socket& s, std::string target, std::size_t s
     co_return co_await read(s, "data: ", 1);
 }
 
+awaitable<bool> scene::holds_a_pointer(tcp::socket& s) {
+    co_await connect(s);
+    co_await send(s, request("GET", "/v1/main/thing/small?watch&holds=pointers/ada"));
+    bool const is_served = co_await read(s, "data: ", 1);
+    co_await rest(1s);
+    co_return is_served;
+}
+
 awaitable<bool> scene::asks_shard(tcp::socket& s) {
     co_await connect(s);
     auto tokens = shard_token_; // so many that the gateway shortens the list
