@@ -145,9 +145,14 @@ void node_archive::generation_changed() {
     wake_.set();
 }
 
+/// True if an earlier run had another archive or none, so that only a new base can tell its drops.
+bool node_archive::may_lack_drop() const {
+    return saved_generation_ && (!*saved_generation_ || *saved_generation_ != generation_.id());
+}
+
 void node_archive::save() {
     constexpr std::size_t bytes_each_second = 10'000;
-    if (lacks_drop_) return; // the next start must know that too
+    if (may_lack_drop()) return; // the next start must know that too
     if (!parts_.uploads() || !generation_.id() || std::exchange(saved_version_, shipper_.version()) == saved_version_)
         return;
     encoder out;
@@ -242,7 +247,7 @@ awaitable<bool> node_archive::make_base(bool renews_all, bool forgets_lost) {
         bool const is_made = co_await bases_.make(renews_all || base_check_ == base_check::failed, forgets_lost);
         if (is_made) {
             base_check_ = base_check::passed;
-            lacks_drop_ = false;
+            saved_generation_.reset();
             outbox_.open();
         }
         co_return is_made;
@@ -314,7 +319,7 @@ awaitable<void> node_archive::check_base() {
     if (!base || base_check_ == base_check::passed || base->name.mark == unusable_base_) co_return;
     auto const mark = base->name.mark;
     bool is_usable = false;
-    if (!lacks_drop_) is_usable = co_await bases_.is_base_usable();
+    if (!may_lack_drop()) is_usable = co_await bases_.is_base_usable();
     base_check_ = is_usable ? base_check::passed : base_check::failed;
     if (!is_usable) unusable_base_ = mark;
     if (is_usable) outbox_.follow(bases_.last_segment());
@@ -392,7 +397,7 @@ void node_archive::begin_work(bytes_view saved) {
     decoder in(saved);
     if (!in.done()) {
         generation_.recall(in.u());
-        lacks_drop_ = !generation_.id();
+        saved_generation_ = generation_.id();
         weight_since_ = in.u();
         weight_ = in.u();
     }

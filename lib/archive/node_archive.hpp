@@ -70,8 +70,8 @@ private:
     std::chrono::milliseconds next_deletion_{};
     /// At each start, the node checks that the base fits its file. Nothing counts as archived before that.
     enum class base_check : std::uint8_t { due, failed, passed } base_check_ = base_check::due;
-    std::uint64_t unusable_base_ = 0; // its mark
-    bool lacks_drop_ = false;         // of a run without the archive, so only a new base can tell it
+    std::uint64_t unusable_base_ = 0;               // its mark
+    std::optional<std::uint64_t> saved_generation_; // the id in the file, until this run has made a base
     bool must_refresh_ = true, is_making_base_ = false, is_stopping_ = false;
     enum class restore_stage : std::uint8_t { none, partial, done } restore_ = restore_stage::none;
 
@@ -94,6 +94,7 @@ private:
     awaitable<void> work();
     awaitable<void> watch();
     awaitable<void> take_step();
+    bool may_lack_drop() const;
     awaitable<void> check_base();
     awaitable<bool> make_base(bool renews_all, bool forgets_lost);
     awaitable<void> make_new_base(bool deletes_older);

@@ -264,17 +264,22 @@ def test_a_drop_reaches_the_archive_after_a_restart(archive, worker, event):
     assert visits(archive) == {("main", "a"): 1, ("tenant", "home"): 5}
 
 
-def test_a_drop_by_a_script_without_the_archive_reaches_it(archive, monkeypatch):
+@pytest.mark.parametrize("has_another", [False, True])
+def test_a_drop_by_a_script_without_the_archive_reaches_it(archive, monkeypatch, has_another):
     with dunlin.Node(data="state") as node:
         write(node, "a")
         write(node.space("gone"), "old")
         write(node.space("tenant"), "home", count=100)
         write(node, "a")
+    Path("archive2").mkdir()
     with monkeypatch.context() as script:
-        script.delenv("DUNLIN_ARCHIVE")
+        script.setenv("DUNLIN_ARCHIVE", f"{archive}2") if has_another else script.delenv("DUNLIN_ARCHIVE")
         with dunlin.Node(data="state") as node:
             for name in "gone", "tenant":
                 node.space(name).drop(copies_left=0)
+            if has_another:
+                write(node.space("gone"), "new")
+                node.space("gone").drop(copies_left=0)
     with dunlin.Node(data="state") as node:
         write(node.space("tenant"), "home")
     assert visits(archive) == {("main", "a"): 2, ("tenant", "home"): 1}
