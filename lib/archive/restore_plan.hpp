@@ -36,7 +36,7 @@ private:
         std::uint32_t shards = 0, copies = 0;
     };
     std::map<std::string, std::map<writer_id, counts>> counts_; // what the portions of each writer say
-    std::uint64_t cut_ = UINT64_MAX; // the position of the first commit that is left out
+    std::uint64_t cut_ = UINT64_MAX;                            // the position of the first commit that is left out
 
     void forget_dropped();
     extent rehearse(std::string const& name, std::function<void(entry_body const&)> const& each = {}) const;
