@@ -12,6 +12,7 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 build=${DUNLIN_BUILD:-build/mutants}
 logs=$build/mutant_logs
+jobs=${DUNLIN_JOBS:-2}
 
 list() {
     cat <<'LIST'
@@ -460,12 +461,12 @@ check_list() {
     return 1
 }
 
-run_check() { # MUTANT PROGRAM FILTER
+run_check() { # MUTANT PROGRAM FILTER LOG
     local arguments=("--gtest_filter=$3" --gtest_fail_fast)
     if [[ $2 == fuzz_* ]]; then arguments=("$PWD/tests/fuzz/corpus/${2#fuzz_}" "-$3"); fi
     local program=$PWD/$build/$2
     if [[ $build == /* ]]; then program=$build/$2; fi
-    (cd "$logs" && DUNLIN_MUTANT=$1 timeout --kill-after=5 300 "$program" "${arguments[@]}") >"$logs/$1.log" 2>&1 </dev/null
+    (cd "$logs" && DUNLIN_MUTANT=$1 timeout --kill-after=5 300 "$program" "${arguments[@]}") >"$4" 2>&1 </dev/null
 }
 
 # "NAME [SEED]" of the first test of a log that failed or that ended the program.
@@ -486,6 +487,41 @@ killer() {
         END { print name, said != "" ? said : seed }' "$1"
 }
 
+passes() { # NUMBER PROGRAM FILTER
+    local log=$logs/none_$1.log
+    if run_check none "$2" "$3" "$log" && grep -qE '^\[  PASSED  \] [1-9]|, nothing found$' "$log"; then
+        printf 'passes    %-10s %s\n' "$2" "$3"
+    else
+        printf 'FAILED    %-10s %s, without any bug\n%s\n' "$2" "$3" "$(tail -n 30 "$log" | sed 's/^/    /')"
+    fi
+}
+
+finds() { # NUMBER AREA MUTANT PROGRAM FILTER
+    local log=$logs/$3_$1.log check seed with
+    if run_check "$3" "$4" "$5" "$log"; then
+        printf 'SURVIVED  %-9s %-38s %s %s\n' "${@:2}"
+        return
+    fi
+    read -r check seed < <(killer "$log")
+    if [ -z "$check" ]; then
+        printf 'FAILED    %-9s %-38s no test ran, see %s\n' "$2" "$3" "$log"
+        return
+    fi
+    with=${seed:+seed $seed}
+    printf 'killed    %-9s %-38s by %s, %s\n' "$2" "$3" "$check" "${with:-no seed needed}"
+}
+
+# Calls FUNCTION with the number and the words of each line of the input, several at a time.
+for_each_line() { # FUNCTION
+    local number=0 words
+    while read -r -a words; do
+        while (($(jobs -pr | wc -l) >= jobs)); do wait -n || true; done
+        number=$((number + 1))
+        "$1" $number "${words[@]}" &
+    done
+    wait
+}
+
 check_list || exit
 case ${1:-} in
 --check) exit ;;
@@ -495,35 +531,10 @@ chosen=$(wanted "$@")
 [ -n "$chosen" ] || { echo "No planted bug is called like that." && exit 1; }
 
 mkdir -p "$logs"
-cmake --build "$build" -j "${DUNLIN_JOBS:-2}" --target $(awk '{ print $3 }' <<<"$chosen" | sort -u)
+cmake --build "$build" -j "$jobs" --target $(awk '{ print $3 }' <<<"$chosen" | sort -u)
 
-failed=0 killed=0 survived=0
-while read -r program filter; do
-    if run_check none "$program" "$filter" && grep -qE '^\[  PASSED  \] [1-9]|, nothing found$' "$logs/none.log"; then
-        printf 'passes    %-10s %s\n' "$program" "$filter"
-    else
-        printf 'FAILED    %-10s %s, without any bug\n' "$program" "$filter"
-        tail -n 30 "$logs/none.log"
-        failed=$((failed + 1))
-    fi
-done < <(awk '{ print $3, $4 }' <<<"$chosen" | sort -u)
+{ awk '{ print $3, $4 }' <<<"$chosen" | sort -u | for_each_line passes && for_each_line finds <<<"$chosen"; } | tee "$logs/verdicts"
 
-while read -r area name program filter; do
-    if run_check "$name" "$program" "$filter"; then
-        printf 'SURVIVED  %-9s %-38s %s %s\n' "$area" "$name" "$program" "$filter"
-        survived=$((survived + 1))
-        continue
-    fi
-    read -r check seed < <(killer "$logs/$name.log")
-    if [ -z "$check" ]; then
-        printf 'FAILED    %-9s %-38s no test ran, see %s\n' "$area" "$name" "$logs/$name.log"
-        failed=$((failed + 1))
-        continue
-    fi
-    with=${seed:+seed $seed}
-    printf 'killed    %-9s %-38s by %s, %s\n' "$area" "$name" "$check" "${with:-no seed needed}"
-    killed=$((killed + 1))
-done <<<"$chosen"
-
-echo "$killed killed, $survived survived, $failed failed"
-[ $failed = 0 ] && [ $survived = 0 ]
+count() { grep -c "^$1  " "$logs/verdicts" || true; }
+echo "$(count killed) killed, $(count SURVIVED) survived, $(count FAILED) failed"
+[ "$(count killed)" = "$(wc -l <<<"$chosen")" ] && [ "$(count FAILED)" = 0 ]
