@@ -86,17 +86,18 @@ TEST(rights, of_a_node_without_a_file_stay_with_its_heir) {
         auto const guest = c.add([](std::size_t, dunlin::options& o) { o.data("").save_at_members(true); });
         c.restart(guest);
         c.advance(2s);
-        dunlin::sim::faults slow; // the stop must last until the node looks at its idle counters
+        dunlin::sim::faults slow; // a change of the heir must arrive while the node stops
         slow.delay_min = 30ms;
         c.wire().set_faults(slow);
         deposit(c, guest, 10);
         c.advance(n * 20ms);
+        deposit(c, 0, 1);
         c.stop(guest);
         auto const has_wish = [](auto& p) {
             return std::ranges::any_of(p->balance.shares(), [](auto const& s) { return s.wanted > 0; });
         };
         EXPECT_FALSE(asked(c, 0, has_wish)) << n;
-        EXPECT_EQ(spend(c, 0, 10), answer::spent) << n;
+        EXPECT_EQ(spend(c, 0, 11), answer::spent) << n;
     }
 }
 

@@ -127,17 +127,23 @@ TYPED_TEST(get_or_create_at_once, keeps_all_later_writes_also_after_erases) {
 }
 
 TEST(get_or_create, with_different_unique_values_creates_at_only_one_node) {
-    shop<named_cart> c(seed(6));
-    dunlin::sim::faults slow;
-    slow.delay_min = 40ms;
-    c.wire().set_faults(slow);
-    std::vector<bool> is_creator;
-    for (std::size_t i = 0; i < 3; ++i)
-        c.spawn(i, [&is_creator, i](dunlin::node& n) { return note_creation(n, std::to_string(i), is_creator); });
-    c.advance(5s);
-    EXPECT_EQ(is_creator.size(), 3U);
-    EXPECT_EQ(std::ranges::count(is_creator, true), 1);
-    c.expect_items({"0", "1", "2"});
+    // Each of the two callers hears from the third node long before it hears of its rival.
+    for (std::size_t first = 0; first < 3; ++first) {
+        shop<named_cart> c(seed(6));
+        auto const second = (first + 1) % 3;
+        text const a = "n" + std::to_string(first), b = "n" + std::to_string(second);
+        dunlin::sim::faults slow;
+        slow.delay_min = 40ms;
+        c.wire().set_faults(a, b, slow);
+        c.wire().set_faults(b, a, slow);
+        std::vector<bool> is_creator;
+        c.spawn(first, [&](dunlin::node& n) { return note_creation(n, a, is_creator); });
+        c.spawn(second, [&](dunlin::node& n) { return note_creation(n, b, is_creator); });
+        c.advance(5s);
+        EXPECT_EQ(is_creator.size(), 2U) << first;
+        EXPECT_EQ(std::ranges::count(is_creator, true), 1) << first;
+        c.expect_items({a, b});
+    }
 }
 
 template <class Cart> struct get_or_create_offline : testing::Test {};
