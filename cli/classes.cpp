@@ -8,6 +8,7 @@
 #include "terminal.hpp"
 #include <boost/json/parse.hpp>
 #include <dunlin/net/explain.hpp>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 #include <set>

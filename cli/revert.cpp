@@ -6,6 +6,7 @@
 #include <dunlin/crdt/json/json_text.hpp>
 #include <dunlin/crdt/json/time_text.hpp>
 #include <dunlin/crdt/type/description.hpp>
+#include <dunlin/lib/figures/alarm_lines.hpp>
 #include <dunlin/net/system.hpp>
 #include <iostream>
 

@@ -1,5 +1,6 @@
 #include "thread_check.hpp"
 #include "../error.hpp"
+#include <utility>
 
 namespace dunlin {
 

@@ -2,6 +2,7 @@
 #include "../../net/system/crypto.hpp"
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
+#include <functional>
 
 namespace dunlin::deciding {
 

@@ -3,6 +3,7 @@
 #include "../../log.hpp"
 #include "../../rules.hpp"
 #include "../../space/core/entries/log_row.hpp"
+#include "../../space/features/space_waits.hpp"
 #include "../../space/turns/atomic_now.hpp"
 #include "../context/environment.hpp"
 

@@ -26,6 +26,7 @@
 #include "../../../crdt/json/json_text.hpp"
 #include "../../../crdt/json/parse_json.hpp"
 #include "../../../crdt/type/description.hpp"
+#include "../../../net/explain.hpp"
 #include "../../../net/system/crypto.hpp"
 #include "../../call/awaited.hpp"
 #include "../../space/core/schema/filling.hpp"
