@@ -349,7 +349,7 @@ std::unique_ptr<type_ops const> make_register_ops(value_access const& access, re
 
 type_ops const& with_constructor(type_ops const& base, void (*make)(void* at)) {
     auto const& of = static_cast<register_ops const&>(base);
-    if (of.may_end()) return base; // it has no value that rules could check
+    if (of.may_end()) return of; // it has no value that rules could check
     auto access = of.access_;
     access.make = make;
     return *new register_ops(access, of.view_, of.default_);

@@ -111,7 +111,7 @@ void expiry_sweeper::leases_changed(std::int64_t ended_ms) {
     for (auto& [o, x] : all_)
         if (o->type()->may_end_below) all.push_back(o);
     std::sort(all.begin(), all.end(),
-              [](auto a, auto b) { return a->hash != b->hash ? a->hash < b->hash : a->key < b->key; });
+              [](object* a, object* b) { return a->hash != b->hash ? a->hash < b->hash : a->key < b->key; });
     auto now = now_ms();
     for (auto o : all) {
         auto& x = all_.find(o)->second;
