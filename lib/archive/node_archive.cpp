@@ -290,12 +290,20 @@ awaitable<void> node_archive::make_new_base(bool deletes_older) {
     co_await delete_before(files_, base.name);
 }
 
+static awaitable<std::exception_ptr> exception_of(awaitable<void> work) {
+    try {
+        co_await std::move(work);
+    } catch (...) { co_return std::current_exception(); }
+    co_return nullptr;
+}
+
 /// Lets a procedure of the node wait for one of the archive.
 awaitable<void> node_archive::run(awaitable<void> work) {
-    auto const begin = [&](auto done) { boost::asio::co_spawn(node_.context.executor, std::move(work), done); };
-    auto const thrown = co_await node_.context.tasks.call<std::exception_ptr>(begin);
+    auto const begin = [&](auto done) { tasks_.spawn(exception_of(std::move(work)), done); };
+    auto const ended = co_await node_.context.tasks.call<error_and<std::exception_ptr>>(begin);
+    if (ended.first) throw procedures::interrupted();
     try {
-        if (thrown) std::rethrow_exception(thrown);
+        if (ended.second) std::rethrow_exception(ended.second);
     } catch (failure const& e) {
         throw boost::system::system_error(reworded(node_errc::archive_failed, about(e.what())));
     }

@@ -182,12 +182,17 @@ TEST(points, are_all_co_awaits_of_the_library_and_each_is_suspended_in_some_run)
             "lib/call/procedures.",   "lib/node",  "lib/backup/", "lib/purge/", "lib/repair/", "lib/decide/",
             "lib/space/own_objects.", "lib/leave/"};
         if (std::ranges::any_of(procedures, [&](auto const* path) { return line.starts_with(path); })) continue;
+        // These do too, and tests/sim/archive/strikes_test.cpp strikes after each step.
+        if (line.starts_with("lib/archive/")) continue;
+        // tests/lib/threaded_calls_test.cpp stops the node while these run on its thread.
+        if (line.starts_with("lib/threaded_watch.") || line.starts_with("lib/threads/")) continue;
         // tests/sim/rules_test.cpp cancels these at each step, and stops, destroys and kills their node.
         auto const struck = {"lib/transact", "lib/query"};
         if (std::ranges::any_of(struck, [&](auto const* path) { return line.starts_with(path); })) continue;
         // These only pass on the answers of other calls.
-        auto const wrappers = {"lib/dynamic.cpp", "lib/space.", "lib/call/prompt_call.", "lib/call/with_token.",
-                               "lib/threaded_node."};
+        auto const wrappers = {"lib/dynamic.cpp",      "lib/space.",         "lib/call/prompt_call.",
+                               "lib/call/with_token.", "lib/threaded_node.", "lib/threaded_query.",
+                               "lib/blocking.",        "lib/rules.",         "lib/call/awaited."};
         if (std::ranges::any_of(wrappers, [&](auto const* path) { return line.starts_with(path); })) continue;
         EXPECT_TRUE(found.contains(line) || drives_the_simulator || is_of_another_library || awaits_one_call)
             << line << " is not compiled with a point";
