@@ -114,9 +114,9 @@ installed() { # BUILD_SHARED_LIBS
     refuses_another_boost "$work/tar"
 }
 
-# The limit is for g++ on x86-64. A program that uses more of dunlin than hello.cpp is larger: see docs/guides/install.md.
+# The limit is for g++ on x86-64. A program that uses more of dunlin than hello.cpp is larger: see docs/reference/building.md.
 size() { # [PREFIX]
-    local prefix=${1:-$work/prefix} compiler=${CXX:-g++} limit=10900000 linker bytes
+    local prefix=${1:-$work/prefix} compiler=${CXX:-g++} limit=11800000 linker bytes
     if [ -z "${1:-}" ]; then
         . <(block 'shell: package' docs/guides/install.md | sed "s|cmake -B|cmake -S '$top' -B|; s|-j 2|-j $jobs|; s|~/dunlin|'$prefix'|")
     fi

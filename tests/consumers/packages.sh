@@ -46,12 +46,24 @@ loads_only_its_own() { # MAPS
     done
 }
 
+# Reads the names of bundled libraries. The licences of those that come with libcurl have the names of Debian's packages.
+licence_names() {
+    local file
+    while read -r file; do
+        if [[ $file =~ ^$libraries ]]; then
+            echo "${BASH_REMATCH[1]}" | sed 's/crypto/ssl/; s/sqlite/sqlite3/'
+        else
+            dpkg -S "*/$(sed -E 's/-[0-9a-f]{8}//' <<<"$file")" | cut -d: -f1 | grep . || echo "$file"
+        fi
+    done
+}
+
 wheel() { # PYTHON
     local wheel name
     "$top/run" wheel "$1" | tee built
     wheel=$top/$(tail -n 1 built)
     [[ $wheel == *manylinux*.whl ]] || die "$wheel is no portable wheel"
-    (($(stat -c %s "$wheel") < 20000000)) || die "$wheel has more than 20 MB"
+    (($(stat -c %s "$wheel") < 24000000)) || die "$wheel has more than 24 MB"
 
     say 'install it, with no program on the PATH'
     new_environment "$1"
@@ -63,8 +75,8 @@ wheel() { # PYTHON
 
     say 'each library has its licence'
     local site=(venv/lib/python3.??/site-packages)
-    for name in cli11 nanobind robin_map $(ls "$site/dunlin.libs" | sed -E 's/^lib([a-z0-9]+).*/\1/; s/crypto/ssl/'); do
-        grep -qiE 'permission|redistribution|public.domain' "$site"/dunlin-*.dist-info/licenses/bundled/"$name.txt" ||
+    for name in cli11 nanobind robin_map $(ls "$site/dunlin.libs" | licence_names); do
+        grep -qiE 'permission|redistribut|public.domain' "$site"/dunlin-*.dist-info/licenses/bundled/"$name.txt" ||
             die "the licence of $name is missing"
     done
 
