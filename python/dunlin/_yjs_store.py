@@ -42,6 +42,10 @@ class Marker(Object, name="yjs_erased"):
     is_set: Flag
 
 
+class Erased(ValueError):
+    """An update for a document that was erased for good."""
+
+
 def _begin(space: Space, stored: Document) -> None:
     """get_or_create() without a wait: the document is open already, and this may run on an event loop."""
     if not exists(stored):
@@ -151,7 +155,7 @@ class Replica:
         """Raises ValueError for a bad update. With `may_be_known`, only its news are stored, if all its causes are here."""
         _guarded(lambda: pycrdt.get_state(self._mender.mend(update)))
         if self._marker.is_set:
-            raise ValueError(f"the document {key_of(self._stored)!r} was erased for good; use another name")
+            raise Erased(f"the document {key_of(self._stored)!r} was erased for good; use another name")
         try:
             self._learn([update])
             update = self._mender.mend(update)

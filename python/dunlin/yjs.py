@@ -26,7 +26,7 @@ from ._errors import Error
 from ._object import Ephemeral, Object
 from ._space import Space
 from ._watch import Change, Watch
-from ._yjs_store import Document, Marker, Replica, erase_for_good, whole_copies
+from ._yjs_store import Document, Erased, Marker, Replica, erase_for_good, whole_copies
 
 __all__ = ["Document", "Endpoint", "aerase", "aload", "asave", "erase", "load", "save"]
 
@@ -383,6 +383,8 @@ class Endpoint:
             try:
                 await self._space.aready()
                 cost = len(data) / self._max_bytes + self._take(room, own, wire.Reader(data))
+            except Erased:
+                raise _Closed(_GOING_AWAY, "the document was erased") from None
             except (ValueError, RecursionError) as failure:
                 raise _Closed(_BAD_DATA, str(failure)) from None
             except Error as failure:

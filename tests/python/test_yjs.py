@@ -247,6 +247,21 @@ def test_deleted_text_leaves_and_makes_room(node):
     assert str(yjs.load(node, "doc").get("text", type=pycrdt.Text)) == "hello"
 
 
+@pytest.mark.parametrize("turns", range(8))
+def test_an_editor_that_types_during_the_erase_is_told_of_it(node, turns):
+    async def work():
+        one = Client(yjs.Endpoint(node, authorize=by_query))
+        await until(lambda: one.is_synced)
+        for _ in range(turns):  # either the edit or the watch finds the erase first
+            await asyncio.sleep(0)
+        one.text += "late"
+        await yjs.aerase(node, "doc")
+        await until(one.task.done)
+        assert one.closed == 1001
+
+    asyncio.run(work())
+
+
 def test_an_erased_document_does_not_come_back(node):
     async def work():
         endpoint = yjs.Endpoint(node, authorize=by_query)
