@@ -165,6 +165,11 @@ void pinned::refuse_revival() const {
     if (is_gone() && !object_->type()->has_lives) throw_not_found(object_->type()->name, object_->key);
 }
 
+one_moment pinned::hold_time() const {
+    used();
+    return one_moment(space_.get());
+}
+
 /// An empty object without a life, so the space refuses each change of it.
 static object& stand_in_for(object const& gone) {
     auto& one = gone.type()->stand_in;
@@ -234,6 +239,7 @@ pinned pinned::frozen() const {
 
 pinned snapshot_or_nothing(pinned const& object) {
     if (object.is_empty() || (object.is_frozen() && !object_in(object).type()->is_transactional)) return object;
+    auto const moment = object.hold_time();
     if (!object.exists()) return {};
     if (object.is_in_transaction() && transacting::private_copy::of(object).is_dirty())
         return transacting::private_copy::of(object).closed_twin().frozen();

@@ -2,6 +2,7 @@
 #pragma once
 #include "../crdt/object.hpp"
 #include "error.hpp"
+#include "one_moment.hpp"
 #include "receipt.hpp"
 
 namespace dunlin {
@@ -83,6 +84,8 @@ public:
     void refuse_revival() const;
     /// From now on is_gone() is false. For a program that empties the object itself, and so knows of that.
     void allow_revival() { tie_.can_tell_end = false; }
+    /// The object does not expire while the result lives.
+    one_moment hold_time() const;
 
 protected:
     /// Throws bad_call if this ref is empty.

@@ -98,6 +98,7 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
     auto found = type && body->synced() ? body->find(*type, t[3]) : nullptr;
     if (!found || type->is_transactional || wanted.copies > 0 || wanted.rights || !q.idempotency_key.empty())
         return outcome::waits;
+    one_moment const moment(body.get());
     if (checks_new_objects(*type->ops, type->schema) && !found->shows()) return outcome::waits;
     bool const is_alone = s.saving->comes_alone() && !wanted.saved;
     try {

@@ -144,6 +144,7 @@ bool objects::read_now(served_space& s, target const& t, response& a) const {
     // If the space is not synced yet, `type` is null, and the request has to wait for the peers.
     auto type = body.synced() ? body.find_type(t[2]) : nullptr;
     auto found = type ? body.find(*type, t[3]) : nullptr;
+    one_moment const moment(&body);
     if (!found || !found->shows()) return false;
     show_object(object_json(*found), a);
     return true;

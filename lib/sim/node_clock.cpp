@@ -27,10 +27,19 @@ node_clock::node_clock(world& w, std::string_view name) : world_(w) {
 
 std::chrono::milliseconds node_clock::wall_now() const {
     if (frozen_) return *frozen_;
-    return wall_start + std::chrono::floor<std::chrono::milliseconds>(world_.now() + drifted() + offset_);
+    auto const error = drifted() + offset_ + (has_jumped() ? late_jump_ : nanoseconds());
+    if (!has_jumped()) --readings_before_jump_;
+    return wall_start + std::chrono::floor<std::chrono::milliseconds>(world_.now() + error);
+}
+
+void node_clock::jump_after(std::size_t readings, nanoseconds by) {
+    if (has_jumped()) offset_ += late_jump_;
+    readings_before_jump_ = readings;
+    late_jump_ = by;
 }
 
 void node_clock::skew(nanoseconds error) {
+    jump_after(0, {});
     offset_ = error;
     drift_since_ = world_.now();
 }

@@ -21,6 +21,8 @@ class node_clock final : public clock {
     std::optional<std::chrono::milliseconds> frozen_;
     nanoseconds slept_{};               // the steady clock does not count this time
     std::optional<nanoseconds> asleep_; // when the present sleep began
+    nanoseconds late_jump_{};
+    mutable std::size_t readings_before_jump_ = 0;
 
     nanoseconds drifted() const { return (world_.now() - drift_since_) / 1'000'000 * drift_ppm_; }
 
@@ -35,6 +37,10 @@ public:
 
     /// Moves the wall clock forward, or back if `by` is negative.
     void jump(nanoseconds by) { offset_ += by; }
+    /// Like jump(), once the wall clock has been read so many more times. Virtual time stands still within a handler,
+    /// so only this lets a deadline pass between two of its lines. It replaces such a jump that has not come yet.
+    void jump_after(std::size_t readings, nanoseconds by);
+    bool has_jumped() const { return readings_before_jump_ == 0; }
     /// Makes the wall clock wrong by exactly `error` now. Drift adds to that.
     void skew(nanoseconds error);
     void drift(std::int64_t parts_per_million);

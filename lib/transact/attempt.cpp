@@ -1,6 +1,7 @@
 #include "attempt.hpp"
 #include "../../net/explain.hpp"
 #include "../../net/system/rare_path.hpp"
+#include "../snapshot.hpp"
 #include "../space/core/schema/schema.hpp"
 #include "kept_result.hpp"
 
@@ -273,7 +274,7 @@ awaitable<pinned> attempt::find(query_scope in, struct_ops const& type, std::str
     auto finding = type.is_transactional() ? open_copy(in, type, key) : in.storage().find(in, type, key);
     auto const found = co_await std::move(finding);
     if (found.is_empty() || !found.exists()) co_return pinned();
-    co_return type.is_transactional() ? found : found.frozen();
+    co_return type.is_transactional() ? found : snapshot_or_nothing(found);
 }
 
 void attempt::allow_unchecked(char const* call) const {

@@ -197,8 +197,13 @@ public:
             engine::mark_transaction([this] { return is_in_transaction(); });
         mark_space();
         engine::change const locked(box_->of);
-        if constexpr (std::same_as<T, dynamic_field>) box_->value.refuse_revival();
-        return f(box_->value);
+        if constexpr (std::same_as<T, dynamic_field>) {
+            auto const moment = box_->value.hold_time();
+            box_->value.refuse_revival();
+            return f(box_->value);
+        } else {
+            return f(box_->value);
+        }
     }
     void mark_space() const {
         if constexpr (std::same_as<T, dynamic_field>) engine::mark_space(box_->value.space_name());

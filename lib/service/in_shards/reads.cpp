@@ -207,6 +207,7 @@ awaitable<std::string> send_snapshot(space here, std::string arguments) {
     if (!o->type()->known)
         throw system_error(node_errc::unknown_type,
                            "'" + printable(o->type()->name) + "' at a holder; declare it on every node");
+    one_moment const moment(here.body().get());
     o->prepare();
     if (o->in_turn) here.body()->seal();
     co_return sharding::encoded(o->shows(), o->shows() ? snapshot_bytes(*o) : std::string(), o->now_ms());

@@ -126,7 +126,10 @@ query_body query_named(space const& in, sharding::index_query r) {
     return {in, *type.ops, plan_named(type, std::move(r))};
 }
 
-std::string json_of(any_ref const& o) { return o.exists() ? o.json() : "null"; }
+std::string json_of(any_ref const& o) {
+    auto json = o.json(); // before the test, because the object may expire between the two
+    return o.exists() ? std::move(json) : "null";
+}
 
 void refuse_if_late(space const& in, arrival arrived) {
     if (arrived && in.body()->context().now() - *arrived >= change_patience)
@@ -257,7 +260,7 @@ awaitable<std::string> get_selected(space in, selected_request r) {
     any_ref const o = co_await any_objects(in).open(type.name, r.key, use_awaitable);
     in.body()->turns().try_seal();
     auto const plan = plan_named(type, asked);
-    co_return o.exists() && is_selected(*in.body()->find(type, r.key), plan.shape, plan.range) ? o.json() : "null";
+    co_return o.exists() && is_selected(*in.body()->find(type, r.key), plan.shape, plan.range) ? json_of(o) : "null";
 }
 
 awaitable<std::string> get_reached(space in, reached_request r) {

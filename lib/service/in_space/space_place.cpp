@@ -1,4 +1,5 @@
 #include "space_place.hpp"
+#include "../../snapshot.hpp"
 #include "../../space/features/indexes.hpp"
 #include "../rules/places.hpp"
 #include "scan.hpp"
@@ -21,8 +22,7 @@ pinned snapshot_of(space const& in, object& o) {
         return {nullptr, objects.snapshot(o)};
     }
     objects.pin(o);
-    pinned const live(in.body(), &o);
-    return live.exists() ? live.frozen() : pinned();
+    return snapshot_or_nothing(pinned(in.body(), &o));
 }
 
 /// The cold objects are read together, but only a few at a time are pinned.
@@ -43,8 +43,7 @@ awaitable<std::vector<pinned>> load_in_space(space in, struct_ops const& type, s
         }
         if (cold.empty()) break;
         auto const objects = co_await rules::insider::open_all(in, type, std::move(cold));
-        for (std::size_t k = 0; k < objects.size(); ++k)
-            if (objects[k].exists()) found[places[k]] = objects[k].frozen();
+        for (std::size_t k = 0; k < objects.size(); ++k) found[places[k]] = snapshot_or_nothing(objects[k]);
     }
     co_return found;
 }

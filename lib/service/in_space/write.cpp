@@ -139,6 +139,7 @@ verdict space_writer::check_condition() const {
 
 /// Answers the request if it returns false. No wait may come between it and the change.
 bool space_writer::may_change() {
+    one_moment const moment(&body_);
     body_.turns().require_no_atomic();
     if (r_.condition.version) {
         found().prepare();
@@ -227,6 +228,7 @@ awaitable<write_results> space_writer::write_together(space in, std::span<write_
 
 /// Returns false if the request should wait for rights.
 bool space_writer::attempt(rights_wait const* waiting) {
+    one_moment const moment(&body_);
     if (!may_change()) return true;
     if ((r_.may_share_entry || r_.declared) && !needs_atomic()) { // a program may erase more than an atomic can
         change();
@@ -258,6 +260,7 @@ awaitable<void> space_writer::change_with_rights() {
 }
 
 void space_writer::take_snapshot() {
+    one_moment const moment(&body_);
     auto& o = found();
     result_.exists = o.shows() && !is_other_life();
     if (!result_.exists) return;

@@ -257,6 +257,7 @@ awaitable<receipt> writing::try_change(bool may_stay) {
         if (time > std::chrono::seconds(1) || !body_.features().cleanups.awaits_cascade(*o_)) break;
         co_await pause(in_, time);
     }
+    one_moment const moment(&body_);
     bool const is_replaced = what_.life && !o_->made_by()->find_life(o_->value(), *what_.life);
     if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
     life_ = !what_.creates ? o_->life() : what_.shares_life ? shared_life(body_, *o_) : new_life(body_);

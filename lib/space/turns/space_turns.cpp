@@ -365,10 +365,10 @@ void space_turns::require_no_atomic() const {
 void space_turns::begin_atomic() {
     require_own_atomic();
     seal();
-    atomic_began_ms_ = context_.now_ms();
     inside_atomic_.emplace(context_.threads());
     types_.codec.host().set_undo(&turn_.begin_atomic());
     atomic_now = &context_;
+    hold_time();
 }
 
 std::uint64_t space_turns::commit_atomic() {
@@ -400,6 +400,7 @@ void space_turns::roll_back() {
 void space_turns::end_atomic() {
     types_.codec.host().set_undo(nullptr);
     atomic_now = nullptr;
+    release_time();
     inside_atomic_.reset();
 }
 

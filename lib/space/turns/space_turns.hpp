@@ -35,8 +35,15 @@ public:
     bool favour(bool is) { return std::exchange(is_favoured_, is); }
     /// Admits one turn although the disk is behind. A checkpoint may use up the room that ready() has found.
     void promise_room() { promise_ = promise::given; }
-    /// The time for expiries. It stands still in an atomic.
-    std::int64_t now_ms() const { return in_atomic() ? atomic_began_ms_ : context_.now_ms(); }
+    /// The time for expiries. From its first use, it stands still in an atomic, and in a one_moment.
+    std::int64_t now_ms() const {
+        if (!time_holds_ || !held_ms_) held_ms_ = context_.now_ms();
+        return *held_ms_;
+    }
+    void hold_time() {
+        if (!time_holds_++) held_ms_.reset();
+    }
+    void release_time() { --time_holds_; }
     bool in_atomic() const { return turn_.is_atomic(); }
     /// False inside an atomic, and while changes of a peer are applied.
     bool may_seal() const { return !turn_.is_atomic() && !turn_.is_applying(); }
@@ -148,7 +155,8 @@ private:
     bool is_erase_ = false; // erase() causes the next call of touched()
     bool is_favoured_ = false;
     enum class promise : std::uint8_t { none, given, used } promise_ = promise::none;
-    std::int64_t atomic_began_ms_ = 0;
+    unsigned time_holds_ = 0;
+    mutable std::optional<std::int64_t> held_ms_;
     object const* with_new_lives_ = nullptr; // this call of touched() may find the object missing
 
     bool lacks_room(bool as_erase) const { return as_erase ? log_.is_full_for_erases() : log_.is_full(); }
