@@ -369,6 +369,7 @@ void space_turns::begin_atomic() {
     types_.codec.host().set_undo(&turn_.begin_atomic());
     atomic_now = &context_;
     hold_time();
+    now_ms(); // so that all objects that exist at its start last until its end
 }
 
 std::uint64_t space_turns::commit_atomic() {
