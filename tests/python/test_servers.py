@@ -20,7 +20,8 @@ def server(start):
     def started(*command):
         port = free_port()
         # On a busy machine, a worker imports for longer than the 5 s after which uvicorn would kill it.
-        of_uvicorn = ["--port", str(port), "--no-access-log", "--timeout-worker-healthcheck", "60"]
+        # uvicorn may wait that long for a killed worker too, so it must be less than the patience of eventually().
+        of_uvicorn = ["--port", str(port), "--no-access-log", "--timeout-worker-healthcheck", "30"]
         place = of_uvicorn if command[0] == "uvicorn" else ["-b", f"127.0.0.1:{port}"]
         settings = {"PYTHONPATH": str(TOP / "examples/python"), "PYTHONDONTWRITEBYTECODE": "1", "HOME": os.getcwd()}
         process = start(sys.executable, "-m", *command, *place, **settings)
