@@ -17,7 +17,7 @@ void log_reader::collect(id_vector const& have, std::size_t budget_bytes, std::f
         range.more = !log_.collect(mine, known_.table(), budget_bytes, range.list);
         return answer(std::move(range));
     }
-    auto rows_read = [=, this, mine = std::move(mine), answer = std::move(answer)](bool failed, auto& rows) mutable {
+    auto rows_read = [=, this, answer = std::move(answer)](bool failed, auto& rows) mutable {
         if (!failed) return answer(in_rows(row, rows, mine, budget_bytes));
         log_range none;
         none.more = true;
