@@ -295,7 +295,7 @@ void node_body::stop(done_handler handler) {
     auto const go_on = [this, &state](boost::system::error_code) {
         if (state.has_ended()) return;
         bool const may_have_changes = !state.is(node_stage::starting) && !state.is(node_stage::failed);
-        state.enter(node_stage::stopping);
+        state.enter(sharded_ ? node_stage::draining : node_stage::stopping);
         context.tasks.interrupt(); // ends a start, a backup, a purge, a repair and a removal
         context.tasks.spawn(shut_down(may_have_changes));
     };
@@ -331,6 +331,7 @@ awaitable<void> node_body::shut_down(bool may_have_changes) {
         context.alarm({failure_.message(), severity::error});
     });
     if (sharded_) co_await sharded_->stop();
+    if (context.state.is(node_stage::draining)) context.state.enter(node_stage::stopping);
     deadline->expires_after(std::chrono::minutes(2), give_up); // a disk that is only slow must be able to finish
     co_await leave.after_last_calls();
     co_await decisions.stop();

@@ -242,6 +242,39 @@ TEST(rules, a_call_that_is_struck_at_any_step_neither_keeps_nor_doubles_its_name
     expect_paths_reached("cleanup:");
 }
 
+awaitable<void> publish(dunlin::sharded in, text key) {
+    auto const fill = [&](article& a) { a.slug = key; };
+    co_await in.create<article>(key, fill);
+}
+
+/// Node 2 stops while it makes articles for another node. Returns how their calls have ended.
+std::set<error_code> outcomes_of_a_stop(std::size_t caller, int steps, bool has_voters) {
+    blog c(seed(23 + steps), true);
+    std::vector<outcome> calls(12);
+    for (std::size_t k = 0; k < calls.size(); ++k)
+        calls[k] = c.begin(caller, publish(c.shards.at(caller).first, std::to_string(k)));
+    c.advance(steps * 400us);
+    if (!has_voters) c.kill(1 - caller);
+    strike_node_2(c, strike::stop);
+    std::set<error_code> all;
+    for (auto const& call : calls) all.insert(c.end_of(call));
+    return all;
+}
+
+TEST(rules, a_holder_that_stops_finishes_its_running_writes) {
+    for (std::size_t const caller : {0, 1})
+        for (int steps = 0; steps < 20; ++steps)
+            EXPECT_EQ(outcomes_of_a_stop(caller, steps, true), std::set{works}) << caller << " " << steps;
+}
+
+TEST(rules, a_holder_that_cannot_finish_a_write_does_not_tell_the_caller_that_it_has_stopped) {
+    std::set<error_code> all;
+    for (std::size_t const caller : {0, 1})
+        for (int steps = 0; steps < 20; ++steps) all.merge(outcomes_of_a_stop(caller, steps, false));
+    EXPECT_TRUE(all.contains(node_errc::unknown_outcome));
+    EXPECT_FALSE(all.contains(node_errc::stopped));
+}
+
 struct jar {
     dunlin::latest<std::int64_t> coins;
     dunlin::transactional rule;

@@ -1,5 +1,5 @@
 // Node state: where a node is in its life. Each transition is checked, also in release builds.
-// Threads  Used only on the executor of the node, except has_started().
+// Threads  Used only on the executor of the node, except the questions about its stage.
 #pragma once
 #include "../../../crdt/error.hpp"
 #include <atomic>
@@ -7,10 +7,11 @@
 
 namespace dunlin {
 
-///   created ◀──▶ starting ──▶ running or failed ──▶ stopping ──▶ stopped
+///   created ◀──▶ starting ──▶ running or failed ──▶ draining ──▶ stopping ──▶ stopped
 ///
+/// Only a node with shards drains: it takes no new calls, and lets the running ones finish.
 /// A start that can be tried again leads back to `created`. A node can be stopped or destroyed in each stage.
-enum class node_stage : std::uint8_t { created, starting, running, failed, stopping, stopped };
+enum class node_stage : std::uint8_t { created, starting, running, failed, draining, stopping, stopped };
 /// Whether this run can still serve. It only gets worse.
 enum class node_health : std::uint8_t { sound, needs_restart, removed };
 /// See lib/repair/repair.hpp. `failed`: the handover could not be completed after the changes had ended.
@@ -24,13 +25,15 @@ public:
     repair_stage repair() const { return repair_; }
     /// Stays true while the node stops, because jobs and calls may still open objects.
     bool has_started() const { return has_started_; }
-    bool has_ended() const { return stage_ >= node_stage::stopping; }
+    bool has_ended() const { return stage_ >= node_stage::draining; }
+    /// True as long as a running call may use the voters, the shards and the other spaces.
+    bool finishes_calls() const { return stage_ < node_stage::stopping; }
     bool opens_spaces() const {
         return !has_ended() && (repair_ <= repair_stage::checking || is(repair_stage::refilling));
     }
 
     void enter(node_stage next) {
-        bool const is_end = next >= node_stage::stopping;
+        bool const is_end = next >= node_stage::draining;
         auto const before = next == node_stage::starting ? node_stage::created : node_stage::starting;
         require(is_end ? stage_ < next : stage_ == before, "a node cannot go from its stage to this one");
         stage_ = next;
@@ -43,7 +46,7 @@ public:
     void worsen(node_health h) { health_ = std::max(health_, h); }
 
 private:
-    node_stage stage_ = node_stage::created;
+    std::atomic<node_stage> stage_ = node_stage::created;
     node_health health_ = node_health::sound;
     repair_stage repair_ = repair_stage::none;
     std::atomic<bool> has_started_ = false;

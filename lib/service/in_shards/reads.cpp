@@ -241,7 +241,7 @@ class shards_place final : public storage {
     }
     space beside(query_scope const& in) const override {
         auto const node = in.shards()->node.lock();
-        if (!node || node->context.state.has_ended()) throw system_error(node_errc::stopped);
+        if (!node || !node->context.state.finishes_calls()) throw system_error(node_errc::stopped);
         return {node->spaces.at("main"), node};
     }
     void declare(query_scope const& in, struct_ops const& type) const override {

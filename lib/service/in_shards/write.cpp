@@ -34,8 +34,8 @@ awaitable<std::string> answer_write(method_code method, space here, std::string 
         co_return outcome_bytes(done);
     } catch (boost::system::system_error const& e) {
         // These are about the call itself, or would seem to be. Its router knows what to tell the caller.
-        if (e.code() == boost::asio::error::operation_aborted || sharding::says_not_run(e.code()) ||
-            ticket->has_expired())
+        if (e.code() == boost::asio::error::operation_aborted || e.code() == node_errc::stopped ||
+            sharding::says_not_run(e.code()) || ticket->has_expired())
             throw;
         co_return outcome_bytes(e);
     }

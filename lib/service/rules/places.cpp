@@ -15,7 +15,7 @@ namespace dunlin::rules {
 
 std::shared_ptr<node_body> living_node(space const& in) {
     auto node = insider::node_of(in).lock();
-    if (!node || node->context.state.has_ended()) throw boost::system::system_error(node_errc::stopped);
+    if (!node || !node->context.state.finishes_calls()) throw boost::system::system_error(node_errc::stopped);
     return node;
 }
 
