@@ -9,7 +9,8 @@ struct node_in_rounds {
     writers table;
     heads known{table};
     version_vector on_disk;
-    rounds exchange{known, on_disk, {node_id{9}, 1, 1}};
+    writer_id const own{node_id{9}, 1, 1};
+    rounds exchange{known, on_disk, own};
 
     void apply(std::uint8_t node, std::uint64_t number) {
         head h;
