@@ -146,7 +146,10 @@ rules     sequence_ignores_stored_keys           sim_tests   key_sequence/*
 rights    bequeather_wishes_for_its_gift         sim_tests   rights.of_a_node_without*
 rules     batch_writes_without_its_name          sim_tests   places/*
 rules     batch_passes_a_failed_row              sim_tests   places/*
-rules     batch_forgets_a_first_run              sim_tests   places/*
+rules     object_expires_after_its_test          sim_tests   an_object_that_expires_in_a_call/0.of_update
+rules     stopping_holder_asks_no_voter          sim_tests   rules.a_holder_that_stops*
+rules     stopping_holder_passes_its_error_on    sim_tests   rules.a_holder_that_cannot*
+rules     batch_forgets_a_first_run              sim_tests   a_row_that_a_batch_has_left_out.*
 rules     rows_overtake_in_shards                sim_tests   places/*
 index     index_keeps_the_first_value            lib_tests   object_index.*
 index     index_keeps_what_is_erased             sim_tests   query.*
@@ -410,7 +413,7 @@ spaces    kept_copy_waits_for_a_closed_one       sim_tests   kept_spaces.are_fil
 spaces    kept_copy_goes_with_its_rights         sim_tests   kept_spaces.stay_if*
 spaces    kept_leave_lowers_the_number           sim_tests   kept_spaces.keep_their_number*
 spaces    kept_heir_lacks_the_space_of_its_rights sim_tests   kept_spaces.leave_the_rights*
-spaces    kept_leave_waits_for_one_copy          sim_tests   kept_spaces.keep_their_number*
+spaces    kept_leave_waits_for_one_copy          sim_tests   kept_spaces.leave_the_rights*
 spaces    kept_copy_goes_unconfirmed             sim_tests   kept_spaces.go_only_when*
 spaces    kept_copy_goes_under_the_program       sim_tests   kept_spaces.go_only_when*
 spaces    kept_copy_relies_on_a_witness_that_asks sim_tests   kept_spaces.stay_if_a_witness*
@@ -428,8 +431,8 @@ transact  commit_overlooks_its_own_batch         sim_tests   transactions.that_a
 transact  commit_overlooks_dropped_batches       sim_tests   a_transaction.that_is_slow*
 transact  commit_is_refused_when_it_is_repeated  sim_tests   a_commit.*
 transact  commit_passes_a_reservation            sim_tests   a_transaction.of_a_distant_node*
-transact  commit_is_dropped_before_it_is_saved   sim_tests   a_transaction.outlasts_a_long_absence*
-transact  transaction_reads_at_a_holder_that_is_behind sim_tests   a_transaction.of_a_distant_node*
+transact  commit_is_dropped_before_it_is_saved   sim_tests   a_space.whose_holders_are_away*
+transact  transaction_reads_at_a_holder_that_is_behind sim_tests   transaction_histories.*
 transact  transaction_that_only_reads_is_not_checked sim_tests   a_transaction.that_only_reads*
 transact  transaction_with_a_used_id_runs_again  sim_tests   a_transaction.with_an_id*
 transact  outline_ends_before_the_next_row       sim_tests   serial_histories.*

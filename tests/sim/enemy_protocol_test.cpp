@@ -22,7 +22,7 @@ TEST(enemy_protocol, that_promises_entries_and_never_gives_any_keeps_no_peer_fro
         }(l.c, e, line));
     }
     l.c.advance(20s);
-    EXPECT_TRUE(l.caught_up(120s));
+    EXPECT_TRUE(l.caught_up(15s)) << "it has waited for the liars in turn";
 }
 
 TEST(enemy_protocol, that_drags_a_state_out_keeps_no_peer_from_giving_entries) {

@@ -137,6 +137,9 @@ TEST(kept_plan, relies_on_no_member_that_is_on_probation_or_away) {
     EXPECT_EQ(p.surplus(), numbers{0});
     p.members[plan::id(1)].is_on_probation = true;
     EXPECT_EQ(p.surplus(), numbers());
+    p.members[plan::id(0)].is_on_probation = true;
+    EXPECT_EQ(p.surplus(), numbers()) << "the chosen one may fail alone";
+    p.members[plan::id(0)].is_on_probation = false;
     p.members[plan::id(1)] = {.is = dunlin::keeping::presence::away, .disk = host(1)};
     EXPECT_EQ(p.surplus(), numbers());
 }

@@ -148,18 +148,20 @@ TEST(a_failed_release, leaves_what_it_has_confirmed_in_a_new_class) {
 }
 
 TEST(a_failed_release, is_removed_although_only_it_had_a_new_space) {
-    platform c(seed(18), disposable);
-    c.install(3);
-    c.start(1);
-    c.advance(2s);
-    for (std::size_t const i : {0, 1, 2}) c.disk(i).hangs = true;
-    matches::add_points(c, 3, "unconfirmed", 1);
-    c.advance(100ms);
-    c.lose(3);
-    for (std::size_t const i : {0, 1, 2}) c.disk(i).hangs = false;
-    c.advance(10min);
-    EXPECT_EQ(roster_size(c, 0), 3U);
-    EXPECT_EQ(matches::points(c, 0, "unconfirmed"), 0);
+    for (auto const age : {100ms, 70'000ms}) {
+        platform c(seed(18), disposable);
+        c.install(3);
+        c.start(1);
+        c.advance(2s);
+        for (std::size_t const i : {0, 1, 2}) c.disk(i).hangs = true;
+        matches::add_points(c, 3, "unconfirmed", 1);
+        c.advance(age);
+        c.lose(3);
+        for (std::size_t const i : {0, 1, 2}) c.disk(i).hangs = false;
+        c.advance(10min);
+        EXPECT_EQ(roster_size(c, 0), 3U) << age.count();
+        EXPECT_EQ(matches::points(c, 0, "unconfirmed"), 0);
+    }
 }
 
 TEST(a_lost_machine, is_removed_although_it_had_just_begun_a_space) {

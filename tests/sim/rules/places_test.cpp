@@ -181,6 +181,18 @@ TYPED_TEST(places, an_update_of_many_sees_the_earlier_rows) {
     EXPECT_TRUE(c.stored<T>().empty());
 }
 
+TEST(a_row_that_a_batch_has_left_out, does_not_run_its_function_again) {
+    club c;
+    c.result(create_all<ordinary>(c.node(0), numbered(9)));
+    int runs = 0;
+    auto const take_earlier_email = [&](ordinary& member) {
+        ++runs;
+        member.email = "e" + std::to_string(member.age - 1);
+    };
+    EXPECT_EQ(c.result(c.node(0).all<ordinary>().where_at_least(&ordinary::age, 0).update(take_earlier_email)), 9U);
+    EXPECT_EQ(runs, 9);
+}
+
 TYPED_TEST(places, racing_batches_never_share_a_value) {
     using T = TypeParam;
     for (std::uint64_t seed = 1; seed <= 4; ++seed) {
