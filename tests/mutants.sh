@@ -148,7 +148,7 @@ rules     batch_writes_without_its_name          sim_tests   places/*
 rules     batch_passes_a_failed_row              sim_tests   places/*
 rules     object_expires_after_its_test          sim_tests   an_object_that_expires_in_a_call/0.of_update
 rules     stopping_holder_asks_no_voter          sim_tests   rules.a_holder_that_stops*
-rules     stopping_holder_passes_its_error_on    sim_tests   rules.a_holder_that_cannot*
+rules     stopping_holder_passes_its_error_on    sim_tests   rules.a_method_that_fails*
 rules     batch_forgets_a_first_run              sim_tests   a_row_that_a_batch_has_left_out.*
 rules     rows_overtake_in_shards                sim_tests   places/*
 index     index_keeps_the_first_value            lib_tests   object_index.*

@@ -5,6 +5,7 @@
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/decide/names.hpp>
+#include <dunlin/lib/service/in_shards/shards_place.hpp>
 #include <dunlin/lib/service/rules/names.hpp>
 #include <dunlin/lib/space/features/cleanups.hpp>
 #include <random>
@@ -273,6 +274,43 @@ TEST(rules, a_holder_that_cannot_finish_a_write_does_not_tell_the_caller_that_it
         for (int steps = 0; steps < 20; ++steps) all.merge(outcomes_of_a_stop(caller, steps, false));
     EXPECT_TRUE(all.contains(node_errc::unknown_outcome));
     EXPECT_FALSE(all.contains(node_errc::stopped));
+}
+
+/// A method as Python has them. It opens another space, which a node refuses once it has begun to stop.
+awaitable<text> visit_another_space(dunlin::node* holder, dunlin::space here) {
+    co_await dunlin::rules::pause(here, 500ms);
+    co_await holder->space("other").find<comment>("any");
+    co_return text();
+}
+
+awaitable<void> call_visit(dunlin::sharded in, text key) {
+    dunlin::service::write_request r{"article", std::move(key), dunlin::service::write_action::call};
+    r.change = dunlin::service::method_request{"visit"};
+    r.declared = &dunlin::struct_of<article>();
+    co_await dunlin::service::write(in.scope(), std::move(r));
+}
+
+TEST(rules, a_method_that_fails_because_its_holder_stops_has_an_unknown_outcome) {
+    std::set<error_code> all;
+    for (std::size_t const caller : {0, 1}) {
+        blog c(seed(24), true);
+        for (std::size_t i = 0; i < c.size(); ++i) {
+            auto const visit = [&c, i](dunlin::service::method_call const& call) {
+                return visit_another_space(&c.node(i), call.here);
+            };
+            dunlin::service::offer_method(c.shards.at(i).first.address(), "article", "visit", visit);
+        }
+        auto const& articles = c.shards.at(caller).first;
+        std::vector<outcome> calls(12);
+        for (std::size_t k = 0; k < calls.size(); ++k)
+            EXPECT_EQ(c.end_of(c.begin(caller, publish(articles, std::to_string(k)))), works);
+        for (std::size_t k = 0; k < calls.size(); ++k)
+            calls[k] = c.begin(caller, call_visit(articles, std::to_string(k)));
+        c.advance(100ms);
+        strike_node_2(c, strike::stop);
+        for (auto const& call : calls) all.insert(c.end_of(call));
+    }
+    EXPECT_EQ(all, (std::set<error_code>{works, node_errc::unknown_outcome}));
 }
 
 struct jar {
