@@ -292,10 +292,12 @@ awaitable<void> call_visit(dunlin::sharded in, text key) {
 
 TEST(rules, a_method_that_fails_because_its_holder_stops_has_an_unknown_outcome) {
     std::set<error_code> all;
-    for (std::size_t const caller : {0, 1}) {
+    for (std::size_t const caller : {0, 1, 2}) {
+        std::optional<std::size_t> other_holder; // a shard has two copies, so at least one caller needs one
         blog c(seed(24), true);
         for (std::size_t i = 0; i < c.size(); ++i) {
-            auto const visit = [&c, i](dunlin::service::method_call const& call) {
+            auto const visit = [&, i](dunlin::service::method_call const& call) {
+                if (i != caller) other_holder = i;
                 return visit_another_space(&c.node(i), call.here);
             };
             dunlin::service::offer_method(c.shards.at(i).first.address(), "article", "visit", visit);
@@ -307,7 +309,7 @@ TEST(rules, a_method_that_fails_because_its_holder_stops_has_an_unknown_outcome)
         for (std::size_t k = 0; k < calls.size(); ++k)
             calls[k] = c.begin(caller, call_visit(articles, std::to_string(k)));
         c.advance(100ms);
-        strike_node_2(c, strike::stop);
+        if (other_holder) c.node(*other_holder).stop([](error_code ec) { EXPECT_EQ(ec, works); });
         for (auto const& call : calls) all.insert(c.end_of(call));
     }
     EXPECT_EQ(all, (std::set<error_code>{works, node_errc::unknown_outcome}));
