@@ -160,7 +160,10 @@ class Operator:
         self.follow("Erase for good")
         expect(self.dunlin("purge --cancel") == {"cancelled": False}, "a purge that has ended was cancelled")
         expect(not self.files_with("bob@example.org"), f"bob is in {self.files_with('bob@example.org')}")
-        self.follow("Bring back erased objects")
+        revert = commands_under("Bring back erased objects")[0].partition("#")[0]
+        expect("add --yes" in self.shell(revert, 3), "a revert without a terminal does not say how to confirm it")
+        expect(self.dunlin("count customer bob") == 0, "bob is back, although nobody has confirmed it")
+        self.shell(f"{revert} --yes")
         expect(self.dunlin("get customer bob")["email"] == "bob@example.org", "bob is not back")
         steps = [json.loads(line) for line in self.follow("Replace the cluster key").splitlines()]
         expect(len(steps) == 3, f"the steps have printed {steps}")
