@@ -143,7 +143,7 @@ std::int64_t data_file::end_of_rollback_ms() const {
     auto const last_ms = std::max(older_ms_, began_ms_);
     if (has_switched_ || !last_ms) return 0;
     auto const patience = std::chrono::milliseconds(file_options().thresholds.rollback_time).count();
-    return std::min(last_ms, never_ms - patience) + patience;
+    return std::min<std::int64_t>(last_ms, never_ms - patience) + patience;
 }
 
 bool data_file::has_known_older_within(std::chrono::milliseconds time) const {
