@@ -145,8 +145,9 @@ awaitable<result> commit_feed::ask(request what, instant deadline) {
     };
     auto answer = co_await awaited<result>(send);
     if (answer.outcome == outcome::invalid)
-        throw boost::system::system_error(
-            reworded(node_errc::older_member, "the leader of the voters runs an older release; update it"));
+        throw boost::system::system_error(reworded(
+            node_errc::bad_call, "the leader of the voters has refused a request of this transaction as too large or "
+                                 "malformed; use fewer spaces in one transaction"));
     co_await reach(answer.number, now() + 2s);
     co_return answer;
 }

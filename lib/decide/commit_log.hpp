@@ -13,8 +13,6 @@ public:
         std::function<void(commit_batch const*)> changed;
         /// This node is the only voter, and has proposed the batch.
         std::function<void(commit_batch const&)> proposed_alone;
-        /// See commit.hpp.
-        std::function<bool()> may_switch;
     };
 
     /// `wake` asks for a call of follow().

@@ -10,7 +10,7 @@ bool commit_order::begin(std::uint64_t index) {
     if (!log_.is_current()) return false;
     head_ = log_.head();
     if (std::exchange(head_.era, log_.era()) != log_.era()) head_.last = std::max(head_.last + 1, index);
-    head_.is_switched = head_.is_switched || log_.host().may_switch();
+    head_.is_switched = true;
     made_ = {.wall_ms = context_.now_ms(), .is_switched = head_.is_switched};
     marks_ = {};
     streams_.clear();

@@ -238,8 +238,8 @@ void decisions_body::trust_files(bool trusts, done_handler handler) {
     probe(10s, [this, trusts, answer](error_code failed, result const&) {
         if (failed) return answer(failed);
         if (!group_->trust_files(trusts))
-            return answer(reworded(node_errc::bad_call, "the leader runs an older release, or this node cannot save; "
-                                                        "upgrade all nodes, and ask one whose disk works"));
+            return answer(reworded(node_errc::bad_call, "this node cannot save, or the voters are still being chosen; "
+                                                        "try again at a node whose disk works"));
         probe(10s, [answer](error_code ec, result const&) { answer(ec); });
     });
 }
@@ -326,16 +326,12 @@ std::string decisions_body::trouble() const {
         return "this node has join addresses, and has not reached another member with a data file. "
                "If it is the only one, start it without them";
     if (voters.empty() && facts_.electorate.members.empty()) return "no node has a data file, so none can vote";
-    node_set older;
-    for (auto const& n : facts_.older)
-        if (found.missing.erase(n)) older.insert(n);
     node_set removed;
     if (found.lacks_majority && !facts_.names.empty())
         for (auto const& n : voters)
             if (!facts_.names.contains(n) && found.missing.erase(n)) removed.insert(n);
     std::string text;
     auto const add = [&](std::string const& sentence) { text += (text.empty() ? "" : ". ") + sentence; };
-    if (!older.empty()) add("these members run a release that is too old to vote, so update them: " + names_of(older));
     if (!found.missing.empty())
         add(voters.empty()
                 ? "all members must agree on the first voters, and these do not answer: " + names_of(found.missing) +

@@ -15,7 +15,6 @@ namespace dunlin::deciding {
 struct cluster_facts {
     deciding::electorate electorate;
     std::map<node_id, std::string> names; // for people
-    node_set older;                       // their release cannot vote
     bool awaits_member = false; // the node has `join` addresses, and has not reached its cluster since its start
     std::function<std::string()> founding_obstacle{}; // null if the cluster is founded
 };

@@ -16,13 +16,8 @@ std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     });
     decisions_ =
         std::make_shared<deciding::decisions_body>(node_.spaces.open("main", node_.context.executor), start_node);
-    auto const log_changed = [this](deciding::commit_batch const* added) {
-        if (decisions_->commits()->head().is_switched) node_.file.note_switch();
-        feed()->log_changed(added);
-    };
-    decisions_->on_commits = {log_changed,
-                              [this](deciding::commit_batch const& batch) { feed()->proposed_alone(batch); },
-                              [this] { return may_switch(); }};
+    decisions_->on_commits = {[this](deciding::commit_batch const* added) { feed()->log_changed(added); },
+                              [this](deciding::commit_batch const& batch) { feed()->proposed_alone(batch); }};
     decisions_->leave(is_leaving_);
     if (node_.context.state.has_ended()) decisions_->refuse(node_errc::stopped);
     // The program may be inside an atomic, where no space can be opened.
@@ -49,16 +44,6 @@ std::shared_ptr<deciding::commit_feed> const& node_decisions::feed() {
     return feed_;
 }
 
-/// Until the switch, a release that fails can be rolled back. A new machine cannot know who has left before it came.
-bool node_decisions::may_switch() const {
-    constexpr std::chrono::minutes patience{10};
-    auto const& view = node_.members.view();
-    bool const may_have_missed = node_.file.began_empty() && decisions_->commits()->head().era &&
-                                 node_.context.now() - node_.context.started_at < patience;
-    return view.is_known && view.keeps_nothing.empty() && !may_have_missed &&
-           !node_.file.has_known_older_within(patience);
-}
-
 void node_decisions::foresee() {
     if (!std::exchange(are_foreseen_, true)) wake();
 }
@@ -66,8 +51,6 @@ void node_decisions::foresee() {
 void node_decisions::wake() {
     if (!node_.context.state.is(node_stage::running)) return;
     auto* const links = node_.members.links();
-    if (auto const& view = node_.members.view(); view.is_known || !view.keeps_nothing.empty())
-        node_.file.note_older_members(!view.keeps_nothing.empty());
     // A lone node waits for its first call, because it may be about to meet its cluster.
     bool const begins = are_foreseen_ && node_.members.is_founded() && node_.members.view().members.size() > 1;
     // Every member with a file takes part once any node has begun, because it may have to vote.
@@ -97,8 +80,7 @@ void node_decisions::wake() {
         if (links->roster.disposable().contains(n) && !view.ending.contains(n)) e.restarting.insert(n);
     e.is_restored = node_.file.cluster().value_or(0) != 0;
     for (auto const& n : view.members)
-        if (!view.older_nodes.contains(n) && !view.without_address.contains(n)) e.candidates.insert(n);
-    facts.older = view.older_nodes;
+        if (!view.without_address.contains(n)) e.candidates.insert(n);
     facts.awaits_member = !node_.file.is_alone() && !(view.is_known && node_.members.is_founded());
     if (!node_.members.is_founded()) facts.founding_obstacle = [links] { return links->roster.founding().obstacle(); };
     e.is_known = view.is_known && view.members.contains(node_.file.id()) && !facts.awaits_member;
@@ -117,7 +99,7 @@ void node_decisions::decide_alone() {
             return decisions_->refuse(reworded(
                 node_errc::no_majority, "the data file belongs to a cluster, and this node neither listens nor "
                                         "joins, so it must not decide alone; set DUNLIN_LISTEN and DUNLIN_JOIN"));
-        decisions_->cluster_is({{true, {node_.file.id()}, {node_.file.id()}, 1}, {}, {}, false});
+        decisions_->cluster_is({{true, {node_.file.id()}, {node_.file.id()}, 1}, {}, false});
         begin();
     };
     read_all<removed_entry>(

@@ -59,7 +59,6 @@ private:
     std::uint64_t last_job_stamp_ = 0;
     bool is_leaving_ = false, are_foreseen_ = false;
 
-    bool may_switch() const;
     void set_leaving(bool is);
     void decide_alone();
     void begin();

@@ -22,7 +22,7 @@ struct electorate {
     /// False while this node may not know all members, or its cluster is not founded. It then chooses no voters.
     bool is_known = false;
     node_set members;    // all nodes with a file
-    node_set candidates; // the members that can vote, because they listen and have a release that knows decisions
+    node_set candidates; // the members that can vote, because they listen
     std::size_t voters = 3;
     std::map<node_id, std::string> disks{}, zones{}; // of the nodes that name one
     node_set displaced{};                            // members that are away, and will probably not return

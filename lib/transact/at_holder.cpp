@@ -239,14 +239,6 @@ void admit_type(space_body& here, std::string const& type) {
     if (!known.described && here.turns().may_housekeep()) publish_type(here, known);
 }
 
-void require_no_older_node(space_context const& main) {
-    if (auto const& older = main.cluster.without_commits; !older.empty())
-        throw boost::system::system_error(
-            reworded(node_errc::older_member, "the node " + older +
-                                                  " has an older release, which would break transactions; update it, "
-                                                  "or `dunlin remove` it if it will never return"));
-}
-
 awaitable<void> at_position(query_scope& in, std::uint64_t position, std::string type) {
     if (in.shards()) {
         auto waiting = std::make_shared<sharding::address>(*in.shards());
@@ -267,7 +259,6 @@ void offer_steps(sharding::offers& to) {
 }
 
 awaitable<void> make_transactional(space main, query_scope in, std::string type) {
-    require_no_older_node(main.body()->context());
     admit_type(*main.body(), public_name<kept_result>());
     if (!in.shards()) {
         co_await rules::run_at(main, in.executor(), end_direct_changes(in.in(), type));

@@ -10,7 +10,6 @@ namespace dunlin::transacting {
 awaitable<writer_id> reach_position(space here, std::uint64_t position);
 /// Throws unless transactions can use the type in this space. It marks a type that is new there.
 void admit_type(space_body& here, std::string const& type);
-void require_no_older_node(space_context const& main);
 
 struct fetched_object {
     writer_id common;

@@ -119,7 +119,6 @@ awaitable<attempt::terms> call::recover() {
 
 awaitable<void> call::open_feed() {
     if (!rules::serves_at_once(main_)) co_await service::ready(main_);
-    require_no_older_node(main_.body()->context());
     if (!feed().is_open()) co_await feed().open(std::max<instant>(deadline_, feed().now() + 2s));
 }
 
@@ -139,7 +138,6 @@ awaitable<std::optional<std::string>> call::begin() {
             if (attempt_) next = co_await recover();
             auto const last = std::exchange(attempt_, nullptr);
             if (!rules::serves_at_once(main_) || !feed().is_open()) co_await open_feed();
-            require_no_older_node(main_.body()->context());
             next.is_read_only = how_.is_read_only;
             next.shares_thread = how_.shares_thread;
             next.may_become_report = may_report();

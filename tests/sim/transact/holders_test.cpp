@@ -1,6 +1,5 @@
-// Transactions in spaces whose holders are few or away, and in a cluster that is being upgraded.
+// Transactions in spaces whose holders are few or away.
 #include "../decision_fixture.hpp"
-#include "../enemy.hpp"
 #include <dunlin/lib/decide/commit_feed.hpp>
 
 namespace held_commits {
@@ -29,7 +28,6 @@ std::int64_t add(cluster& c, std::size_t i, std::string const& space, std::int64
         return n.transact([&](transaction const& t) { return add_in(t.in(n.space(space)), amount, bytes); });
     });
 }
-bool has_switched(cluster& c, std::size_t i) { return c.node(i).body()->decisions.feed()->log().head().is_switched; }
 void remove_member(cluster& c, std::size_t by, dunlin::node_id const& id) {
     value_of(call<bool>(c, by, [&](dunlin::node& n, auto done) { n.force_remove(dunlin::hex_of(id), done); }));
 }
@@ -150,41 +148,6 @@ TEST(a_lone_node, has_each_commit_in_its_space_after_a_power_cut) {
         c.restart(0);
         EXPECT_EQ(c.node(0).open_now<till>("a")->coins.value(), k);
     }
-}
-
-TEST(the_switch, comes_at_once_in_a_new_cluster) {
-    voting_cluster c(3, seed(7));
-    add(c, 0, "main", 1);
-    EXPECT_TRUE(has_switched(c, 0));
-}
-
-TEST(the_switch, comes_ten_minutes_after_the_last_older_node_also_across_restarts) {
-    voting_cluster c(1, seed(8));
-    {
-        clusters::enemy old(c);
-        old.kinds = dunlin::kinds_with_commits;
-        old.call(0);
-        c.advance(20min);
-        add(c, 0, "main", 1);
-        EXPECT_FALSE(has_switched(c, 0));
-    }
-    c.advance(1min);
-    remove_member(c, 0, *c.node(0).body()->members.view().keeps_nothing.begin());
-    for (int minutes = 3; minutes <= 12; minutes += 3) {
-        c.advance(3min);
-        c.stop(0);
-        c.restart(0);
-        c.advance(10s);
-        add(c, 0, "main", 1);
-        EXPECT_EQ(has_switched(c, 0), minutes > 10) << minutes;
-    }
-    clusters::enemy late(c);
-    late.kinds = dunlin::kinds_with_commits;
-    c.stop(0);
-    c.restart(0);
-    late.call(0);
-    c.advance(5s);
-    EXPECT_TRUE(c.node(0).body()->members.view().keeps_nothing.empty());
 }
 
 } // namespace
