@@ -5,7 +5,7 @@
 #
 # Files are found by their folder and name, so a new source, test, benchmark or example needs no line here.
 cmake_minimum_required(VERSION 3.25)
-project(dunlin VERSION 0.6.0 LANGUAGES CXX)
+project(dunlin VERSION 0.7.0 LANGUAGES CXX)
 
 # As a subproject, dunlin uses the settings of the parent project and a unity build. Its tests and its program are not built.
 if(PROJECT_IS_TOP_LEVEL)
@@ -65,10 +65,6 @@ foreach(folder crdt net lib)
   file(CREATE_LINK ${layers}/${folder} ${dunlin_include}/dunlin/${folder} SYMBOLIC)
 endforeach()
 file(CONFIGURE OUTPUT ${dunlin_include}/dunlin/dunlin.hpp CONTENT "#pragma once\n#include \"lib/dunlin.hpp\"\n")
-# Headers that have moved are also found at their old places.
-set(dunlin_compat ${PROJECT_BINARY_DIR}/compat)
-include(cmake/headers.cmake)
-dunlin_write_forwarding_headers(${dunlin_compat}/dunlin)
 
 add_library(dunlin_warnings INTERFACE)
 if(is_part) # the parent project's -Werror is meant for its own code, not for dunlin
@@ -118,8 +114,7 @@ function(dunlin_layer name folder)
     list(FILTER sources EXCLUDE REGEX "/lib/${apart}/")
   endif()
   add_library(dunlin_${name} ${sources}) # static, unless BUILD_SHARED_LIBS is set
-  target_include_directories(dunlin_${name} PUBLIC $<BUILD_INTERFACE:${dunlin_include}> $<BUILD_INTERFACE:${dunlin_compat}>
-    $<INSTALL_INTERFACE:include>)
+  target_include_directories(dunlin_${name} PUBLIC $<BUILD_INTERFACE:${dunlin_include}> $<INSTALL_INTERFACE:include>)
   target_compile_features(dunlin_${name} PUBLIC cxx_std_20)
   set_target_properties(dunlin_${name} PROPERTIES
     DEFINE_SYMBOL "" # so static and shared libraries can be made of the same objects

@@ -22,14 +22,15 @@ install(TARGETS ${dunlin_libraries} EXPORT dunlin)
 if(TARGET dunlin)
   install(TARGETS dunlin)
 endif()
-dunlin_install_headers(${dunlin_compat}/dunlin) # see headers.cmake
+include(${CMAKE_CURRENT_LIST_DIR}/headers.cmake)
+dunlin_install_headers()
 dunlin_install_header(${dunlin_include}/dunlin/dunlin.hpp dunlin.hpp)
 
 set(dunlin_config_dir ${CMAKE_INSTALL_LIBDIR}/cmake/dunlin)
 install(EXPORT dunlin NAMESPACE dunlin:: FILE dunlin-targets.cmake DESTINATION ${dunlin_config_dir})
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/dunlin-config.cmake.in
   ${PROJECT_BINARY_DIR}/dunlin-config.cmake INSTALL_DESTINATION ${dunlin_config_dir})
-# A program that works with one release works with every later one.
+# The version that a program names is the oldest that it accepts.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/dunlin-config-version.cmake COMPATIBILITY AnyNewerVersion)
 install(FILES ${PROJECT_BINARY_DIR}/dunlin-config.cmake ${PROJECT_BINARY_DIR}/dunlin-config-version.cmake
   ${PROJECT_SOURCE_DIR}/cmake/Findsodium.cmake ${PROJECT_SOURCE_DIR}/cmake/Findzstd.cmake ${PROJECT_SOURCE_DIR}/cmake/find_library.cmake

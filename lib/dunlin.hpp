@@ -64,14 +64,9 @@
 #include "compiled_once.hpp"
 // clang-format on
 
-// These includes are part of the interface: a program that includes dunlin.hpp does not need to repeat them.
-#include <atomic>
+// Programs need these to cancel a call, and to recognise that it was cancelled.
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/error.hpp>
-#include <boost/intrusive/set.hpp>
-#include <boost/smart_ptr/intrusive_ref_counter.hpp>
-#include <boost/unordered/unordered_map.hpp>
-#include <set>
 
 #pragma pop_macro("emit")
 #pragma pop_macro("slots")

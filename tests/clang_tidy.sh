@@ -17,7 +17,7 @@ trap 'rm -rf "$folder"' EXIT
 include=$(realpath --relative-base="$top" "$include")
 mapfile -t files < <(realpath --relative-base="$top" "$@")
 cd "$top"
-flags=(-std=c++20 -Wall -iquote . -I"$include" -I"$include/../compat") # compat/ has the headers under their old paths
+flags=(-std=c++20 -Wall -iquote . -I"$include")
 bash tests/one_unit.sh "${files[@]}" >"$folder/all.cpp"
 
 inputs() {

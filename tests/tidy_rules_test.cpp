@@ -3,7 +3,6 @@
 #include "tidy/boundary.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
-#include "tidy/promised_includes.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
 
@@ -185,20 +184,6 @@ TEST(tidy_rules, a_source_of_lib_that_includes_upwards_is_found) {
     source const a("lib/low/a.hpp", ""), b("lib/high/b.hpp", "");
     EXPECT_TRUE(folders_follow_page(page, {a, b, source("lib/high/b.cpp", "#include \"../low/a.hpp\"\n")}).empty());
     EXPECT_EQ(folders_follow_page(page, {a, b, source("lib/low/a.cpp", "#include \"../high/b.hpp\"\n")}).size(), 1u);
-}
-
-TEST(tidy_rules, an_include_of_an_old_place_is_found) {
-    source dot("crdt/causal/dot.hpp", "");
-    EXPECT_TRUE(old_places({dot, source("tests/a.cpp", "#include <dunlin/crdt/causal/dot.hpp>\n")}).empty());
-    EXPECT_EQ(old_places({dot, source("tests/a.cpp", "#include <dunlin/crdt/dot.hpp>\n")}).size(), 1u);
-}
-
-TEST(tidy_rules, a_promised_include_that_is_gone_is_found) {
-    std::vector<source> all{source("lib/a.hpp", "#include \"../crdt/b.hpp\"\n#include <set>\n// #include <deque>\n"),
-                            source("crdt/b.hpp", "#include <map>\n"), source("crdt/c.hpp", "#include <span>\n")};
-    EXPECT_TRUE(keeps_includes("lib/a.hpp", "map set", all).empty());
-    EXPECT_EQ(keeps_includes("lib/a.hpp", "deque map set span", all).size(), 2u);
-    EXPECT_EQ(keeps_includes("lib/gone.hpp", "", all).size(), 1u);
 }
 
 TEST(tidy_rules, a_public_header_that_reaches_the_inside_is_found) {

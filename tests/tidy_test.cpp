@@ -3,7 +3,6 @@
 #include "tidy/boundary.hpp"
 #include "tidy/folders.hpp"
 #include "tidy/pages.hpp"
-#include "tidy/promised_includes.hpp"
 #include "tidy/rules.hpp"
 #include <gtest/gtest.h>
 
@@ -42,15 +41,6 @@ TEST(tidy, folders_are_as_the_architecture_page_shows_them) {
     std::ifstream file(std::filesystem::path(source_dir()) / "docs/architecture.md");
     std::string page{std::istreambuf_iterator<char>(file), {}};
     for (auto const& complaint : folders_follow_page(page, tree())) ADD_FAILURE() << complaint;
-}
-
-TEST(tidy, includes_name_the_present_places_of_headers) {
-    for (auto const& complaint : old_places(tree())) ADD_FAILURE() << complaint;
-}
-
-TEST(tidy, dunlin_hpp_keeps_the_includes_that_programs_rely_on) {
-    for (auto const& complaint : keeps_includes("lib/dunlin.hpp", promised_includes, tree()))
-        ADD_FAILURE() << complaint;
 }
 
 TEST(tidy, no_public_header_reaches_the_inside_of_a_space_or_of_the_store) {

@@ -76,7 +76,7 @@ headers() {
     cmake -S "$top" -B build -DDUNLIN_TESTS=OFF
     cmake --install build --prefix "$work/prefix" --component dunlin_headers
     local compile=("${CXX:-g++}" -std=c++20 -Iprefix/include) include=prefix/include/dunlin header program
-    for header in "${promised[@]}" crdt/codec; do # the manual of 0.1 names this old path
+    for header in "${promised[@]}"; do
         [ -f "$include/$header.hpp" ] || die "$header.hpp is not installed"
     done
     for header in lib/{node,object,store/store.hpp,store.hpp} net/gossip; do

@@ -1,4 +1,4 @@
-// Rules for the folders of the layers, which docs/architecture.md lists, and for the old paths of headers.
+// Rules for the folders of the layers, which docs/architecture.md lists.
 #pragma once
 #include "text.hpp"
 #include <map>
@@ -58,18 +58,6 @@ inline complaints folders_follow_page(std::string const& page, std::vector<sourc
                     s.complaint(i.at, from->first + " includes " + target + ", which is further down on the page"));
         }
     }
-    return out;
-}
-
-/// Our own programs must include headers by their current paths. The forwarding headers are for older programs.
-inline complaints old_places(std::vector<source> const& all) {
-    std::set<std::string> paths{"dunlin.hpp"};
-    for (auto const& s : all) paths.insert(s.path);
-    complaints out;
-    for (auto const& s : all)
-        for (auto const& i : includes_of(s))
-            if (i.what.starts_with("dunlin/") && !paths.count(i.what.substr(7)) && !s.path.starts_with("tests/golden/"))
-                out.push_back(s.complaint(i.at, "<" + i.what + "> is not there, or has moved"));
     return out;
 }
 
