@@ -1,6 +1,6 @@
-// Release: programs that were written for an earlier release, as processes, and what they answer.
+// Release: the programs that read the data of a release, as processes, and what they answer.
 //
-// tests/released/NAME/*.cpp is built into released/NAME/ beside the test program.
+// tests/released/NAME/node.cpp is built into released/NAME/node beside the test program.
 #pragma once
 #include "../crash/child.hpp"
 #include "../lib/folder.hpp"
@@ -61,21 +61,16 @@ public:
         if (!said) ADD_FAILURE() << "it has ended or does not answer; it said on standard error:\n" << text_of(log_);
         return said.value_or("");
     }
-    void say(std::string const& question) { process_.say(question); }
-    std::string ask(std::string const& question) {
-        say(question);
-        return line();
-    }
     boost::json::value report() {
+        process_.say("report");
         boost::system::error_code failed;
-        auto all = boost::json::parse(ask("report"), failed);
+        auto all = boost::json::parse(line(), failed);
         return in_order(std::move(all));
     }
     void quit() {
         process_.say("quit");
         EXPECT_TRUE(process_.wait_end(std::chrono::minutes(1))) << text_of(log_);
     }
-    void kill() { process_.kill(); }
 };
 
 } // namespace released

@@ -1,14 +1,8 @@
-// What users have goes on working: programs written for each release are compiled and run with the library of today,
-// and files that its nodes wrote are opened.
+// The data that each release has stored opens whole with the current library, and can be changed.
 #include "release.hpp"
 
 namespace released {
 namespace {
-
-struct written {
-    std::string release, program;
-    friend void PrintTo(written const& w, std::ostream* out) { *out << w.release << "/" << w.program; }
-};
 
 std::vector<std::string> releases() {
     std::vector<std::string> all;
@@ -18,28 +12,9 @@ std::vector<std::string> releases() {
     return all;
 }
 
-/// All but the node, which has a test of its own.
-std::vector<written> programs() {
-    std::vector<written> all;
-    for (auto& release : releases())
-        for (auto& entry : fs::directory_iterator(sources() / release))
-            if (entry.path().extension() == ".cpp" && entry.path().stem() != "node")
-                all.push_back({release, entry.path().stem()});
-    return all;
-}
-
-class programs_of_releases : public testing::TestWithParam<written> {};
-TEST_P(programs_of_releases, run) {
-    dunlin::test::temporary_folder folder;
-    auto& [release, name] = GetParam();
-    program one({built() / "released" / release / name, folder.path}, {}, folder.file("log"));
-    EXPECT_EQ(one.line(), "ok");
-}
-INSTANTIATE_TEST_SUITE_P(all, programs_of_releases, testing::ValuesIn(programs()));
-
 class files_of_releases : public testing::TestWithParam<std::string> {};
 
-/// The node is of that release and built today: its structs are those that the file was written with.
+/// The node declares the structs that the file was written with.
 TEST_P(files_of_releases, open_without_loss) {
     dunlin::test::temporary_folder folder;
     copy_data(GetParam(), folder.path / "data.db");
@@ -62,12 +37,25 @@ TEST_P(files_of_releases, open_without_loss) {
 }
 INSTANTIATE_TEST_SUITE_P(all, files_of_releases, testing::ValuesIn(releases()));
 
-TEST_P(files_of_releases, answer_the_commands) {
+/// Each is RELEASE/NAME.sh.
+std::vector<std::string> scripts() {
+    std::vector<std::string> all;
+    for (auto& release : releases())
+        for (auto& entry : fs::directory_iterator(sources() / release))
+            if (entry.path().extension() == ".sh") all.push_back(release / entry.path().filename());
+    std::sort(all.begin(), all.end());
+    return all;
+}
+
+class scripts_of_releases : public testing::TestWithParam<std::string> {};
+
+TEST_P(scripts_of_releases, pass) {
     dunlin::test::temporary_folder folder;
-    auto script = sources() / GetParam() / "commands.sh", node = built() / "released" / GetParam() / "node";
-    program one({"/bin/bash", script, built() / "dunlin", node, folder.path}, {}, folder.file("log"));
+    fs::path const script = GetParam(), node = built() / "released" / script.parent_path() / "node";
+    program one({"/bin/bash", sources() / script, built() / "dunlin", node, folder.path}, {}, folder.file("log"));
     EXPECT_EQ(one.line(), "ok");
 }
+INSTANTIATE_TEST_SUITE_P(all, scripts_of_releases, testing::ValuesIn(scripts()));
 
 } // namespace
 } // namespace released

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The commands that 0.2 has added to the program `dunlin`: commands.sh DUNLIN NODE FOLDER. Never edited: see README.md.
+# The commands that 0.2 has added to the program `dunlin`: commands.sh DUNLIN NODE FOLDER.
 set -euo pipefail
 dunlin=$1 node=$2 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cd "$3"

@@ -1,5 +1,4 @@
 // A node with the objects of 0.1, and with texts and lists. It does what it reads on its standard input.
-// Never edited: see README.md.
 //
 //   DUNLIN_DATA=FILE DUNLIN_JOIN=ADDRESS ... node          the environment says where it lives
 //

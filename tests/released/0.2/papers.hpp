@@ -1,4 +1,4 @@
-// Objects with texts and lists, their changes, and what they show. Never edited: see README.md.
+// Objects with texts and lists, their changes, and what they show.
 #pragma once
 #include <dunlin/dunlin.hpp>
 #include <map>

@@ -1,4 +1,4 @@
-"""Every type of field and value, in a data folder. Never edited: see README.md.
+"""Every type of field and value, in a data folder.
 
 folder.py write FOLDER WORKERS    fills an empty folder
 folder.py read FOLDER WORKERS     checks what is there, changes it, and prints "ok"

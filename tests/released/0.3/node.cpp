@@ -1,4 +1,4 @@
-// The node of 0.2, with decisions, jobs and shards if it is started as `node services`. Never edited: see README.md.
+// The node of 0.2, with decisions, jobs and shards if it is started as `node services`.
 //
 // It understands the lines of ../0.2/node.cpp and these. If one fails, the answer is the name of the error.
 //

@@ -1,4 +1,4 @@
-// Types with the rules and values that 0.4 has added. Never edited: see README.md.
+// Types with the rules and values that 0.4 has added.
 #pragma once
 #include <dunlin/dunlin.hpp>
 

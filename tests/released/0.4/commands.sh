@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The commands that 0.4 has added, on its files, backup and export: commands.sh DUNLIN NODE FOLDER. Never edited: see README.md.
+# The commands that 0.4 has added, on its files, backup and export: commands.sh DUNLIN NODE FOLDER.
 # From the script of 0.3 it takes the set-up, and the functions expect, soon, start, ask and stop.
 eval "$(sed '/^has_the_notes/,$d' "$(dirname "${BASH_SOURCE[0]}")/../0.3/commands.sh")"
 

@@ -1,4 +1,4 @@
-"""Transactions, constraints, search indexes and sessions, in a data folder. Never edited: see README.md.
+"""Transactions, constraints, search indexes and sessions, in a data folder.
 
 folder.py write FOLDER WORKERS    fills an empty folder
 folder.py read FOLDER WORKERS     checks what is there, changes it, and prints "ok"

@@ -1,4 +1,4 @@
-// Types with the rules that 0.5 has added. Never edited: see README.md.
+// Types with the rules that 0.5 has added.
 #pragma once
 #include <dunlin/dunlin.hpp>
 

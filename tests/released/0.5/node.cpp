@@ -1,5 +1,4 @@
 // The node of 0.4, with transactions, constraints and search if it is started as `node services`.
-// Never edited: see README.md.
 //
 // It understands the lines of ../0.4/node.cpp and these. If one fails, the answer is the name of the error.
 //

@@ -1,5 +1,5 @@
 // Changes of every kind of field, by somebody with a name of his own; `drop` takes away some of what was put, also by
-// others. Never edited: see README.md.
+// others.
 #pragma once
 #include "objects.hpp"
 

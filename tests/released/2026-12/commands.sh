@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The program `dunlin` as operators and their scripts call it: commands.sh DUNLIN NODE FOLDER. Never edited: see README.md.
+# The program `dunlin` as operators and their scripts call it: commands.sh DUNLIN NODE FOLDER.
 set -euo pipefail
 dunlin=$1 node=$2
 cd "$3"

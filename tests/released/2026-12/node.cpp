@@ -1,4 +1,4 @@
-// A node with objects of every kind, which does what it reads on its standard input. Never edited: see README.md.
+// A node with objects of every kind, which does what it reads on its standard input.
 //
 //   DUNLIN_DATA=FILE DUNLIN_JOIN=ADDRESS ... node          the environment says where it lives
 //

@@ -1,4 +1,4 @@
-// Objects with every kind of field and value, as a service of 2026-12 declares them. Never edited: see README.md.
+// Objects with every kind of field and value, as a service of 2026-12 declares them.
 #pragma once
 #include <dunlin/dunlin.hpp>
 
