@@ -51,15 +51,11 @@ boost::system::error_code about_link(boost::system::error_code ec, std::string c
     return dunlin::explained(ec, node);
 }
 
-/// The space and the type of a question about objects. The older forms name no space.
+/// The space and the type of a question about objects.
 std::optional<std::pair<std::string, std::string>> type_in_question(std::vector<std::string> const& words) {
-    constexpr std::pair<std::string_view, std::size_t> with_space[] = {{"get", 4},   {"set", 6},   {"watch", 5},
-                                                                       {"erase", 4}, {"keys", 6},  {"fields", 3},
-                                                                       {"usage", 4}, {"query", 4}, {"query#2", 4}};
-    for (auto const& [name, size] : with_space)
-        if (words.size() >= 3 && words[0] == name)
-            return words.size() == size ? std::pair(words[1], words[2]) : std::pair(std::string("main"), words[1]);
-    return std::nullopt;
+    constexpr std::string_view about_objects[] = {"get", "set", "watch", "erase", "keys", "fields", "usage", "query"};
+    if (words.size() < 3 || !std::ranges::count(about_objects, words[0])) return std::nullopt;
+    return std::pair(words[1], words[2]);
 }
 } // namespace
 
@@ -190,8 +186,6 @@ dunlin::tool_reply connection::ask(std::vector<std::string> const& words) {
 std::string connection::text(std::vector<std::string> const& words) {
     auto answer = ask(words);
     if (!answer.failed) return std::move(answer.text);
-    if (answer.text == dunlin::unknown_question)
-        answer.text = "this node runs an older release, which does not know this command; ask another, or upgrade it";
     throw std::runtime_error(address_ + ": " + answer.text);
 }
 

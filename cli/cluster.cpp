@@ -15,7 +15,7 @@ namespace cli {
 namespace {
 namespace json = boost::json;
 
-/// Null if an older release lacks it.
+/// Null if the object lacks it.
 json::value member_of(json::value const& v, char const* name) {
     auto const* const found = v.as_object().if_contains(name);
     return found ? *found : json::value();
@@ -28,10 +28,8 @@ std::string joined(json::value const& list) {
     return all;
 }
 
-/// An older release has only the status with the digest.
 dunlin::tool_reply ask_status(connection& node, bool is_quick) {
-    auto answer = is_quick ? node.ask({"status", "quick"}) : dunlin::tool_reply{true, dunlin::unknown_question};
-    return answer.failed && answer.text == dunlin::unknown_question ? node.ask({"status"}) : answer;
+    return is_quick ? node.ask({"status", "quick"}) : node.ask({"status"});
 }
 
 /// The roster, with what the links say about each node.
@@ -198,14 +196,10 @@ int schema(call const& c) {
     return 0;
 }
 
-/// An older release knows no force, and needs none.
 int remove_member(call const& c) {
-    auto node = c.connect();
-    if (c.has("--force")) {
-        auto const answer = node.ask({"remove", c.words[1], "force"});
-        if (!answer.failed || answer.text != dunlin::unknown_question) return print(answer, c.words[0]);
-    }
-    return print(node.ask({"remove", c.words[1]}), c.words[0]);
+    std::vector<std::string> question{"remove", c.words[1]};
+    if (c.has("--force")) question.emplace_back("force");
+    return print(c.connect().ask(question), c.words[0]);
 }
 
 static int cancel_purge(call const& c) {
@@ -216,15 +210,8 @@ static int cancel_purge(call const& c) {
     return c.wants_json ? print_json(answer) : 0;
 }
 
-/// Null without an archive.
-static json::value ask_about_archive(connection& node, char const* what) {
-    auto const answer = node.ask({"archive", what});
-    if (answer.failed && answer.text != dunlin::unknown_question) throw std::runtime_error(answer.text);
-    return answer.failed ? json::value() : json::parse(answer.text);
-}
-
 static bool may_delete_archived(call const& c, connection& node) {
-    auto const archive = ask_about_archive(node, "times");
+    auto const archive = node.json({"archive", "times"});
     if (archive.is_null()) throw std::runtime_error("this node has no archive; leave out --archive");
     if (!archive.at("earliest").is_null())
         std::cerr << "No time from " << plain_text(archive.at("earliest"))
@@ -236,10 +223,10 @@ static bool may_delete_archived(call const& c, connection& node) {
 
 /// Deletes the purged data from the archive, or says how long it stays there.
 static void purge_archive(call const& c, connection& node, json::object& report) {
-    auto archive = ask_about_archive(node, c.has("--archive") ? "delete" : "report");
+    auto archive = node.json({"archive", c.has("--archive") ? "delete" : "report"});
     if (archive.is_null()) return;
     for (progress shown; c.has("--archive") && archive.at("renewing") == true;
-         archive = ask_about_archive(node, "report")) {
+         archive = node.json({"archive", "report"})) {
         shown.show("making and checking a new base");
         std::this_thread::sleep_for(std::chrono::milliseconds(100));
     }
@@ -274,7 +261,7 @@ int purge(call const& c) {
         return c.wants_json ? (print_json(report), 1) : 1;
     }
     if (report.at("round") == 0) throw std::runtime_error("this cluster was never purged; leave out --follow");
-    if (report.as_object().contains("cancelled") && report.at("cancelled") == true)
+    if (report.at("cancelled") == true)
         throw std::runtime_error("the purge was cancelled, so erased data may still be in the files");
     purge_archive(c, node, report.as_object());
     auto const& remains = report.at("remains").as_array();

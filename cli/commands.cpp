@@ -1,6 +1,5 @@
 #include "commands.hpp"
 #include "archive_source.hpp"
-#include "release.hpp"
 #include "repair.hpp"
 #include "verify.hpp"
 #include <algorithm>
@@ -221,7 +220,7 @@ std::vector<command> const& commands() {
          remove_member, {{"--force", nullptr, "even if it has the last copy of some data, which is then lost"}},
          "MEMBER is the id of a node in `dunlin members`, or a prefix of that id."},
         {"release", "ADDRESS", "lets the cluster spend the rights that this node withholds", 1, 1,
-         [](call const& c) { return release(c.words[0], c.key); }, {}, "", changes_one_node},
+         [](call const& c) { return print(c.connect().ask({"release"}), c.words[0]); }, {}, "", changes_one_node},
         {"repair", "ADDRESS [SOURCE]", "replaces the state of a node with that of the node at SOURCE", 1, 2,
          [](call const& c) {
              return c.words.size() > 1 ? repair(c.words[0], c.words[1], c.key) : follow_repair(c.words[0], c.key);

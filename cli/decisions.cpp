@@ -8,11 +8,9 @@ namespace cli {
 
 namespace {
 /// `for_people` prints the answer on a terminal.
-int ask_new_node(call const& c, std::vector<std::string> const& question,
-                 void (*for_people)(boost::json::value const&) = nullptr) {
-    auto answer = c.connect().ask(question);
-    if (answer.failed && answer.text == dunlin::unknown_question)
-        answer.text = "this node runs an older version, which does not know this command; ask another node";
+int ask_and_print(call const& c, std::vector<std::string> const& question,
+                  void (*for_people)(boost::json::value const&) = nullptr) {
+    auto const answer = c.connect().ask(question);
     if (answer.failed || c.wants_json || !for_people) return print(answer, c.words[0]);
     for_people(boost::json::parse(answer.text));
     return 0;
@@ -22,8 +20,8 @@ void print_decisions(boost::json::value const& d) {
     if (d.is_null()) return void(std::cout << "No node of this cluster uses decisions or jobs.\n");
     auto const trouble = plain_text(d.at("trouble"));
     std::cout << "term " << d.at("term") << ", " << (trouble.empty() ? "no trouble" : shown_text(trouble)) << "\n";
-    auto const* const trusts = d.as_object().if_contains("trusts_files");
-    std::cout << (trusts && *trusts == true ? "Voters trust their files.\n\n" : "Voters do not trust their files.\n\n");
+    std::cout << (d.at("trusts_files") == true ? "Voters trust their files.\n\n"
+                                               : "Voters do not trust their files.\n\n");
     table voters({"VOTER", "DECIDES"}), owned({"OWNED HERE", "TOKEN"});
     table queues({"QUEUE", "RUNS HERE", "WAITING", "RUNNING", "SET ASIDE", "DONE"});
     for (auto const& n : d.at("voters").as_array())
@@ -45,15 +43,15 @@ void print_jobs(boost::json::value const& answer) {
 }
 } // namespace
 
-int decisions(call const& c) { return ask_new_node(c, {"decisions"}, print_decisions); }
-int force_decisions(call const& c) { return ask_new_node(c, {"decisions", "force"}, print_decisions); }
+int decisions(call const& c) { return ask_and_print(c, {"decisions"}, print_decisions); }
+int force_decisions(call const& c) { return ask_and_print(c, {"decisions", "force"}, print_decisions); }
 int trust_files(call const& c) {
     if (c.words[1] != "on" && c.words[1] != "off")
         throw wrong_arguments{"'decisions trust' takes on or off, and got '" + c.words[1] + "'"};
-    return ask_new_node(c, {"trust", c.words[1]}, print_decisions);
+    return ask_and_print(c, {"trust", c.words[1]}, print_decisions);
 }
-int jobs(call const& c) { return ask_new_node(c, {"jobs", c.words[1]}, print_jobs); }
-int retry_job(call const& c) { return ask_new_node(c, {"jobs", c.words[1], c.words[2]}); }
-int start_jobs(call const& c) { return ask_new_node(c, {"start-jobs"}); }
+int jobs(call const& c) { return ask_and_print(c, {"jobs", c.words[1]}, print_jobs); }
+int retry_job(call const& c) { return ask_and_print(c, {"jobs", c.words[1], c.words[2]}); }
+int start_jobs(call const& c) { return ask_and_print(c, {"start-jobs"}); }
 
 } // namespace cli

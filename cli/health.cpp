@@ -7,9 +7,7 @@
 namespace cli {
 
 int health(call const& c) {
-    auto answer = c.connect().ask({"health"});
-    if (answer.failed && answer.text == dunlin::unknown_question)
-        answer.text = "this node runs an older version, which has no health check; use `dunlin status`";
+    auto const answer = c.connect().ask({"health"});
     if (answer.failed) return print(answer, c.words[0]);
     auto const report = boost::json::parse(answer.text);
     auto const& problems = report.at("problems").as_array();

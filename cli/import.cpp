@@ -158,14 +158,15 @@ class importer {
         for (auto const& [to, b] : std::exchange(batches_, {})) send(to, b, how);
     }
 
-    /// Returns what stands for the values in their row. A node of 0.3 refuses pieces, so it gets the row as a whole.
+    /// Returns what stands for the values in their row.
     std::string send_pieces(row const& r, std::string const& values, char const* how) {
         auto const id = dunlin::to_hex(dunlin::view_of(dunlin::hash128(values)));
         for (std::size_t at = 0; at < values.size(); at += bytes_max) {
             json::object piece;
             piece[""] = json::array{id, at, dunlin::to_base64(values.substr(at, bytes_max))};
             auto const rows = "[" + dunlin::json_text(json::array{r.key, std::move(piece)}) + "]";
-            if (node_.json({"import", r.space, r.type, how, rows}).as_object().contains("row")) return values;
+            auto const answer = node_.json({"import", r.space, r.type, how, rows});
+            if (answer.as_object().contains("row")) throw bad_row(r.at, "", plain_text(answer.at("problem")));
         }
         return R"({"":)" + dunlin::json_text(json::array{id, values.size()}) + "}";
     }

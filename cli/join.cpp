@@ -29,8 +29,6 @@ int join(call const& c) {
     auto const is_other = [&](boost::json::value const& one) { return one.at("node") == other.at("node"); };
     if (std::ranges::none_of(own.at("roster").as_array(), is_other)) require_mergeable(own, other);
     auto const begun = node.ask({"join", plain_text(other.at("node")), c.words[1]});
-    if (begun.failed && begun.text == dunlin::unknown_question)
-        throw std::runtime_error("the release of this node has no cluster identity; set DUNLIN_JOIN instead");
     if (begun.failed) return print(begun, node.address());
     auto const until = std::chrono::steady_clock::now() + std::chrono::minutes(1);
     while (std::chrono::steady_clock::now() < until) {

@@ -12,8 +12,6 @@ int leave(call const& c) {
     auto const seconds = cancels ? 0 : c.number("--timeout", 3600, 1, 1'000'000);
     auto node = c.connect();
     auto const begun = node.ask({"leave", std::to_string(seconds)});
-    if (begun.failed && begun.text == dunlin::unknown_question)
-        throw std::runtime_error("the release of this node cannot leave; drain it, stop it, and use `dunlin remove`");
     if (begun.failed) return print(begun, node.address());
     auto report = boost::json::parse(begun.text);
     if (!cancels && report.at("stage") == "leaving")

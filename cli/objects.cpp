@@ -22,12 +22,6 @@ struct object_name {
 
 std::string text_of(object_name const& o) { return o.address + ", " + dunlin::printable(o.type + " '" + o.key + "'"); }
 
-/// Older releases know only the questions without a space.
-std::vector<std::string> in_space(call const& c, std::vector<std::string> question) {
-    if (c.space() != "main") question.insert(question.begin() + 1, c.space());
-    return question;
-}
-
 /// Parses the word as JSON. If that fails, also for a number that would change, it is taken as a string.
 boost::json::value value_of(std::string const& word) {
     boost::system::error_code no_json;
@@ -55,18 +49,11 @@ std::string operations(std::vector<std::string> const& words, boost::json::array
     return dunlin::json_text(std::move(all));
 }
 
-/// Prints the answer. If the node does not know the command, explains that the node has an older release.
-int print_new(dunlin::tool_reply answer, object_name const& o, char const* command) {
-    if (answer.failed && answer.text == dunlin::unknown_question)
-        answer.text = "this node runs an older release, which does not know `dunlin " + std::string(command) + "`";
-    return print(answer, text_of(o));
-}
-
 } // namespace
 
 int get(call const& c) {
     object_name const o(c);
-    auto answer = c.connect().ask(in_space(c, {"get", o.type, o.key}));
+    auto answer = c.connect().ask({"get", c.space(), o.type, o.key});
     if (answer.failed || answer.text != "null") return print(answer, text_of(o));
     std::cerr << "dunlin: " << o.address << ": " << dunlin::printable(o.type + " '" + o.key + "'")
               << " does not exist there\n";
@@ -77,15 +64,8 @@ int set(call const& c) {
     object_name const o(c);
     require_utf8(c.words);
     boost::json::array values;
-    std::vector<std::string> question{"set", o.type, o.key, operations({c.words.begin() + 3, c.words.end()}, values)};
-    question.push_back(dunlin::json_text(values));
-    auto node = c.connect();
-    auto answer = node.ask(in_space(c, question));
-    question.pop_back(); // an older release takes only the JSON
-    if (c.space() == "main" && answer.failed &&
-        (answer.text == dunlin::unknown_question || answer.text.starts_with("the question has")))
-        answer = node.ask(question);
-    return print_new(answer, o, "set");
+    auto const changes = operations({c.words.begin() + 3, c.words.end()}, values);
+    return print(c.connect().ask({"set", c.space(), o.type, o.key, changes, dunlin::json_text(values)}), text_of(o));
 }
 
 int erase(call const& c) {
@@ -94,12 +74,12 @@ int erase(call const& c) {
 
 int watch(call const& c) {
     object_name const o(c);
-    auto question = in_space(c, {"watch", o.type, o.key, ""});
+    std::vector<std::string> question{"watch", c.space(), o.type, o.key, ""};
     int status = 0;
     ask_on(o.address, c.key, question, [&](dunlin::tool_reply const& answer) {
         // An empty answer means that the object has not changed. Ask the same question again.
         if (!answer.failed && answer.text.empty()) return question;
-        status = print_new(answer, o, "watch");
+        status = print(answer, text_of(o));
         question.back() = std::to_string(dunlin::hash64(answer.text));
         return status ? std::vector<std::string>() : question;
     });

@@ -83,13 +83,12 @@ dunlin::sharding::shard_record record_in(json::object const& fields) {
     return r;
 }
 
-/// Each member has the records, even if it runs 0.3, or its program names no sharded space.
+/// Each member has the records, even if its program names no sharded space.
 sharded_records ask_for_records(connection& node) {
     std::map<std::string, dunlin::sharding::shard_record> all;
     for (std::string after;;) {
         auto const answer = node.ask({"keys", "dunlin", "dunlin.shards", "", after, "objects"});
         if (answer.failed && answer.text.starts_with("dunlin.node.unknown_type")) return {};
-        if (answer.failed && answer.text == dunlin::unknown_question) return {};
         if (answer.failed) throw std::runtime_error(node.address() + ": " + answer.text);
         auto const page = json::parse(answer.text);
         for (std::size_t k = 0; k < page.at("keys").as_array().size(); ++k) {
@@ -113,45 +112,22 @@ struct offered_part {
     backup_head head;
     std::map<std::string, std::set<std::string>> unreached; // node ids, by space
     std::vector<std::string> unheld;
-    bool has_caught_up = false; // a node of 0.3 does not try to
     bool is_disk_full = false;
     std::uint64_t position = 0; // of its last commit
     std::string file;           // has its bytes if they were fetched ahead
 };
 
-/// For a node of 0.3, whose status tells only whether it has caught up since its start.
-void require_caught_up_once(connection& node) {
-    auto const status = node.json({"status", "quick"});
-    auto const is_self = [&](json::value const& n) {
-        return n.at("node") == status.at("node") && n.at("member") == true;
-    };
-    bool const is_member = std::ranges::any_of(status.at("roster").as_array(), is_self);
-    bool const is_linked =
-        std::ranges::any_of(status.at("links").as_array(), [](auto& l) { return l.at("tool") == false; });
-    if (status.at_pointer("/spaces/main/synced") == false && (is_linked || !is_member))
-        throw std::runtime_error(node.address() +
-                                 ": this node has not caught up with the cluster; wait, or ask another member");
-}
-
 /// `away` has the ids of the members for which the node need not wait.
 offered_part ask_for_part(connection& node, std::string const& away = {}) {
-    auto const quick = away.empty() ? std::nullopt : std::optional(node.ask({"backup", away}));
-    if (quick && quick->failed && quick->text != dunlin::unknown_question)
-        throw std::runtime_error(node.address() + ": " + quick->text);
-    auto const made = (quick && !quick->failed ? json::parse(quick->text) : node.json({"backup"})).as_object();
+    auto const made = node.json({"backup", away});
     offered_part part;
     part.id = plain_text(made.at("id"));
     part.head.bytes = made.at("bytes").to_number<std::uint64_t>();
     part.head.made = std::chrono::milliseconds(made.at("time").to_number<std::int64_t>());
-    if (auto const* const sharded = made.if_contains("sharded"))
-        for (auto const& [name, shards] : sharded->as_object()) part.head.sharded[name] = shards_in(shards, "whole");
-    part.is_disk_full = made.contains("full") && made.at("full") == true;
-    if (made.contains("position")) part.position = made.at("position").to_number<std::uint64_t>();
-    part.has_caught_up = made.contains("unreached");
-    if (!part.has_caught_up) {
-        require_caught_up_once(node);
-        return part;
-    }
+    for (auto const& [name, shards] : made.at("sharded").as_object())
+        part.head.sharded[name] = shards_in(shards, "whole");
+    part.is_disk_full = made.at("full") == true;
+    part.position = made.at("position").to_number<std::uint64_t>();
     for (auto const& [space, ids] : made.at("unreached").as_object())
         for (auto const& id : ids.as_array()) part.unreached[space].insert(plain_text(id));
     for (auto const& space : made.at("unheld").as_array()) part.unheld.push_back(plain_text(space));
@@ -233,8 +209,6 @@ class cluster_reader {
         bool const is_first = &node == &first_;
         if (part.is_disk_full)
             warnings_.push_back("the disk of " + node.address() + " is full, so the copy has only what it could save");
-        if (!part.has_caught_up)
-            warnings_.push_back(node.address() + " runs dunlin 0.3, so its copy may lack changes of other members");
         auto const needed_as = [&](std::string const& space) {
             auto const shard = dunlin::read_shard_name(space);
             auto const name = provided_as(space, part.head, is_first);

@@ -103,8 +103,7 @@ int query(call const& c) {
     auto node = c.connect();
     auto const ask = [&] {
         asked["limit"] = left;
-        bool const is_new = asked.contains("filter") || asked.contains("aggregate") || asked.contains("explain");
-        return node.json({is_new ? "query#2" : "query", c.space(), c.words[1], boost::json::serialize(asked)});
+        return node.json({"query", c.space(), c.words[1], boost::json::serialize(asked)});
     };
     if (c.has("--count") || c.has("--explain")) return print_json(ask());
     if (c.has("--aggregate")) return print_groups(c, ask());
@@ -146,7 +145,7 @@ int drop_index(call const& c) { return print_json(c.connect().json({"indexes", c
 
 boost::json::value check_indexes(connection& node) {
     auto const begun = node.ask({"indexes", "begin"});
-    if (begun.failed) return {}; // an older release has none, and the comparison reports other errors
+    if (begun.failed) return {}; // the comparison reports the error
     auto report = boost::json::parse(begun.text);
     for (progress shown; report.at("running") != 0; report = node.json({"indexes", "report"})) {
         shown.show("checking the indexes at " + node.address());

@@ -45,8 +45,6 @@ dunlin::tool_reply await_repair(std::string const& address, key_source const& ke
         std::this_thread::sleep_for(std::chrono::milliseconds(250));
         return std::vector<std::string>{"repair"};
     });
-    if (last.failed && last.text == dunlin::unknown_question)
-        last.text = "the release of this node cannot repair: upgrade the node first";
     if (last.failed) return last;
     auto problem = field_of_answer<std::string>(last, "problem");
     if (problem.empty()) return last;
@@ -58,9 +56,7 @@ dunlin::tool_reply await_repair(std::string const& address, key_source const& ke
 } // namespace
 
 int repair(std::string const& address, std::string const& source, key_source const& key) {
-    // Only older releases are asked for their status, because its digest takes long in a large space.
-    auto who = ask(source, key, {"repair"});
-    if (who.failed) who = ask(source, key, {"status"});
+    auto const who = ask(source, key, {"repair"});
     if (who.failed) return print(who, source);
     auto last = await_repair(address, key, {"repair", field_of_answer<std::string>(who, "node")});
     if (!last.failed)

@@ -26,9 +26,8 @@ void print_sharded(std::string const& name, json::value const& space, json::arra
     for (std::size_t number = 0; auto const& s : space.at("shards").as_array()) {
         std::string holders;
         for (auto const& n : s.at("holders").as_array()) {
-            auto const* const serving = s.as_object().if_contains("serving"); // 0.3 does not tell
             ++by_node[plain_text(n)].first;
-            by_node[plain_text(n)].second += !serving || std::ranges::count(serving->as_array(), n);
+            by_node[plain_text(n)].second += std::ranges::count(s.at("serving").as_array(), n) > 0;
             holders += plain_text(n) + " ";
         }
         if (s.at("answering").to_number<std::size_t>() < copies || s.at("waits_for") != "")
@@ -55,14 +54,8 @@ std::string state_of_sharded(json::value const& one) {
     return one.at("written") == true ? "in use" : "never written";
 }
 
-/// Empty at a node of release 0.3, which cannot list them.
-json::object sharded_spaces_at(connection& node) {
-    auto const listed = node.ask({"sharded"});
-    return listed.failed ? json::object() : json::parse(listed.text).as_object();
-}
-
 bool has_removed_holder(connection& node, std::string const& name) {
-    auto const all = sharded_spaces_at(node);
+    auto const all = node.json({"sharded"}).as_object();
     auto const* const one = all.if_contains(name);
     if (!one || one->at("holders_away") == 0) return false;
     auto const status = node.json({"status", "quick"});
@@ -165,7 +158,7 @@ int refound_shards(call const& c) {
     auto node = c.connect();
     await_removed_holders(node, c);
     auto const begun = node.json({"refound", c.words[1]});
-    auto const all = sharded_spaces_at(node);
+    auto const all = node.json({"sharded"}).as_object();
     auto const* const one = all.if_contains(c.words[1]);
     if (one && one->at("restoring") == true) node.json({"sharded", c.words[1], "not-restoring"});
     if (!one || one->at("holders_away") == 0) return print_json(begun);

@@ -37,7 +37,6 @@ class transferrer {
     std::map<object_name, known_object> target_;
     std::vector<object_name> to_erase_, to_prune_;
     std::uint64_t to_create_ = 0;
-    bool changes_in_place_ = false;
     std::vector<planned_change> plan_;
     transfer_result result_;
 
@@ -92,10 +91,9 @@ class transferrer {
         if (is_missing) note(result_.missing, name, "is missing");
         if (differs) note(result_.different, name, "has other values");
         if (!is_missing && !(differs && order_.replaces && is_first)) return;
-        // An erase would take the children along. Other objects are erased, because older nodes can do only that.
+        // An erase would take the children along. Other objects are erased, and then created again.
         bool const is_in_place = known.has_lives || (differs && order_.approves);
         if (differs && !is_in_place) to_erase_.push_back(name);
-        changes_in_place_ = changes_in_place_ || is_in_place;
         if (order_.approves)
             plan_.push_back({differs ? planned_change::kind::replaces : planned_change::kind::creates, o.key,
                              known.value, shown_value(o)});
@@ -139,9 +137,6 @@ class transferrer {
     bool mirrors() const { return order_.swaps_values ? order_.swaps_values() : order_.replaces && order_.prunes; }
 
     void check() {
-        if (changes_in_place_ && node_.ask({"rules"}).failed)
-            throw std::runtime_error("this node has an older release, in which --replace would erase the children of "
-                                     "the objects; update all nodes first. Nothing was changed");
         try {
             import_exported(call_, rows_, mirrors() || order_.is_within_target ? "try" : "check");
             import_exported(call_, changed_, "try");

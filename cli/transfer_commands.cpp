@@ -172,7 +172,7 @@ int adopt_strays(call const& c) {
     auto node = c.connect();
     auto state = ask_about_sharded(node, c);
     auto const& strays = state["strays"].as_array();
-    // Release 0.3 may have misplaced objects without a trace. So without strays, all shards are searched.
+    // Files of release 0.3 may have misplaced objects without a trace. So without strays, all shards are searched.
     bool const searches_all = state["misplaced"] == true || strays.empty();
     transfer_result sum;
     std::string away;

@@ -79,8 +79,6 @@ int verify(std::string const& address, key_source const& key, bool frees_values)
         rules = check_rules(node, frees_values);
     }
     ask_on(address, key, {"verify", "begin"}, [&](dunlin::tool_reply answer) -> std::vector<std::string> {
-        if (answer.failed && answer.text == dunlin::unknown_question)
-            answer.text = "this node runs an older release, which does not know `dunlin verify`";
         if (answer.failed) return print(answer, address), std::vector<std::string>();
         auto report = boost::json::parse(answer.text);
         bool const is_running = field_text(report, "result") == "running";

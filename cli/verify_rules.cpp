@@ -78,8 +78,7 @@ public:
 
 json::value check_rules(connection& node, bool frees) {
     auto const listed = node.ask({"rules"});
-    if (listed.failed && frees) std::cerr << shown_text(node.address()) << " cannot free values; update that node.\n";
-    if (listed.failed) return {}; // an older release has no such check, and the comparison reports other errors
+    if (listed.failed) return {}; // the comparison reports the error
     auto const all = json::parse(listed.text);
     rule_report report(node);
     for (auto const& one : all.at("undeclared").as_array())

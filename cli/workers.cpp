@@ -47,8 +47,8 @@ template <class Test> bool shows_lock(std::string const& path, Test is_locked) {
     return result;
 }
 
-/// A worker that was killed leaves its address in the slot, and so does each worker of 0.3. Only a lock shows that it
-/// runs. The test of the slot's lock comes last, because it takes that lock for a moment.
+/// A worker that was killed leaves its address in the slot, so only a lock shows that it runs.
+/// The test of the slot's lock comes last, because it takes that lock for a moment.
 worker_slot read_slot(files::path const& folder, int number) {
     auto const own = std::to_string(number), part = number ? "." + std::to_string(number + 1) : "";
     worker_slot slot{folder / (own + ".slot"), folder / (own + ".db")};

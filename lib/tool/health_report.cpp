@@ -113,7 +113,7 @@ void add_archive_problems(problem_list& out, node_body const& node, archive_stat
     for (auto const& n : node.archive->members_without())
         out.add("cluster",
                 "member " + node.members.name_of(n) + " does not write to the archive, which may lack its spaces",
-                "give all nodes the same DUNLIN_ARCHIVE, and release 0.6 or later");
+                "give all nodes the same DUNLIN_ARCHIVE");
 }
 
 /// A disk that hangs must not hold up the report.

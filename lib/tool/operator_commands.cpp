@@ -65,8 +65,7 @@ awaitable<std::string> lend_file(request const& r) {
 awaitable<std::string> begin_backup(request const& r) {
     auto& server = r.server();
     return server.backup().begin([&server] { return server.node().shard_figures(); },
-                                 [&server, tool = r.from] { return server.is_linked(tool); },
-                                 r.words.size() > 1 ? r.words[1] : "");
+                                 [&server, tool = r.from] { return server.is_linked(tool); }, r.words[1]);
 }
 
 awaitable<std::string> read_backup(request const& r) { return r.server().backup().read(r.words[1], r.words[2]); }

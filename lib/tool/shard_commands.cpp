@@ -173,10 +173,6 @@ awaitable<std::string> set_copies(request const& r) {
         throw refusal(unknown_question);
     co_await catalog_is_read(r);
     if (records_named(r).common.is_dropped) throw refusal("'" + r.words[1] + "' was dropped");
-    for (auto const& [n, record] : records_named(r).of_nodes)
-        if (record.is_of_older_release())
-            throw refusal("node " + r.node().members.name_of(n) + " has named '" + r.words[1] +
-                          "' with release 0.3, which would ignore this; upgrade it first");
     shard_catalog::record_change const how = [copies](shards_entry& e) { e.copies = copies; };
     co_await change_common(r, how);
     co_return co_await list_sharded(r);

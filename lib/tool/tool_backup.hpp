@@ -1,6 +1,6 @@
 // Tool backup: sends a snapshot of the data file to a tool (`dunlin backup`, `dunlin export`). The requests are:
 //
-//   ["backup"]                   answers {"id":"17","bytes":81920,"time":1766361600000,
+//   ["backup", away]             answers {"id":"17","bytes":81920,"time":1766361600000,
 //                                         "sharded":{"devices":{"count":256,"whole":[3,17]}},
 //                                         "unreached":{"main":["3f09..."]},"unheld":["devices#0"],"full":false}
 //   ["backup", id, offset]       answers with the next bytes, at most 512 KiB

@@ -1,5 +1,4 @@
 #include "tool_server.hpp"
-#include "../../crdt/json/json_text.hpp"
 #include "../node/node_body.hpp"
 #include "../service/place.hpp"
 #include <boost/json/parse.hpp>
@@ -18,8 +17,7 @@ constexpr table_row command_table[] = {
     {"status", 0, status},
     {"status", 1, quick_status}, // "quick"
     {"schema", 0, schema},
-    {"backup", 0, begin_backup},
-    {"backup", 1, begin_backup}, // the answer to "away"
+    {"backup", 1, begin_backup}, // the answer to "away", or an empty word
     {"away", 0, find_away},
     {"archive", 1, archive},    // "times", "delete" or "report"
     {"backup", 2, read_backup}, // id, offset
@@ -61,7 +59,6 @@ constexpr table_row command_table[] = {
     {"import", 4, import_objects}, // space, type, "check" or "write", rows
     {"watch", 4, watch_object},    // space, type, key, seen
     {"query", 3, query_objects},   // space, type, the query as JSON
-    {"query#2", 3, query_objects}, // the same, with parts that release 0.4 would ignore
     {"rules", 0, list_rules},
     {"rules", 2, check_values},    // "check" or "free", and a cursor
     {"rules", 4, check_field},     // space, type, field, cursor
@@ -69,27 +66,10 @@ constexpr table_row command_table[] = {
     {"indexes", 3, drop_index},    // space, type, title
 };
 
-/// The older forms of these questions name no space.
-void complete_older_form(std::vector<std::string>& words) {
-    auto const is = [&](char const* name, std::size_t size) { return words.size() == size && words[0] == name; };
-    if (is("set", 4)) words.emplace_back();
-    if (is("get", 3) || is("set", 5) || is("watch", 4)) words.insert(words.begin() + 1, "main");
-}
-
-awaitable<std::string> run_command(request& r) {
-    complete_older_form(r.words);
+awaitable<std::string> run_command(request const& r) {
     for (auto const& row : command_table)
         if (r.words.size() == row.arguments + 1 && r.words[0] == row.name) return row.run(r);
     throw refusal(unknown_question);
-}
-
-std::vector<std::string> words_of_first_release(std::string const& question) {
-    if (question == "status" || question == "schema") return {question};
-    std::vector<std::string> words;
-    decoder in(question);
-    while (in.ok() && !in.finished()) words.emplace_back(in.bytes());
-    if (!in.ok()) words.clear();
-    return words;
 }
 } // namespace
 
@@ -118,13 +98,10 @@ bool tool_server::is_linked(link_number tool) const {
 }
 
 void tool_server::on_question(tool_question const& q) {
-    if (q.text.starts_with('{')) return on_page(q);
-    if (q.text.starts_with('+') || q.text.starts_with('=')) return on_piece(q);
-    commands_.spawn(
-        answer({tooling::words_of_first_release(q.text), q.from, weak_from_this()}, q.id, format::first_release));
+    q.text.starts_with('+') || q.text.starts_with('=') ? on_piece(q) : on_page(q);
 }
 
-awaitable<void> tool_server::answer(tooling::request r, std::uint64_t id, format how) {
+awaitable<void> tool_server::answer(tooling::request r, std::uint64_t id) {
     tool_reply reply;
     try {
         reply.text = co_await tooling::run_command(r);
@@ -133,13 +110,8 @@ awaitable<void> tool_server::answer(tooling::request r, std::uint64_t id, format
     } catch (std::exception const& e) { reply = {true, service::text_of(e)}; }
     auto const self = r.of.lock();
     if (!self) co_return;
-    if (how == format::pages) {
-        self->pages_.insert_or_assign(r.from, std::move(reply));
-        self->send_page(r.from, id, 0);
-    } else {
-        if (reply.failed) reply.text = json_text(boost::json::object{{"error", reply.text}});
-        self->mesh_.answer(r.from, id, std::move(reply.text));
-    }
+    self->pages_.insert_or_assign(r.from, std::move(reply));
+    self->send_page(r.from, id, 0);
 }
 
 void tool_server::on_piece(tool_question const& q) {
@@ -169,7 +141,7 @@ void tool_server::on_page(tool_question const& q) {
     for (std::size_t k = 0; list && k < list->size(); ++k)
         if (auto word = list->at(k).if_string()) words.emplace_back(*word);
     if (at && *at > 0) return send_page(q.from, q.id, std::size_t(*at));
-    commands_.spawn(answer({std::move(words), q.from, weak_from_this()}, q.id, format::pages));
+    commands_.spawn(answer({std::move(words), q.from, weak_from_this()}, q.id));
 }
 
 /// Sends a tool the page of its answer that begins at byte `from`. If no tool fetches a page for a minute, all stored

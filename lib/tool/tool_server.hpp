@@ -29,9 +29,6 @@ public:
     std::shared_ptr<void> const watchers = std::make_shared<char>();
 
 private:
-    /// Tools of the first release get the whole answer in one message.
-    enum class format { pages, first_release };
-
     node_body& node_;
     mesh& mesh_;
     tool_backup backup_{node_.parts};
@@ -44,7 +41,7 @@ private:
     void on_question(tool_question const& q);
     void on_piece(tool_question const& q);
     void on_page(tool_question const& q);
-    static awaitable<void> answer(tooling::request r, std::uint64_t id, format how);
+    static awaitable<void> answer(tooling::request r, std::uint64_t id);
     void send_page(link_number to, std::uint64_t id, std::size_t from);
     void forget_later();
 };

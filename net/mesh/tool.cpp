@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <boost/json/array.hpp>
 #include <boost/json/object.hpp>
-#include <boost/json/parse.hpp>
 #include <charconv>
 
 namespace dunlin {
@@ -61,20 +60,16 @@ std::string question_text(std::vector<std::string> const& words, std::size_t fro
     return json_text(std::move(out));
 }
 
-std::string old_question(std::vector<std::string> const& words) {
-    if (words.size() == 1) return words.front();
-    encoder out;
-    for (auto& w : words) out.bytes(w);
-    return out.take();
-}
-
-tool_reply old_answer(std::string json) {
-    boost::system::error_code no_json;
-    auto parsed = boost::json::parse(json, no_json);
-    auto o = no_json ? nullptr : parsed.if_object();
-    auto text = o && o->size() == 1 && o->contains("error") ? o->at("error").if_string() : nullptr;
-    if (text) return {true, std::string(*text)};
-    return {false, std::move(json)};
+/// Throws if `answer` is not a page.
+tool_reply read_page(bytes_view answer, std::size_t& whole_bytes) {
+    bool const failed = answer.starts_with(error_word);
+    if (failed || answer.starts_with(answer_word)) {
+        answer.remove_prefix(failed ? error_word.size() : answer_word.size());
+        auto const* const last = answer.data() + answer.size();
+        auto const [end, error] = std::from_chars(answer.data(), last, whole_bytes);
+        if (error == std::errc() && end != last && *end == '\n') return {failed, std::string(end + 1, last)};
+    }
+    fail(net_error::damaged, "the answer is not a page");
 }
 
 } // namespace
@@ -88,42 +83,26 @@ std::string write_page(tool_reply const& whole, std::size_t from) {
     return head.append(text, from, end - from);
 }
 
-bool read_page(bytes_view answer, tool_reply& page, std::size_t& whole_bytes) {
-    page.failed = answer.starts_with(error_word);
-    if (!page.failed && !answer.starts_with(answer_word)) return false;
-    answer.remove_prefix(page.failed ? error_word.size() : answer_word.size());
-    auto [end, error] = std::from_chars(answer.data(), answer.data() + answer.size(), whole_bytes);
-    if (error != std::errc() || end == answer.data() + answer.size() || *end != '\n') return false;
-    page.text = answer.substr(std::size_t(end - answer.data()) + 1);
-    return true;
-}
-
 awaitable<tool_reply> whole_answer(questioner& tool, std::vector<std::string> words) {
-    tool_reply all, page;
+    tool_reply all;
     for (std::size_t whole = 1; all.text.size() < whole;) {
         auto question = question_text(words, all.text.size());
-        auto const too_long = [size = question.size()](std::size_t most) {
-            return tool_reply{true, "the question has " + std::to_string(size) +
-                                        " bytes, and this node reads at most " + std::to_string(most)};
-        };
-        if (question.size() > tool_bounds::question_bytes) co_return too_long(tool_bounds::question_bytes);
+        if (question.size() > tool_bounds::question_bytes)
+            co_return tool_reply{true, "the question has " + std::to_string(question.size()) +
+                                           " bytes, and this node reads at most " +
+                                           std::to_string(tool_bounds::question_bytes)};
         if (question.size() > wire_bounds::text_max) {
             constexpr std::size_t piece = wire_bounds::text_max - 1;
             std::size_t sent = 0;
             for (; question.size() - sent > piece; sent += piece) {
                 auto const part = "+" + question.substr(sent, piece);
                 auto const taken = co_await tool.ask(part);
-                if (taken != "+") co_return too_long(wire_bounds::text_max);
+                if (taken != "+") fail(net_error::damaged, "the node has refused a piece of the question");
             }
             question = "=" + question.substr(sent);
         }
         auto answer = co_await tool.ask(question);
-        if (!read_page(answer, page, whole)) {
-            auto old = old_question(words);
-            answer = co_await tool.ask(old);
-            all = old_answer(std::move(answer));
-            break;
-        }
+        auto const page = read_page(answer, whole);
         if (page.text.empty() && whole > all.text.size()) fail(net_error::damaged, "a page of the answer is empty");
         all.text += page.text;
         if (page.failed) {

@@ -10,8 +10,6 @@
 // A question above 64 KiB is sent in pieces. Each begins with `+`, and is answered with `+`. The last begins with `=`.
 //
 // The node keeps the text while the tool gets it page by page, so the pages fit together even if the data changes.
-// Nodes of older releases know fewer questions. The first release uses another format (old_question in tool.cpp), in
-// which an error is an object with the single field `error`.
 // Threads Used only on one executor.
 // Errors  Errors of the link are thrown. An error of the node is returned as an answer.
 #pragma once
@@ -27,8 +25,8 @@ struct tool_reply {
     std::string text; // JSON, or an error message for people if `failed` is set
 };
 
-/// The error text from a node whose release is too old to know the question.
-constexpr char unknown_question[] = "this node does not know that question";
+/// The error text for a question that the node lacks. A later release may add questions, and keep its protocol number.
+constexpr char unknown_question[] = "this node does not know that question; use the program `dunlin` of its release";
 
 namespace tool_bounds {
 constexpr std::size_t page_bytes = 1u << 20;
@@ -52,7 +50,5 @@ awaitable<void> close_tool(questioner& tool);
 
 /// One page of an answer, as a node sends it. It begins at the byte `from` of the text.
 std::string write_page(tool_reply const& whole, std::size_t from);
-/// Parses one page. Returns false if `answer` is not a page, which means that an older node has answered.
-bool read_page(bytes_view answer, tool_reply& page, std::size_t& whole_bytes);
 
 } // namespace dunlin

@@ -99,7 +99,7 @@ struct keyed_node {
             auto own = dunlin::identity::make(chance);
             auto address = node->address();
             std::optional<dunlin::cluster_key> with = key;
-            std::string question = "status";
+            std::string question = R"({"ask":["status"]})";
             answer = co_await dunlin::ask(world, address, own, with, question);
         });
         return answer;

@@ -198,7 +198,7 @@ private:
     awaitable<void> asks() {
         seams world{tool_.clock, *tool_.chance, network_.attach("t")};
         auto key = cluster_key::parse(key_);
-        auto asking = ask(world, "a.example:1", tool_.own, key, "status");
+        auto asking = ask(world, "a.example:1", tool_.own, key, R"({"ask":["status"]})");
         answer_ = co_await through("api:ask", std::move(asking));
         std::vector<std::string> words{"status"};
         auto in_pages = ::dunlin::ask_node(world, "a:1", tool_.own, key, words);

@@ -164,7 +164,6 @@ std::vector<exception> const left_out{
      "what follows the header has come by then, in every run so far"},
     {"net/link/greeting.cpp", "auto introduction = co_await read_frame();",
      "the introduction has come by then, in every run so far"},
-    {"net/mesh/tool.cpp", "answer = co_await tool.ask(old);", "only a node of an older release is asked a second time"},
     {"net/mesh/tool.cpp", "auto const taken = co_await tool.ask(part);", "no question here has more than 64 KiB"},
 };
 } // namespace
