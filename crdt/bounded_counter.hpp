@@ -24,7 +24,7 @@
 //
 // The shares of a node's retired runs are folded (merged) into one. This changes no reserve, because the folded share
 // keeps the pockets that are not released: that of its last run as its own pocket, the others as gifts to their runs.
-// Version 0.2 drops these pockets when it folds. So digests leave them out, and a join prefers the side that has them.
+// Files of release 0.2 lack these pockets. So digests leave them out, and a join prefers the side that has them.
 //
 // A delta has the new totals of the sums that have changed, and the bits of `parts` say which these are. A state has
 // all shares (notation: bytes/codec.hpp):

@@ -271,7 +271,7 @@ private:
         for (auto run : released) all.erase(d.table.id(run));
         return all;
     }
-    /// A folded share as version 0.2 has it.
+    /// A folded share as release 0.2 has stored it.
     static share without_pockets(share s, writers const& table) {
         std::erase_if(s.gifts, [&](auto& g) { return table.id(g.to).node == table.id(s.at.slot()).node; });
         s.pocketed = saturated(wide_int(s.spent) + s.given());

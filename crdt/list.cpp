@@ -44,7 +44,7 @@ std::size_t list_body::size() const { return elements_ ? elements_->size() : 0; 
 void list_body::erase(std::size_t at, std::size_t count) {
     check_position(at, count);
     if (count == 0) return;
-    touch_sequence();
+    touch();
     elements_->changing().erase(at, count);
 }
 
@@ -52,14 +52,14 @@ void list_body::move(std::size_t from, std::size_t to) {
     check_position(from, 1);
     check_position(to, 1);
     if (from == to) return;
-    touch_sequence();
+    touch();
     elements_->changing().move(from, to);
 }
 
 void list_body::insert_cells(std::size_t at, std::span<sequence::cell const> cells, char kind, type_ops const* child) {
     check_position(at, 0);
     if (cells.empty()) return;
-    touch_sequence();
+    touch();
     if (!elements_) elements_ = new elements(*this, kind, child);
     elements_->changing().insert(at, cells);
 }
@@ -129,7 +129,7 @@ void list_body::replace_values(std::size_t at, std::size_t count, std::span<std:
 
 void list_body::set_bytes(std::size_t at, bytes_view value) {
     check_position(at, 1);
-    touch_sequence();
+    touch();
     elements_->changing().set(at, value);
 }
 
@@ -349,7 +349,6 @@ public:
         if (in(v) && child_) at(v).elements_->sweep(w);
     }
 
-    bool holds_sequence(void const* v) const override { return !static_cast<list_body const*>(v)->empty(); }
     bool may_forget() const override { return true; }
 
     void freeze(void const* from, void* to, owner& refusing) const override {

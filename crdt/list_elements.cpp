@@ -43,7 +43,7 @@ bool list_body::record::is_blank() const {
 }
 
 void list_body::record::touched(header&) {
-    of.list->touch_sequence();
+    of.list->touch();
     // If the program changes the field of an erased element, the element stays erased.
     of.note(*this, changed | (of.order().is_shown(place) ? 0 : unsigned(ended)));
 }
@@ -252,16 +252,6 @@ void list_body::elements::rollback() {
 // ---- deadlines ------------------------------------------------------------------------------------------------------
 
 void list_body::elements::end(expiry_walk& e) {
-    auto const goes_at_ms = e.goes_at_ms;
-    if (goes_at_ms) {
-        try {
-            list->head().up->changes_sequence(list->head());
-        } catch (boost::system::system_error const&) { // a member has an older release and would refuse the erase
-            e.goes_at_ms = [&](std::int64_t deadline, deadline_setters const& set_by, bool by_lease) {
-                return std::max(goes_at_ms(deadline, set_by, by_lease), e.now_ms + pause_ms);
-            };
-        }
-    }
     std::vector<record*> all;
     all.reserve(records_.size());
     for (auto& [unit, r] : records_) all.push_back(r.get());
@@ -271,7 +261,6 @@ void list_body::elements::end(expiry_walk& e) {
         if (k + 8 < all.size()) __builtin_prefetch(all[k + 8]->child);
         if (all[k]->child && !all[k]->lives.empty()) end(*all[k], e);
     }
-    e.goes_at_ms = goes_at_ms;
 }
 
 /// Erases the element if it has expired and its erase is due. Until then, the element keeps its position. An element

@@ -117,18 +117,11 @@ std::size_t map_body::live_count() const {
     return n;
 }
 
-/// Throws if the element contains a text or a list, and a member with an older release would refuse its erase. Callers
-/// check this first, so that the element is never erased in part.
-void map_body::check_erase(std::uint32_t at) {
-    if (is_attached() && rows_->child.holds_sequence(rows_->value(at))) head().up->changes_sequence(head());
-}
-
 bool map_body::erase_key(bytes_view key) {
     if (!rows_) return false;
     if (frozen() && look(key)) touch(); // it throws
     bool was_there = false;
     rows_->table_.each_alike(key, [&](std::uint32_t at) {
-        check_erase(at);
         was_there = was_there || rows_->shows(at); // a row with only tombstones counts as absent
         rows_->change(at);
         rows_->child.erase(rows_->value(at));
@@ -139,7 +132,6 @@ bool map_body::erase_key(bytes_view key) {
 
 void map_body::clear() {
     if (row_count() == 0) return;
-    for (std::uint32_t p = 0; p < rows_->table_.size(); ++p) check_erase(p);
     touch();
     rows_->cleared = true;
     for (std::uint32_t p = 0; p < rows_->table_.size(); ++p) { // also children that have only tombstones

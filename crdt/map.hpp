@@ -69,7 +69,6 @@ protected:
 
     row_loop begin_loop() const;
     bool erase_key(bytes_view key);
-    void check_erase(std::uint32_t at);
     void const* look(bytes_view key) const;
     std::uint32_t row_count() const;
     /// shown() returns the child at a position if it is live and has not expired, else null. held() does the same, but

@@ -6,16 +6,6 @@
 
 namespace dunlin {
 
-/// Returns false if the erase of this child would name too many writers for one entry, or if a member with an older
-/// release would refuse it.
-bool map_ops::may_erase(body& x, std::uint32_t at) const {
-    if (has_too_many_writers(child_, x.rows_->value(at))) return false;
-    try {
-        x.check_erase(at);
-    } catch (boost::system::system_error const&) { return false; }
-    return true;
-}
-
 bool map_ops::shows(void const* v, std::int64_t now_ms) const {
     auto r = at(v).rows_.get();
     if (!r || at(v).frozen() || (!r->may_end && r->unknown_.empty())) return live(v);
@@ -40,7 +30,7 @@ void map_ops::end(void* v, expiry_walk& e) const {
         }
         e.expired = e.expired || deadline > e.since_ms;
         auto goes = e.goes_at_ms(deadline, e.set_by, by_lease);
-        if (goes <= e.now_ms && !may_erase(at(v), p)) goes = e.now_ms + 60'000;
+        if (goes <= e.now_ms && has_too_many_writers(child_, r->value(p))) goes = e.now_ms + 60'000;
         if (goes > e.now_ms || e.erased == e.erase_max) {
             e.next_ms = std::min(e.next_ms, goes);
             continue;
@@ -100,13 +90,6 @@ void map_ops::copy_ephemerals(void const* from, void* to) const {
         child_.copy_ephemerals(theirs->value(q), r.value(p));
         r.resettle(p);
     }
-}
-
-bool map_ops::holds_sequence(void const* v) const {
-    auto r = at(v).rows_.get();
-    for (std::uint32_t p = 0; r && p < r->table_.size(); ++p)
-        if (child_.holds_sequence(r->value(p))) return true;
-    return false;
 }
 
 void map_ops::to_json(void const* v, boost::json::value& out) const {

@@ -32,7 +32,6 @@ class map_ops final : public type_ops {
         x.settle();
         return written;
     }
-    bool may_erase(body& x, std::uint32_t at) const;
     struct made : map_body {};
 
 public:
@@ -78,7 +77,6 @@ public:
     void fold(void* v, folded_runs const& d) const override;
     void sweep(void* v, tombstone_walk& w) const override;
 
-    bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return child_.may_forget(); }
 
     void freeze(void const* from, void* to, owner& refusing) const override;

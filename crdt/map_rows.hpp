@@ -162,9 +162,6 @@ public:
         return it != past_.end() ? &it->second.log : of->undo();
     }
     std::int64_t now_ms(header&) override { return now_ms(); }
-    void changes_sequence(header&) override {
-        if (of->is_attached()) of->head().up->changes_sequence(of->head());
-    }
     void adds_to_value(header&) override {
         if (of->is_attached()) of->head().up->adds_to_value(of->head());
     }

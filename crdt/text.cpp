@@ -88,7 +88,7 @@ void text::replace(std::size_t at, std::size_t count, std::string_view what) {
     check_utf8(what);
     if (count == npos) count = size() - at;
     if (count == 0 && what.empty()) return;
-    touch_sequence();
+    touch();
     if (!body_) body_ = new body;
     // `copy` must be a copy of `what`, because `what` may point into this text, which the lambda changes.
     auto change = [&](char const* copy) {
@@ -266,7 +266,6 @@ public:
             body_of(v).join(text::body(), j);
         free_if_vacant(v);
     }
-    bool holds_sequence(void const* v) const override { return !at(v).empty(); }
     bool may_forget() const override { return true; }
 
     void freeze(void const* from, void* to, owner&) const override {

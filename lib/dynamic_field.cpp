@@ -217,7 +217,6 @@ void dynamic_field::erase() const {
     auto const* const v = find();
     if (!v) return;
     if (form_->ops->kind()[0] == 'T') return static_cast<ephemeral_ops const*>(form_->ops)->say(reach(), std::nullopt);
-    if (form_->ops->holds_sequence(v)) held().host().changes_sequence();
     form_->ops->erase(reach());
 }
 

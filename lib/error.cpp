@@ -49,9 +49,6 @@ constexpr std::pair<node_errc, char const*> messages[] = {
     {node_errc::read_only,
      "dunlin.node.read_only: types and spaces whose names begin with 'dunlin' belong to dunlin; they can be read, "
      "but not changed"},
-    {node_errc::older_member,
-     "dunlin.node.older_member: a text or a list can be changed only when all nodes of the cluster can read it; "
-     "update this one, or `dunlin remove` it if it will never return"},
     {node_errc::bad_option, "dunlin.node.bad_option: this value is not valid; correct it, or leave it out"},
     {node_errc::bad_call, "dunlin.node.bad_call: this call is not allowed here, and has changed nothing"},
     {node_errc::bad_token, "dunlin.node.bad_token: this token does not identify a change in this space; pass the token "

@@ -29,7 +29,6 @@ enum class node_errc {
     unknown_type,     // no program of the cluster has declared a type with this name
     not_indexed,      // no program on this node has queried the objects in the order of this field
     read_only,        // the type or space belongs to dunlin itself: programs can only read it
-    older_member,     // a node of the cluster has an older release, and cannot read this kind of field
     bad_call,         // the call is not allowed on this handle or at this moment
     bad_token,        // a token of a change, or a version of a text, cannot be understood
     forbidden,        // the program does not let this client of the gateway do that

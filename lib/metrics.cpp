@@ -233,6 +233,9 @@ probe_answer ready_answer(readiness r) {
         return {false, "the node stops when its running jobs have ended, and other nodes have taken over its shards\n"};
     case readiness::wrong_shards:
         return {false, "the program declares a sharded space differently from the cluster; its alarms say how\n"};
+    case readiness::other_protocol:
+        return {false,
+                "the cluster runs a release with another protocol; see the alarms, and docs/operating/upgrading.md\n"};
     case readiness::stopped:
         break;
     }

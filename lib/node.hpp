@@ -49,6 +49,7 @@ struct surroundings {
     comparison_pace comparing = {};                  // how often the node compares its objects with its peers
     std::shared_ptr<archiving::bucket> archive = {}; // null: that of options::archive
     std::string archive_key = {};                    // key text; empty: options::archive_key_file
+    std::uint32_t protocol = 0;                      // the protocol number that the node names; 0: that of this release
 };
 
 class node : public object_calls<node> {

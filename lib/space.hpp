@@ -157,8 +157,7 @@ public:
     }
     ///@{
     /// Like close(), but deletes this node's copy, once another node has confirmed that it has everything. If none
-    /// does, it fails with last_copy, and the space goes on. It fails with older_member while a node of release 0.2
-    /// or older may hold the space.
+    /// does, it fails with last_copy, and the space goes on.
     template <class Token = default_token>
     requires(!std::is_convertible_v<Token, drop_options>) auto drop(Token&& token = Token()) const {
         return drop(drop_options(), std::forward<Token>(token));

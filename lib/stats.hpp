@@ -21,16 +21,17 @@ enum class readiness : std::uint8_t {
     file_failed,      // the node has lost its file, and tries to open it again
     removed,          // the node was removed from its cluster, and refuses every open and every change
     stopped,
-    needs_restart, // only a restart can help, for example because the data file is outdated; an alarm says why
-    repairing,     // `dunlin repair` is replacing the state of the node
-    wrong_key,     // the node has no link, and a node that it dials has another cluster key
-    refused,       // the same, but that node belongs to another cluster
-    cannot_save,   // its disk is full or hangs, and that of a peer works
-    catching_up,   // it lacks what a linked peer has had since before its start, or its share of the shards
-    no_decisions,  // it gets no decisions, and a peer does
-    left,          // leave() has removed it. It needs no restart, which would make it a new member
-    stopping,      // stop() waits for running jobs, or hands shards over
-    wrong_shards,  // its program names a sharded space otherwise than the cluster has it
+    needs_restart,  // only a restart can help, for example because the data file is outdated; an alarm says why
+    repairing,      // `dunlin repair` is replacing the state of the node
+    wrong_key,      // the node has no link, and a node that it dials has another cluster key
+    refused,        // the same, but that node belongs to another cluster
+    cannot_save,    // its disk is full or hangs, and that of a peer works
+    catching_up,    // it lacks what a linked peer has had since before its start, or its share of the shards
+    no_decisions,   // it gets no decisions, and a peer does
+    left,           // leave() has removed it. It needs no restart, which would make it a new member
+    stopping,       // stop() waits for running jobs, or hands shards over
+    wrong_shards,   // its program names a sharded space otherwise than the cluster has it
+    other_protocol, // its cluster, or most of it, runs a release with another protocol
 };
 
 /// Counts events by the time that they took.

@@ -20,7 +20,9 @@
     X(truncated, "the connection ended suddenly: the other node or the network failed; it is tried again")             \
     X(timed_out, "the other node did not answer in time; check that it runs and can be reached")                       \
     X(not_dunlin, "the program at this address does not speak dunlin; check the address and the port")                 \
-    X(wrong_version, "the two nodes have no protocol version in common; update the older one")                         \
+    X(wrong_version, "these releases have different protocols. To upgrade, stop all nodes, and then start all with "   \
+                     "the new release; use the tool of the release that the nodes run. See "                           \
+                     "docs/operating/upgrading.md")                                                                    \
     X(wrong_key, "the other node has another cluster key; give both the same key file")                                \
     X(refused, "the connection ended before the link was made; check that a node runs at this address, and read its "  \
                "alarms")                                                                                               \

@@ -19,7 +19,7 @@ std::optional<std::int64_t> days_of_date(std::int64_t stored);
 /// The stored number for 2026-12-24, or for its midnight in UTC.
 std::optional<std::int64_t> date_from_text(std::string_view text);
 
-/// The logical type of a time of day. It needs no word of its own, so nodes of all releases since 0.5 check it.
+/// The logical type of a time of day. It needs no word of its own.
 inline constexpr std::string_view time_of_day_words = "duration min 0 max 86399999999999";
 
 } // namespace dunlin

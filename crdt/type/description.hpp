@@ -17,7 +17,7 @@ struct field_description {
     std::string default_json{};
     /// The language of the program has checked the type of an assigned value, so only the limits are left. Not stored.
     bool is_typed = false;
-    bool has_sequence = false; // of keys. Older releases could not read the word, so the schema has a line instead
+    bool has_sequence = false; // of keys. The schema has a line for it, not a word
 
     /// True if it changes what a node accepts or shows.
     bool has_rules() const;

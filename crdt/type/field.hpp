@@ -98,9 +98,6 @@ public:
     virtual void announced(header&) {}
     /// Milliseconds since 1970 by this node's clock; always 0 if there is no clock.
     virtual std::int64_t now_ms(header&) { return 0; }
-    /// Called before a text or a list in the struct is changed. Throws if a node of the cluster has an older release
-    /// that cannot read these types, because that node would refuse the whole entry.
-    virtual void changes_sequence(header&) {}
     /// Called before a guarded field is set (field_rules.hpp). Throws outside of create() and update().
     virtual void changes_guarded(header&, std::string_view /*name*/) {}
     /// Called before += or -= on a latest in the struct. Throws if a concurrent write could undo the sum.
@@ -172,12 +169,6 @@ protected:
             return false;
         touch_first();
         return true;
-    }
-    /// Like touch(), for texts and lists. Throws if a node of the cluster cannot read them.
-    bool touch_sequence() {
-        if (link_ & quiet) return false;
-        head().up->changes_sequence(head());
-        return touch();
     }
     undo_log* undo() const { return link_ & attached ? head().up->undo(head()) : nullptr; }
     /// One bit that a type may use as it likes. A move does not copy it.

@@ -53,7 +53,6 @@ static void apply_to_field(type_ops const& type, applying& a) {
     if (!a.empties()) return type.apply(a);
     auto* const v = a.reach();
     if (type.kind() == "B") a.fail("a bounded_counter is erased only with its object");
-    if (auto& of = *static_cast<field*>(v); type.holds_sequence(v)) of.head().up->changes_sequence(of.head());
     type.erase(v);
 }
 

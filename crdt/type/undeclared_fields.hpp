@@ -53,7 +53,6 @@ public:
     }
     void announced(header&) override { of_->up->announced(*of_); }
     std::int64_t now_ms(header&) override { return of_->up->now_ms(*of_); }
-    void changes_sequence(header&) override { of_->up->changes_sequence(*of_); }
     writers const* writer_ids(header&) override { return of_->up->writer_ids(*of_); }
     std::size_t path_bytes(header&) override { return of_->up->path_bytes(*of_); }
 

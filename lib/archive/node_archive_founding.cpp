@@ -63,6 +63,12 @@ awaitable<void> node_archive::restore_as_founder() {
 
 awaitable<void> node_archive::restore_or_begin(bool is_alone) {
     bool const writes = parts_.uploads();
+    if (auto const* const links = node_.members.links(); links && links->roster.founding().awaits_upgrade()) {
+        auto const bases = co_await files_.manifests();
+        if (bases.empty())
+            throw failure("it has no data, but a cluster with another protocol was met, so no empty one is created. "
+                          "Restore a backup of that cluster; see docs/operating/upgrading.md");
+    }
     std::optional<bool> is_foreign = true;
     if (writes) is_foreign = co_await generation_.begin_for_founding(is_alone);
     if (!is_foreign || (!is_alone && node_.members.is_founded())) co_return;

@@ -170,7 +170,7 @@ void node_leave::choose_heir() {
     if (!others.empty() && std::ranges::all_of(others, leaves) && (!requests_.contains(self) || self < *others.begin()))
         refuse_leave(node_errc::last_copy, "all other members are leaving too, so it stays and takes their data");
     std::erase_if(others, [&](node_id const& n) {
-        return requests_.contains(n) || !links().roster.linked().contains(n) || view.older_nodes.contains(n) ||
+        return requests_.contains(n) || !links().roster.linked().contains(n) ||
                (needs_file && !node_.members.is_member(n));
     });
     for (auto const& link : links().mesh.links())

@@ -31,9 +31,7 @@ std::set<node_id> node_leave::staying() const {
     if (!node_.members.links()) return all;
     auto const stopped = links().departures.stopped();
     for (auto const& l : links().mesh.links())
-        if (node_.members.is_member(l.node) && !l.suspected && !stopped.contains(l.node) &&
-            !node_.members.view().older_nodes.contains(l.node))
-            all.insert(l.node);
+        if (node_.members.is_member(l.node) && !l.suspected && !stopped.contains(l.node)) all.insert(l.node);
     return all;
 }
 
@@ -159,7 +157,6 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
          staying().empty() && !possible_members(links()).empty() && context.now() < until;)
         co_await context.tasks.sleep(5ms);
     for (auto const& n : links().roster.members()) {
-        if (node_.members.view().older_nodes.contains(n)) continue;
         if (links().roster.linked().contains(n))
             seen_at_[n] = context.now();
         else if (!shares_disk(n))
@@ -183,7 +180,6 @@ awaitable<void> node_leave::before_stop(std::chrono::nanoseconds deadline) {
                            : "the node stops as a member, and is removed later; " + failure_.message()});
     if (leaves && !staying().empty()) decisions_.begin_hand_over();
     co_await secure_last_copies(deadline);
-    // A leader of release 0.4 leaves the vote where it is.
     co_await pass_vote(leaves, std::min<std::chrono::nanoseconds>(deadline, context.now() + 5s));
 }
 

@@ -10,7 +10,7 @@
 namespace dunlin {
 
 namespace {
-/// The `remains` of the member that cancels. Release 0.3 shows it as a thing that remains.
+/// The `remains` of the member that cancels.
 constexpr char const* cancellation_note = "it has cancelled the purge, so erased data may remain on all members\n";
 constexpr char const* purge_room_cause = "a purge lacks room";
 
@@ -106,7 +106,7 @@ awaitable<purge_report> node_purge::run(bool begins, std::chrono::nanoseconds pa
         if (!all) {
             if (waited >= roster_patience) fail_purge("this node does not know its cluster; ask another");
         } else if (std::exchange(begins, false)) {
-            if (auto const why = why_impossible(node_.members.view()); !why.empty()) fail_purge(why);
+            if (!node_.context.has_file()) fail_purge("this node has no data file; ask a member");
             auto const begin = [step = round_of(*all).step_of(purge_round::stages)](purge_entry& e) {
                 e.step.raise(step);
             };
@@ -139,15 +139,6 @@ awaitable<bool> node_purge::cancel() {
     co_return true;
 }
 
-std::string node_purge::why_impossible(cluster_view const& members) const {
-    if (!node_.context.has_file()) return "this node has no data file; ask a member";
-    std::string all;
-    for (auto const& n : members.older_nodes)
-        if (members.members.contains(n)) all += (all.empty() ? "" : ", ") + name_of(n);
-    return all.empty() ? all
-                       : "these members run a release that is too old to purge their files; upgrade them first: " + all;
-}
-
 purge_report node_purge::report(purge_round const& round, records const& all, cluster_view const& members) const {
     purge_report made;
     made.round = round.number();
@@ -166,9 +157,8 @@ purge_report node_purge::report(purge_round const& round, records const& all, cl
         if (stage != purge_round::purged && members.absent.contains(n))
             made.waits_for.push_back(name_of(n) + " is not linked; start it, or remove it if it never returns");
         else if (round.is_turn_of(n))
-            made.waits_for.push_back(name_of(n) + (members.older_nodes.contains(n) ? " is too old; upgrade it"
-                                                   : problem.empty()               ? " is still purging"
-                                                                     : " tries again, because " + problem));
+            made.waits_for.push_back(name_of(n) +
+                                     (problem.empty() ? " is still purging" : " tries again, because " + problem));
     }
     require(is_open != made.waits_for.empty(), "a purge waits, but for nobody");
     return made;

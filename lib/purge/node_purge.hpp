@@ -44,7 +44,6 @@ private:
     std::int64_t blanked_at_ms_ = never_ms; // later erases are not part of the round; unknown after a restart
 
     std::string name_of(node_id const& n) const { return "node " + node_.members.name_of(n); }
-    std::string why_impossible(cluster_view const& members) const;
     purge_report report(purge_round const& round, records const& all, cluster_view const& members) const;
     purge_round round_of(records const& all) const;
     awaitable<std::optional<records>> read();

@@ -50,6 +50,7 @@ class cluster {
     std::unique_ptr<disk_registration> registration_;
     thresholds thresholds_;
     std::function<void(std::size_t, dunlin::node&)> before_start_;
+    std::uint32_t protocol_ = 0;
     std::size_t closes_runs_ = 0;
     std::chrono::milliseconds closes_every_{0};
     comparison_pace comparing_;
@@ -124,6 +125,8 @@ public:
     /// Sets how often nodes compare their objects (docs/operating/verify.md).
     /// It affects only nodes that are started afterwards.
     void compare_objects(comparison_pace pace) { comparing_ = pace; }
+    /// Nodes that start from now on name this protocol number, like those of another release.
+    void set_protocol(std::uint32_t number) { protocol_ = number; }
     /// Gives the later runs of node i other random numbers. Needed for a node whose file was lost: with the old random
     /// numbers it would become the same writer again.
     void skip_runs(std::size_t i, std::uint64_t runs = 1000);

@@ -1,10 +1,9 @@
-// Heads poll: finds out whether a space has all entries that its peers had when the poll began. It uses only messages
-// that earlier releases answer too:
+// Heads poll: finds out whether a space has all entries that its peers had when the poll began.
 //
 //   keep ->     <- kept     This names no entries. The ticket proves that what follows on the link is no old answer.
 //   digest ->   <- heads    The digest is wrong on purpose. The replication pulls what these heads name.
 //
-// A peer sends no `kept` if its release is older than 0.3, or its copy is not whole.
+// A peer sends no `kept` if its copy is not whole.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "space_body.hpp"

@@ -229,11 +229,6 @@ std::int64_t space_body::lease_ms(std::uint32_t writer, std::uint64_t stamp) con
     return features_.leases.of(writer, stamp);
 }
 
-void space_body::changes_sequence() const {
-    auto& older = features_.closer.cluster().older;
-    if (!older.empty()) throw boost::system::system_error(explained(node_errc::older_member, older));
-}
-
 void space_body::changes_guarded(object const& o, std::string_view field) const {
     if (turns_.may_change_guarded || turns_.new_with_targets == &o) return;
     throw_bad_call(

@@ -146,7 +146,6 @@ public:
     void rights_changed(object& o) override;
     std::int64_t lease_ms(std::uint32_t writer, std::uint64_t stamp) const override;
     void announced() override;
-    void changes_sequence() const override;
     void changes_guarded(object const& o, std::string_view field) const override;
     bool schema_has(std::string_view type, std::uint32_t field) const override;
     void seed_texts(object& o) override { turns_.seed_texts(o); }

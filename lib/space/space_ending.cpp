@@ -71,12 +71,6 @@ space_ending::error_code space_ending::obstacle() const {
     if (context.state.is(run_stage::draining)) return node_errc::stopped;
     if (!work_->what.drops) return {};
     auto& cluster = context.cluster;
-    auto& contact = space_.gossip().contact();
-    for (auto& n : cluster.older_nodes)
-        if (contact.is_linked(n) || cluster.absent.contains(n))
-            return reworded(node_errc::older_member,
-                            "a space cannot be dropped while node " + hex_of(n) +
-                                " may hold it, because its release is older; update that node, or close() the space");
     constexpr auto grace = 250ms; // another node may have opened the space just now
     bool const is_last = cluster.is_known && has_too_few_holders() && context.now() >= work_->began + grace;
     return is_last ? make_error_code(node_errc::last_copy) : error_code();

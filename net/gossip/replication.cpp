@@ -155,7 +155,7 @@ bool replication::is_near(node_id const& node) const { return copies_.is_counted
 void replication::receive(peer_number from, space_message&& content, instant now, actions& out) {
     now_ = now;
     auto p = find(from);
-    if (!p || !understands(*p, content, now, out)) return;
+    if (!p || !understands(*p, content)) return;
     bool const is_routine = std::holds_alternative<word::digest>(content) ||
                             std::holds_alternative<word::same>(content) ||
                             std::holds_alternative<word::closed>(content);
@@ -360,7 +360,7 @@ void replication::ask(instant now, chance& random, actions& out) {
             send_digest(p, ~space_.known().digest(), out);
     for (auto& p : peers_) {
         if (p.congested || pick--) continue;
-        // A peer of release 0.2 drops `closed` while it joins a state, and never asks for it. So it is repeated.
+        // `closed` is lost if the peer admits us later than we admit it, and nobody asks for it. So it is repeated.
         if (space_.known().closed().closing()) send_closed(p, out);
         if (wanted_ && now >= p.not_before) return take_state_from(p, now, out);
         if (holding()) return send_heads(p, true, true, out);

@@ -155,10 +155,6 @@ struct own_forged {
     peer_number from = 0;
     std::uint64_t number = 0;
 };
-/// This space has closed runs, but the other node has a release that is too old to know about closings.
-struct too_old {
-    node_id node{};
-};
 /// The closings of the other node differ from ours, so it belongs to another cluster.
 struct stranger {
     node_id node{};
@@ -172,9 +168,8 @@ struct synced {};
 /// A peer waits for our disk, so what is queued must be committed at once.
 struct hurry {};
 } // namespace event
-using action =
-    std::variant<event::send, event::fork_proved, event::fork_alarm, event::entry_refused, event::own_forged,
-                 event::too_old, event::stranger, event::outdated, event::copies_changed, event::synced, event::hurry>;
+using action = std::variant<event::send, event::fork_proved, event::fork_alarm, event::entry_refused, event::own_forged,
+                            event::stranger, event::outdated, event::copies_changed, event::synced, event::hurry>;
 using actions = std::vector<action>;
 
 /// How far a peer is from having all entries of this node on its disk (replication::hand_over()).
@@ -267,8 +262,6 @@ class replication {
         std::optional<std::uint64_t> closing, told_closing;
         bool apart = false;   // we take no entries from the peer: it has missed closings, or is `foreign`
         bool foreign = false; // the peer's closings differ from ours: it belongs to another cluster
-        /// When we began to wait for the peer's `closed` message. It is max() after event::too_old was reported.
-        instant silent_since{};
         unsigned asked = 0;            // digests that the peer has not answered yet
         std::uint64_t digest_sent = 0; // the digest that we sent last
         enum class check { not_asked, asked, answered };
@@ -580,7 +573,7 @@ private:
     void on(peer& p, word::hurry& w, instant now, actions& out);
     void on(peer& p, word::closed& w, instant now, actions& out);
     void send_closed(peer& p, actions& out, bool outdated = false);
-    bool understands(peer& p, space_message const& content, instant now, actions& out);
+    bool understands(peer const& p, space_message const& content) const;
     bool has_what_is_closed(peer const& p, id_vector const& have) const;
     void abandon(instant now);
     void end_transfer(transfer_out& t);

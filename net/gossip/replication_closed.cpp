@@ -6,7 +6,6 @@
 //   even less    If the peer is a new node, it must take the state before we take any entries from it. If it runs on an
 //                old copy of a file, no node can tell which entries of closed runs it lacks. It is told that its copy
 //                is too old to be joined (`outdated`), and it stops.
-//   no answer    The peer runs a release from before closings existed. It would refuse our entries.
 //
 // The message goes out when a link is made, after each closing, and with each periodic digest. A space handles it even
 // while it joins a state.
@@ -14,10 +13,6 @@
 #include <algorithm>
 
 namespace dunlin {
-
-namespace {
-constexpr std::chrono::seconds patience{5}; // how long to wait for a peer to answer `closed`
-}
 
 void replication::send_closed(peer& p, actions& out, bool outdated) {
     auto& c = space_.known().closed();
@@ -54,14 +49,9 @@ void replication::on(peer& p, word::closed& w, instant, actions& out) {
     if (first && ours.closing()) send_heads(p, true, true, out);
 }
 
-bool replication::understands(peer& p, space_message const& content, instant now, actions& out) {
-    if (!space_.known().closed().closing() || p.closing || std::holds_alternative<word::closed>(content)) return true;
-    if (p.silent_since == instant{}) p.silent_since = now;
-    if (p.silent_since != instant::max() && now >= p.silent_since + patience) {
-        p.silent_since = instant::max();
-        out.emplace_back(event::too_old{p.node});
-    }
-    return false;
+/// Until a peer has named its closings, its vectors could be misread.
+bool replication::understands(peer const& p, space_message const& content) const {
+    return !space_.known().closed().closing() || p.closing || std::holds_alternative<word::closed>(content);
 }
 
 /// Whether the peer has all entries of closed runs. If not, only a state can bring them.

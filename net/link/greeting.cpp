@@ -1,4 +1,5 @@
 // The handshake of a link, for the caller and the answerer. link.hpp has the diagram.
+#include "../mesh/foreign_node.hpp"
 #include "../mesh/twins.hpp"
 #include "../system/address.hpp"
 #include "../system/stop_signal.hpp"
@@ -22,7 +23,7 @@ constexpr std::uint8_t format_version = 1;
 constexpr octets<4> no_key_id{};
 constexpr std::size_t header_size = magic.size() + 1 + no_key_id.size();
 constexpr std::size_t mac_size = 16, message1_size = 32 + tag_size;
-constexpr std::size_t introduction_max = link_bounds::hello_max + 64;
+constexpr std::size_t introduction_max = link_bounds::hello_max + 96;
 constexpr std::size_t greeting_frame_max = introduction_max + 32 + 2 * tag_size + 32;
 constexpr std::size_t ready_frame_size = 2 + 1 + tag_size;
 constexpr std::string_view pattern_name = "XXpsk3";
@@ -71,15 +72,15 @@ noise::handshake noise_of(noise::role role, link_options const& o, cluster_key c
 
 std::string introduction_of(link_options const& o) {
     encoder e;
-    e.u(o.version_least);
-    e.u(o.version_most);
+    e.u(o.protocol);
+    e.u(o.protocol);
     e.u8(o.key ? 1 : 0);
     auto own = o.own.node();
     if (!o.key) e.raw(view_of(own));
     e.bytes(o.hello);
-    if (o.version_most < 2) return e.take();
     e.u8(o.cluster ? 1 : 0);
     if (o.cluster) e.u64(*o.cluster);
+    e.bytes(release_name);
     return e.take();
 }
 
@@ -150,7 +151,7 @@ struct greeting {
     // after both introductions were sent, so that both can report the error.
     void meet(bytes_view introduction, noise::handshake const* h) {
         decoder d(introduction);
-        auto least = d.u(), most = d.u();
+        auto const least = d.u(), most = d.u();
         bool claims_secure = d.u8() == 1;
         if (h) {
             l.remote_node_ = node_of(*h->remote_key());
@@ -159,13 +160,13 @@ struct greeting {
             std::copy(claimed.begin(), claimed.end(), l.remote_node_.begin());
         }
         l.remote_hello_ = d.bytes(link_bounds::hello_max);
-        if (most >= 2 && d.left()) l.remote_cluster_ = d.u8() ? cluster_id(d.u64()) : std::nullopt;
+        if (d.left()) l.remote_cluster_ = d.u8() ? cluster_id(d.u64()) : std::nullopt;
+        auto const release = d.left() ? d.bytes() : bytes_view();
         // Later versions may append fields: ignore them.
         if (!d.ok() || claims_secure != (h != nullptr)) refuse(net_error::handshake_failed);
         if (!may_link(o.cluster, l.remote_cluster_)) refuse(net_error::other_cluster);
-        auto version = std::min<std::uint64_t>(most, o.version_most);
-        if (version < std::max<std::uint64_t>(least, o.version_least)) refuse(net_error::wrong_version);
-        l.version_ = std::uint32_t(version);
+        if (least != o.protocol || most != o.protocol)
+            throw met_foreign_node(foreign_node::of(l.remote_node_, l.remote_hello_, release, l.remote_address()));
         if (l.remote_node_ == o.own.node())
             throw met_itself(l.remote_address(), h ? std::string(view_of(h->hash())) : "", l.remote_hello_);
         if (o.expected && *o.expected != l.remote_node_) refuse(net_error::other_node);
@@ -254,7 +255,7 @@ struct greeting {
 
     /// Called when a node without a key has dialled another machine. This always fails. But it sends a first frame, so
     /// that both nodes can report the missing key if the answerer has one. The frame says nothing about this node, and
-    /// offers only version 0, which nobody accepts.
+    /// names the protocol 0, which nobody accepts.
     awaitable<void> ask_for_a_key() {
         encoder nobody;
         nobody.u(0), nobody.u(0), nobody.u8(0), nobody.raw(std::string(16, '\0')), nobody.bytes({});

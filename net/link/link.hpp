@@ -5,9 +5,11 @@
 //   caller <- answerer   u16 length | noise message 2, which contains the answerer's introduction
 //   caller -> answerer   u16 length | noise message 3, which contains the caller's introduction
 //   caller <- answerer   a frame of kind `ready`, which shows the caller that the answerer has the key
-// In its introduction, a node says which versions it supports, and sends its hello:
-//   introduction := u least version | u greatest version | secure 1 | node id 16 if not secure | bytes hello | cluster
-//   cluster      := nothing if the greatest version is 1 | 0, for none yet | 1, u64 id
+// In its introduction, a node names its protocol, and sends its hello. All releases read this form, so it may only grow:
+//   introduction := u least protocol | u greatest protocol | secure 1 | node id 16 if not secure | bytes hello
+//                   | cluster | bytes release
+//   cluster      := 0, for none yet | 1, u64 id
+// Both numbers are protocol_number. Releases up to 0.6 name a range, and no release; with the range 1 to 1, no cluster.
 // A node may refuse the link. Anybody can forge the unencrypted refusal, so it only decides the text of the error:
 //   refusal := u16 0 | reason 1
 // After the handshake, both nodes send frames:
@@ -42,6 +44,7 @@
 #include "../key.hpp"
 #include "../system/seams.hpp"
 #include "noise.hpp"
+#include "protocol.hpp"
 #include <functional>
 #include <memory>
 
@@ -64,9 +67,9 @@ struct link_options {
     identity own;
     std::optional<cluster_key> key; // without a key, links are not encrypted and work on loopback only
     std::string hello;              // any bytes; the handshake sends them to the other node's remote_hello()
-    std::uint32_t version_least = 1, version_most = 1;
+    std::uint32_t protocol = protocol_number;
     std::vector<cluster_key> other_keys;                       // accepted too; dial() tries them if `key` is refused
-    cluster_id cluster = 0;                                    // set it with belong_to()
+    cluster_id cluster = 0;
     std::optional<node_id> expected;                           // if set, any other node is refused
     std::size_t message_max_bytes = (4u << 20) + (256u << 10); // the largest entry, plus the framing around it
     std::size_t queue_max_bytes = 8u << 20;
@@ -74,13 +77,6 @@ struct link_options {
     std::chrono::nanoseconds close_time = std::chrono::seconds(1);
 
     link_options(dunlin::clock& c, dunlin::chance& r, identity const& i) : clock(c), chance(r), own(i) {}
-    /// Version 2 adds the id to the introduction. Older releases would ignore it, so a cluster with an id offers only
-    /// that version. Then they refuse the link too.
-    void belong_to(cluster_id id) {
-        cluster = id;
-        version_least = id.value_or(0) ? 2 : 1;
-        version_most = id == 0u ? 1 : 2;
-    }
 };
 
 class link {
@@ -124,8 +120,6 @@ public:
     /// The id of the cluster key that was used; zero if not secure.
     octets<4> const& key_id() const { return key_id_; }
     std::string remote_address() const { return stream_->remote_address(); }
-    /// The greatest protocol version that both nodes support.
-    std::uint32_t version() const { return version_; }
     /// The hash of the whole handshake: the same on both sides, different for every link; zero if not secure.
     octets<32> const& handshake_hash() const { return handshake_hash_; }
 
@@ -157,7 +151,6 @@ private:
     std::string remote_hello_;
     cluster_id remote_cluster_ = 0;
     octets<4> key_id_{};
-    std::uint32_t version_ = 0;
     octets<32> handshake_hash_{};
 
     link(std::unique_ptr<stream> s, link_options const& o);

@@ -4,7 +4,7 @@
 // After the handshake, each node sends its affiliation, and then its verdict as one byte. The link is used only if both
 // verdicts are 1. So neither node adds the other to its roster unless both do.
 //
-//   affiliation := u64 cluster | u64 peer name | u flags | (later versions append)
+//   affiliation := u64 cluster | u64 peer name | u flags
 #pragma once
 #include "../../crdt/bytes/codec.hpp"
 #include <optional>

@@ -13,8 +13,7 @@ namespace dunlin {
 /// What decides whether the node at the other end of a link may use a space.
 struct link_rights {
     node_id node{};
-    bool registered = false;  // mesh::register_nodes() has named it
-    bool lists_spaces = true; // its release has kinds_with_holders
+    bool registered = false; // mesh::register_nodes() has named it
 };
 
 class local_spaces {
@@ -35,8 +34,8 @@ public:
         space_access access() const { return access_; }
         bool admits(link_rights const& peer) const {
             if (access_ == space_access::everybody) return true;
-            return peer.registered && (access_ == space_access::registered || !peer.lists_spaces ||
-                                       std::ranges::binary_search(holders_, peer.node));
+            return peer.registered &&
+                   (access_ == space_access::registered || std::ranges::binary_search(holders_, peer.node));
         }
         void set_holders(std::set<node_id> const& all) { holders_.assign(all.begin(), all.end()); }
 

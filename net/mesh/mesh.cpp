@@ -5,6 +5,7 @@ namespace dunlin {
 void mesh::inside::drop() {
     stopping = true;
     on_tool = nullptr, on_peer = nullptr, on_fault_of_peer = nullptr, on_removed = nullptr, is_refused = nullptr;
+    on_foreign = nullptr;
     has_room = nullptr, own_cluster = nullptr, adopt_cluster = nullptr, on_health = nullptr, guard = nullptr;
     dial_again->cancel(), accept_again->cancel(), gathered.due->cancel(), copies.stop();
     next_beat.reset();
@@ -69,7 +70,8 @@ link_options mesh::inside::link_terms() const {
     link_options o(world.clock, world.chance, options.own);
     o.key = options.key, o.hello = own_hello().write();
     o.other_keys = options.other_keys;
-    o.belong_to(cluster());
+    o.cluster = cluster();
+    o.protocol = options.protocol;
     o.message_max_bytes = wire_bounds::frame_max, o.queue_max_bytes = 2 * wire_bounds::frame_max;
     o.close_time = std::chrono::seconds(3); // the last messages must have time to arrive
     return o;
@@ -131,6 +133,15 @@ awaitable<bool> mesh::inside::agree_on(link& made, std::string dialled) {
     co_return is_agreed;
 }
 
+/// A node that runs tries again within 30 s, and so does this one.
+void mesh::inside::note_foreign(foreign_node const& other) {
+    if (stopping || other.is_tool) return;
+    std::erase_if(foreign, [this](auto const& one) { return one.second.second <= now(); });
+    if (foreign.size() >= wire_bounds::peers_max && !foreign.contains(other.node)) return;
+    foreign[other.node] = {other, now() + std::chrono::minutes(1)};
+    if (on_foreign) on_foreign();
+}
+
 /// An answer that was long on its way says little.
 void mesh::inside::note_clock(connection& of, std::uint64_t wall_ms) const {
     constexpr std::uint64_t time_max = std::uint64_t(1) << 60;
@@ -157,8 +168,7 @@ void mesh::inside::tell_links(connection& to, std::uint64_t id) {
     for (auto& [number, c] : links)
         if (!c->remote.tool) ids += view_of(c->over->remote_node());
     if (to.congested) return;
-    if (to.remote.tells_affiliation)
-        send(to, word::tool_request{std::uint64_t(world.clock.wall_now().count()), clock_notice});
+    send(to, word::tool_request{std::uint64_t(world.clock.wall_now().count()), clock_notice});
     send(to, word::tool_answer{id, std::move(ids)});
 }
 
@@ -288,7 +298,6 @@ void mesh::admit(std::string const& name, std::set<node_id> const& holders) {
 }
 
 void mesh::limit_nodes(std::function<bool(node_id const&)> has_room) { in_->has_room = std::move(has_room); }
-void mesh::refuse_older(std::function<std::uint64_t()> least_kinds) { in_->least_kinds = std::move(least_kinds); }
 
 void mesh::detect_failures(bool on) {
     auto& in = *in_;
@@ -335,6 +344,14 @@ void mesh::ask_for_links() {
         in_->send(*c, word::tool_request{0, inside::links_question});
     }
 }
+
+std::vector<foreign_node> mesh::foreign_nodes() const {
+    std::vector<foreign_node> all;
+    for (auto const& [n, met] : in_->foreign)
+        if (in_->now() < met.second) all.push_back(met.first);
+    return all;
+}
+void mesh::on_foreign_node(std::function<void()> handler) { in_->on_foreign = std::move(handler); }
 
 void mesh::guard_links(link_guard& guard) { in_->guard = &guard; }
 void mesh::on_health(std::function<void(node_id const&, std::uint64_t)> handler) {

@@ -28,6 +28,7 @@
 #include "../link/link.hpp"
 #include "../wire/message.hpp"
 #include "affiliation.hpp"
+#include "foreign_node.hpp"
 #include "peers.hpp"
 #include <set>
 
@@ -56,7 +57,7 @@ struct met_node {
     bool was_dialled = false;
 };
 
-/// Decides whether a node that has the key gets a link (affiliation.hpp). It is not asked about older releases.
+/// Decides whether a node that has the key gets a link (affiliation.hpp).
 class link_guard {
 public:
     virtual affiliation towards(met_node const& other) const = 0;
@@ -70,7 +71,7 @@ protected:
 enum class space_access : std::uint8_t {
     everybody,  // all that are linked
     registered, // those that register_nodes() has named
-    holders     // registered nodes that admit() has named, and those whose release does not list its spaces
+    holders     // registered nodes that admit() has named
 };
 
 struct mesh_options {
@@ -81,6 +82,7 @@ struct mesh_options {
     std::string listen;   // empty: nobody can connect
     std::string announce; // the address that other nodes are told, instead of `listen`
     std::vector<std::string> join;
+    std::uint32_t protocol = protocol_number;
     handshake_limits strangers;
     peers_bounds peers;
     std::chrono::seconds ask_after{30}, close_after{90};
@@ -162,8 +164,6 @@ public:
     void admit(std::string const& name, std::set<node_id> const& holders);
     /// A node for which `has_room` returns false gets no link, and is told that the cluster is full.
     void limit_nodes(std::function<bool(node_id const&)> has_room);
-    /// A node that knows fewer kinds than this returns gets no link. Only transactions make it greater than 0.
-    void refuse_older(std::function<std::uint64_t()> least_kinds);
     /// Switches the failure detector on or off. Switching it off ends all suspicions.
     void detect_failures(bool on);
 
@@ -185,10 +185,14 @@ public:
     void identify_cluster(std::function<cluster_id()> own, std::function<void(std::uint64_t)> adopt);
     /// Call it before start(). The guard is not called after the mesh was destroyed.
     void guard_links(link_guard& guard);
-    /// Asks each peer which nodes it is linked to, but at most once a second. Older releases do not answer.
+    /// The nodes with another protocol that were met in the last minute, and have not linked since.
+    std::vector<foreign_node> foreign_nodes() const;
+    /// The handler is called after each such meeting.
+    void on_foreign_node(std::function<void()> handler);
+    /// Asks each peer which nodes it is linked to, but at most once a second.
     void ask_for_links();
 
-    /// Tells each peer this number, also those that link later. Older releases ignore it, and tell none.
+    /// Tells each peer this number, also those that link later.
     void tell_health(std::uint64_t flags);
     /// What the linked peers that are not suspected have told.
     std::map<node_id, std::uint64_t> health_of_peers() const;

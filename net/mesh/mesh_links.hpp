@@ -60,7 +60,6 @@ public:
     std::function<void(known_peer const&, bool)> on_peer;
     std::function<void(std::string const&, error_code, std::string const&)> on_fault_of_peer;
     std::function<bool(node_id const&)> is_refused, has_room;
-    std::function<std::uint64_t()> least_kinds;
     std::function<void(node_id const&)> on_removed;
     std::function<cluster_id()> own_cluster;
     std::function<void(std::uint64_t)> adopt_cluster;
@@ -70,6 +69,8 @@ public:
     std::optional<std::uint64_t> health;
     std::function<void(node_id const&, std::uint64_t)> on_health;
     link_guard* guard = nullptr;
+    std::map<node_id, std::pair<foreign_node, nanoseconds>> foreign; // each with the time until which it counts
+    std::function<void()> on_foreign;
 
     inside(seams const& w, any_io_executor e, mesh_options o)
         : world(w), executor(e), options(std::move(o)), whom(options.own.node(), options.peers),
@@ -90,6 +91,7 @@ public:
     bool still_fits(link const& made) const;
     awaitable<bool> agree_on(link& made, std::string dialled);
     void note_clock(connection& of, std::uint64_t wall_ms) const;
+    void note_foreign(foreign_node const& other);
     void join_cluster_of(link const& made);
     void renew(nanoseconds older_than);
     void tell_links(connection& to, std::uint64_t id);
@@ -123,9 +125,10 @@ public:
             auto terms = link_terms();
             if (all.size() == 1 && all.front() == address) made = co_await dial(world.transport, address, terms);
             if (made) is_agreed = co_await agree_on(*made, address);
-        } catch (met_itself const& e) { failed = e.code(), own = e; } catch (...) {
+        } catch (met_itself const& e) { failed = e.code(), own = e; } catch (met_foreign_node const& e) {
+            note_foreign(e.other);
             std::tie(failed, text) = caught_error();
-        }
+        } catch (...) { std::tie(failed, text) = caught_error(); }
         slow->cancel();
         if (stopping) co_return;
         if (is_agreed) {
@@ -144,7 +147,7 @@ public:
             auto name = whom.name_of(address);
             if (own)
                 met_own(*own, address);
-            else if (!whom.is_reached(name))
+            else if (!whom.is_reached(name) || failed == net_error::wrong_version)
                 fault(name, failed, text);
             else if (whom.has_lost(address))
                 fault(address, failed, text);
@@ -186,7 +189,10 @@ public:
             made = co_await respond(std::move(came), answering_terms(), admit);
             pass.completed();
             is_agreed = co_await agree_on(*made, std::string());
-        } catch (met_itself const& e) { met_own(e, address); } catch (...) {
+        } catch (met_itself const& e) { met_own(e, address); } catch (met_foreign_node const& e) {
+            note_foreign(e.other);
+            strange(address, e.code(), e.what());
+        } catch (...) {
             auto [failed, text] = caught_error();
             if (!pass.put_out()) strange(address, failed, text);
         }
@@ -228,18 +234,13 @@ public:
         } else if (keep && is_refused && is_refused(c->over->remote_node())) {
             if (c->dialled) whom.failed(dialled, now(), world.chance, true);
             send_removed(*c), keep = false;
-        } else if (keep && least_kinds && c->remote.kinds < least_kinds()) {
-            if (c->dialled) whom.failed(dialled, now(), world.chance, true);
-            send(*c, word::close{word::reason::refused,
-                                 std::string("this cluster uses transactions, so a node needs release ") +
-                                     (least_kinds() == kinds_with_commits ? "0.5" : "0.6") + " or later"});
-            keep = false;
         } else if (keep && has_room && !has_room(c->over->remote_node())) {
             if (c->dialled) whom.failed(dialled, now(), world.chance, true);
             fault(c->address, net_error::cluster_full, {});
             send(*c, word::close{word::reason::refused, error_code(net_error::cluster_full).message()});
             keep = false;
         } else if (keep) {
+            foreign.erase(c->over->remote_node());
             join_cluster_of(*c->over);
             if (!c->dialled) strangers.knows(host_of(c->address), c->over->remote_node());
             std::optional<link_number> replaced;
@@ -252,7 +253,6 @@ public:
             if (old != links.end()) end(old->second);
         }
         if (!keep) return go(talks, farewell(c));
-        if (c->remote.kinds < kinds_with_holders) c->spaces.lists_no_spaces();
         links.emplace(c->number, c);
         c->watch = world.clock.make_timer(executor);
         watch(c);
@@ -260,7 +260,6 @@ public:
         go(talks, run(c));
     }
 
-    /// Tells the peer that it was removed. Older releases do not know the reason `removed`, and show the text instead.
     void send_removed(connection& c) {
         send(c, word::close{word::reason::removed,
                             "this node was removed from the cluster for good: stop it, move its data file and the file "
@@ -271,7 +270,7 @@ public:
         constexpr std::size_t few_links = 16;
         spaces.each_for(c.spaces.rights(), [&](auto& name, space_access) { send(c, word::holds{name, true}); });
         if (health) send(c, word::tool_request{*health, health_notice});
-        known_peer other{c.over->remote_node(), c.remote.name, c.remote.addresses, c.remote.kinds};
+        known_peer other{c.over->remote_node(), c.remote.name, c.remote.addresses};
         auto fresh = learn(other, c.over->remote_address());
         // In a large cluster, a node that was known already has got the list from the first nodes that it met.
         if (fresh || whom.links() <= few_links)
@@ -365,7 +364,7 @@ public:
         whom.unlinked(c.number, now(), world.chance);
         last_heard = c.heard;
         if (on_peer && std::none_of(links.begin(), links.end(), linked_otherwise))
-            on_peer({c.over->remote_node(), c.remote.name, c.remote.addresses, c.remote.kinds}, false);
+            on_peer({c.over->remote_node(), c.remote.name, c.remote.addresses}, false);
         poke();
     }
 

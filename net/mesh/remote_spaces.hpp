@@ -25,8 +25,6 @@ public:
 
     bool contains(std::string_view name) const { return names_.contains(name); }
     link_rights const& rights() const { return rights_; }
-    /// Call it before anything else, if the release of the other node does not list its spaces.
-    void lists_no_spaces() { rights_.lists_spaces = false; }
     /// Call it when mesh::register_nodes() has named the other node. Calls offer(name) for each space that it may use
     /// from now on, and reports the link to these spaces.
     template <class F> void be_registered(F const& offer) {

@@ -3,8 +3,7 @@
 // A link carries one frame at a time. A frame is a sequence of messages, and has at most frame_max bytes:
 //   frame   := message*
 //   message := u length | kind u8 | payload
-// The payload of a message about a space begins with the number of that space. A program skips a message whose kind it
-// does not know, if the bit 0x80 of the kind is set.
+// The payload of a message about a space begins with the number of that space.
 //
 // docs/internals/wire.md has the fields. Each link has its own numbers for spaces and writers (dictionary.hpp). Before
 // the first message that needs a number, `name_space` or `name_writer` defines it. A vector in a message is sorted by
@@ -50,25 +49,19 @@ constexpr std::uint32_t spaces_max = 1u << 12; // that have a number on a link; 
 constexpr std::size_t held_spaces_max = 1u << 16;
 } // namespace wire_bounds
 
-/// Which kinds of fields and records a release knows. Each level includes the ones below it. The first release has 0.
-constexpr std::uint64_t kinds_with_sequences = 1; // texts and lists
-constexpr std::uint64_t kinds_with_holders = 2;   // the holders of each space, decisions, and messages from `hurry` on
-constexpr std::uint64_t kinds_with_lives = 3;     // objects whose erase wins, and unique fields
-constexpr std::uint64_t kinds_with_commits = 4;   // transactions, and their common writers
-constexpr std::uint64_t kinds_with_keepers = 5;   // shared lives, outlines; it keeps spaces that it does not use
-constexpr std::uint64_t kinds_known = kinds_with_keepers;
-
-/// What a node says about itself in the handshake (link.hpp: `hello`), before any message.
+/// What a node says about itself in the handshake (link.hpp: `hello`), before any message. The first three fields keep
+/// their bytes in all releases, so that a node can name one with another protocol (net/mesh/foreign_node.hpp).
 struct hello {
     bool tool = false; // the sender is a tool: it only asks questions, and is not a node
     std::string name;
     std::vector<std::string> addresses; // where the sender listens
-    std::uint64_t kinds = kinds_known;  // which kinds of fields the sender can read
     std::string keys{};             // the ids of the sender's cluster keys, 4 bytes each; empty unless it has several
     bool tells_affiliation = false; // see net/mesh/affiliation.hpp
     bool operator==(hello const&) const = default;
     std::string write() const;
     [[nodiscard]] bool read(bytes_view bytes);
+    /// Reads only the first three fields.
+    void read_beginning(decoder& in);
 };
 
 /// The description of a node that is passed on to other nodes.
@@ -76,7 +69,6 @@ struct known_peer {
     node_id node{};
     std::string name;
     std::vector<std::string> addresses;
-    std::uint64_t kinds = 0; // a copy of hello::kinds; not sent in the message `peers`
     bool operator==(known_peer const&) const = default;
 };
 
@@ -112,7 +104,7 @@ struct pong {
     std::uint64_t token = 0;
     bool operator==(pong const&) const = default;
 };
-/// `removed`: the receiver was removed from the cluster permanently. Older programs read this reason as `refused`.
+/// `removed`: the receiver was removed from the cluster permanently.
 enum class reason : std::uint8_t { stopping, duplicate, refused, too_many, silent, removed };
 struct close {
     word::reason reason = reason::stopping;

@@ -342,7 +342,6 @@ bool message_reader::read(decoder& frame, message& content, refusal& why) {
         fields r{*this, in};
         auto outcome = r.read(k, content);
         if (outcome == fields::outcome::unknown) {
-            if (k & message_kind::may_ignore) continue;
             why = {fault::unknown_kind, k};
             return false;
         }
@@ -376,18 +375,18 @@ std::string refusal::text() const {
     return "unknown";
 }
 
-bool hello::read(bytes_view bytes) {
-    // Later versions may append fields: ignore what follows the known ones.
-    decoder in(bytes);
+void hello::read_beginning(decoder& in) {
     tool = flag_of(in);
     name = text_of(in, wire_bounds::name_max);
     addresses = read_addresses(in);
-    kinds = in.left() ? in.u() : 0;
-    decoder later = in;
-    keys = later.left() ? later.bytes(wire_bounds::key_ids_max) : bytes_view();
-    tells_affiliation = kinds && later.ok() && later.left() && later.u8() == 1;
-    if (!later.ok() || keys.size() % 4 || !kinds) keys.clear(); // only people read them, so they never cost a link
-    return in.ok();
+}
+
+bool hello::read(bytes_view bytes) {
+    decoder in(bytes);
+    read_beginning(in);
+    keys = in.bytes(wire_bounds::key_ids_max);
+    tells_affiliation = flag_of(in);
+    return in.finished() && keys.size() % 4 == 0;
 }
 
 } // namespace dunlin

@@ -260,9 +260,8 @@ std::string hello::write() const {
     out.u8(tool);
     out.bytes(name);
     write_addresses(out, addresses);
-    if (kinds) out.u(kinds);
-    if (kinds && (!keys.empty() || tells_affiliation)) out.bytes(keys);
-    if (kinds && tells_affiliation) out.u8(1);
+    out.bytes(keys);
+    out.u8(tells_affiliation);
     return out.take();
 }
 

@@ -14,6 +14,7 @@
 #include <dunlin/lib/space/features/comparison_runner.hpp>
 #include <dunlin/lib/space/features/ephemeral_exchange.hpp>
 #include <dunlin/net/mesh/affiliation.hpp>
+#include <dunlin/net/mesh/foreign_node.hpp>
 
 namespace {
 using namespace fuzz;
@@ -48,6 +49,7 @@ int messages(bytes_view bytes) {
 int hellos(bytes_view bytes) {
     if (auto const told = affiliation::read(bytes))
         must(affiliation::read(told->write()) == told, "an affiliation is read as another");
+    (void)foreign_node::of({}, bytes, {}, "127.0.0.1:1").text();
     hello greeting, twice;
     if (!greeting.read(bytes)) return -1;
     auto again = greeting.write();

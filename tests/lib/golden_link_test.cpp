@@ -14,7 +14,6 @@ struct golden_link : link_test {
 
     golden_link() {
         hello h;
-        h.kinds = 0; // the hello of the first release has no `kinds`
         h.name = "caller";
         h.addresses = {"127.0.0.1:7700"};
         caller.hello = h.write();

@@ -131,8 +131,7 @@ void add_kinds(std::string const& frame, std::set<int>& kinds) {
         if (auto m = in.bytes(); !m.empty()) kinds.insert(std::uint8_t(m[0]));
 }
 
-/// Returns true if session::read() knows this kind of message. It skips an unknown kind, or refuses it with
-/// `unknown_kind`.
+/// Returns true if session::read() knows this kind of message.
 bool is_known(std::uint8_t kind) {
     char const frame[] = {1, char(kind)};
     decoder in(bytes_view(frame, 2));

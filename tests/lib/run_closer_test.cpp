@@ -100,8 +100,7 @@ TEST_F(closer_of_node_2, closes_the_runs_when_it_hears_the_closing) {
     EXPECT_EQ(closed->count, 1);
 }
 
-// A caller of release 0.2 takes each run for ended if its node has a run with a higher number.
-TEST_F(closer_of_node_2, reports_a_caller_that_wants_to_close_a_run_that_goes_on) {
+TEST_F(closer_of_node_2, shows_that_its_run_goes_on_if_a_caller_wants_to_close_it) {
     auto propose = [&](std::uint64_t id, std::uint64_t own_last) {
         said(caller).call =
             closing_call{id, 1, caller.clock.wall_now(), caller.writer.node, cluster.members, {{us.writer, own_last}},
@@ -119,10 +118,6 @@ TEST_F(closer_of_node_2, reports_a_caller_that_wants_to_close_a_run_that_goes_on
     propose(1, 1);
     EXPECT_EQ(later, 9u);
     EXPECT_EQ(entries(), 2u) << "it shows that it goes on";
-    propose(2, 1);
-    EXPECT_EQ(us.restarts_needed, 0) << "the caller has not seen that entry yet";
-    propose(3, 2);
-    EXPECT_EQ(us.restarts_needed, 1);
 }
 
 TEST_F(closer_of_node_2, looks_once_a_second) {

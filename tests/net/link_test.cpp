@@ -17,7 +17,6 @@ TEST_F(link_test, two_nodes_of_a_cluster_know_each_other_and_what_they_say_arriv
     EXPECT_EQ(b.remote_hello(), "caller's hello");
     EXPECT_TRUE(a.secure() && b.secure());
     EXPECT_EQ(a.handshake_hash(), b.handshake_hash());
-    EXPECT_EQ(a.version(), 1u);
     for (std::string text : {"", "x", "hello", "a much longer text than the others are"}) {
         run(io, a.send(text));
         EXPECT_EQ(received(b), text);
@@ -291,20 +290,14 @@ TEST_F(link_test, new_keys_are_taken_in_step_on_both_sides_beyond_65536_messages
     EXPECT_EQ(heard, 140'000u);
 }
 
-TEST_F(link_test, versions_meet_at_the_greatest_that_both_know) {
-    caller.version_least = 1;
-    caller.version_most = 4;
-    answerer.version_least = 2;
-    answerer.version_most = 3;
-    greet_well();
-    EXPECT_EQ(called.link->version(), 3u);
-    EXPECT_EQ(answered.link->version(), 3u);
-    again();
-    answerer.version_least = 5;
-    answerer.version_most = 6;
-    greet();
-    EXPECT_EQ(called.error, net_error::wrong_version) << called.what;
-    EXPECT_EQ(answered.error, net_error::wrong_version) << answered.what;
+TEST_F(link_test, needs_equal_protocol_numbers) {
+    for (auto const other : {protocol_number - 1, protocol_number + 1}) {
+        again();
+        answerer.protocol = other;
+        greet();
+        EXPECT_EQ(called.error, net_error::wrong_version) << called.what;
+        EXPECT_EQ(answered.error, net_error::wrong_version) << answered.what;
+    }
 }
 
 TEST_F(link_test, a_node_that_calls_itself_is_told) {

@@ -335,10 +335,9 @@ TEST(message, random_bytes_never_do_harm) {
     }
 }
 
-TEST(message, an_unknown_kind_is_skipped_when_it_may_be_and_named_when_not) {
+TEST(message, an_unknown_kind_is_refused_and_named) {
     session from, to;
     encoder frame;
-    frame.bytes("\xC5 a kind of a later version");
     from.write(word::ping{5}, frame);
     frame.bytes("\x45 another");
     decoder in(frame.view());
@@ -397,7 +396,7 @@ TEST(message, numbers_of_writers_are_given_anew_when_the_table_is_full) {
     }
 }
 
-TEST(hello, survives_its_bytes_and_lets_later_versions_append) {
+TEST(hello, survives_its_bytes) {
     hello h;
     h.tool = true;
     h.name = "barn";
@@ -406,13 +405,8 @@ TEST(hello, survives_its_bytes_and_lets_later_versions_append) {
     hello back;
     ASSERT_TRUE(back.read(bytes));
     EXPECT_EQ(h, back);
-    EXPECT_TRUE(back.read(bytes + "later"));
-    // Without its last byte, `kinds`, this is a hello as the first release wrote it.
-    auto first = bytes.substr(0, bytes.size() - 1);
-    EXPECT_TRUE(back.read(first));
-    EXPECT_EQ(back.kinds, 0u);
-    EXPECT_EQ(back.write(), first);
-    for (std::size_t n = 0; n < first.size(); ++n) EXPECT_FALSE(back.read(bytes.substr(0, n)));
+    EXPECT_FALSE(back.read(bytes + "more"));
+    for (std::size_t n = 0; n < bytes.size(); ++n) EXPECT_FALSE(back.read(bytes.substr(0, n)));
 }
 
 } // namespace

@@ -101,7 +101,6 @@ void history::compare() {
         if (!c.running(i)) continue;
         for (auto& [name, space] : c.node(i).body()->spaces.all()) space->check_invariants();
         if (lives_[i].record) promised.look(name_of(i), *lives_[i].record, c.node(i));
-        if (says(i, "release that is too old")) fail(name_of(i) + " takes a peer for an old release");
         if (says(i, "but differ in")) fail(name_of(i) + " reports a difference");
         if (!is_guest(i)) check_bounds(i);
         if (!c.held(i) && !c.disk(i).dead() && !is_shut_out(i)) same[c.vector(i)].push_back(i);

@@ -76,7 +76,6 @@ public:
     dunlin::cluster_key key;
     dunlin::identity own;
     writer_id writer;
-    std::uint64_t kinds = dunlin::kinds_known; // the field kinds that it claims to read; 0 is the first release
 
     explicit enemy(cluster& c, std::string name = "enemy")
         : c_(c), name_(name), process_(c.time().make_process(name)), host_(c.wire().attach(name)),
@@ -97,7 +96,6 @@ public:
         dunlin::hello h;
         h.tool = tool;
         h.name = name_;
-        h.kinds = kinds;
         o.key = key;
         o.hello = h.write();
         o.message_max_bytes = dunlin::wire_bounds::frame_max;

@@ -19,11 +19,6 @@ struct ferry {
     dunlin::list<dunlin::ephemeral<std::int64_t>> lamps;
 };
 DUNLIN_OBJECT_AS("ferry", ferry, name, seats, lamps)
-struct ticket {
-    dunlin::latest<std::string> owner;
-    dunlin::expiry until;
-};
-DUNLIN_OBJECT_AS("ferry.ticket", ticket, owner, until)
 
 template <class F> auto with(cluster& c, std::size_t i, F f) {
     using answer = std::invoke_result_t<F, ferry&>;
@@ -61,20 +56,7 @@ void fill(cluster& c) {
     });
     (void)c.settle(2min);
 }
-/// True if node 0 still has live data of the ticket, even if the ticket has expired.
-bool has_ticket(cluster& c) {
-    return c.run(0, [](dunlin::node& n) -> awaitable<bool> {
-        auto body = n.space("main").body();
-        auto type = body->find_type("ferry.ticket");
-        bool found = false, done = false;
-        body->lister().list(type, -1, 100, [&](auto, auto& all, std::int64_t, bool) {
-            for (auto& o : all) found = found || o->live();
-            done = true;
-        });
-        while (!done) co_await n.space("main").digest();
-        co_return found;
-    });
-}
+
 /// The number of ephemeral fields that have a value at node i.
 std::size_t known(cluster& c, std::size_t i) {
     std::size_t n = 0;
@@ -110,36 +92,6 @@ TEST(list_elements, that_expire_while_all_nodes_are_down_are_erased_when_they_ar
     for (std::size_t i : {0, 1}) c.restart(i);
     for (std::size_t i : {0, 1}) c.run(i, [](dunlin::node& n) -> awaitable<void> { co_await n.open<ferry>("two"); });
     c.advance(5min); // nobody opens ferry "one", but its row records when a seat expires
-    ASSERT_SETTLES(c);
-    EXPECT_EQ(everywhere(c, "b c "), "b c ");
-}
-
-TEST(list_elements, that_expire_wait_for_a_member_that_cannot_read_lists_and_hold_up_nothing_else) {
-    cluster c(2, seed(853));
-    fill(c);
-    change_ferry(c, 0, [](ferry& x) { x.seats[0].until(10s); });
-    c.run(0, [](dunlin::node& n) -> awaitable<void> {
-        dunlin::ref<ticket> t = co_await n.open<ticket>("t");
-        t->owner = "Ann";
-        t->until(12s); // later than the seat
-        co_await n.seal().saved();
-    });
-    ASSERT_SETTLES(c);
-    std::string id;
-    {
-        enemy old(c);
-        old.kinds = 0;
-        id = dunlin::to_hex(dunlin::view_of(old.own.node()));
-        old.call(0);
-        old.call(1);
-        c.advance(1s);
-    }
-    EXPECT_TRUE(has_ticket(c));
-    c.advance(5min);
-    EXPECT_EQ(everywhere(c, "a! b c "), "a! b c ");
-    EXPECT_FALSE(has_ticket(c));
-    c.run(0, [id](dunlin::node& n) -> awaitable<void> { co_await n.remove(id); });
-    c.advance(5min);
     ASSERT_SETTLES(c);
     EXPECT_EQ(everywhere(c, "b c "), "b c ");
 }

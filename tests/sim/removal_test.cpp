@@ -237,7 +237,7 @@ TEST(removal, of_an_heir_passes_all_on) {
     expect_ended(c, 2);
 }
 
-// A program of an older release adds every linked node to the roster, even a removed one. The test does the same at
+// A node that has not heard of a removal adds the removed node to the roster again. The test does the same at
 // node 1. The node must stay removed.
 TEST(removal, wins_over_who_adds_the_node_again) {
     cluster c(3, seed(906));

@@ -485,20 +485,6 @@ TEST(rules, the_stop_of_a_holder_is_an_unknown_outcome_for_other_nodes) {
     EXPECT_GE(told.count(node_errc::unknown_outcome), 1U); // one node holds no copy
 }
 
-TEST(rules, are_refused_while_an_older_node_is_a_member) {
-    cluster c(1, seed(6));
-    c.advance(1s);
-    clusters::enemy old(c);
-    old.kinds = dunlin::kinds_with_holders;
-    old.call(0);
-    c.advance(1s);
-    auto const result = std::make_shared<std::optional<error_code>>();
-    c.spawn(0, [&](dunlin::node& n) { return report(act(n.space("main"), "a", "create", "hello"), result); });
-    c.advance(1s);
-    EXPECT_EQ(result->value_or(works), node_errc::older_member);
-    EXPECT_FALSE(c.node(0).open_now<article>("a").exists());
-}
-
 void expect_no_duplicates(names const& slugs) {
     std::set<text> seen;
     for (auto const& [key, slug] : slugs) EXPECT_TRUE(!slug.empty() && seen.insert(slug).second) << key << " " << slug;

@@ -1,5 +1,4 @@
 // Closing and dropping spaces.
-#include "enemy.hpp"
 #include "match_fixture.hpp"
 
 namespace matches {
@@ -200,20 +199,6 @@ TEST(dropped_space, keeps_one_copy_when_all_nodes_drop_at_once) {
         }
         EXPECT_EQ(kept, 1U) << "seed " << s;
     }
-}
-
-TEST(dropped_space, is_refused_while_an_older_node_holds_it) {
-    cluster c(2, seed(12));
-    for (std::size_t const i : {0, 1}) add_points(c, i, "match", 1);
-    enemy old(c);
-    old.kinds = dunlin::kinds_with_sequences;
-    auto& line = old.call(0);
-    old.say(line, dunlin::word::holds{"match", true});
-    c.advance(1s);
-    EXPECT_EQ(drop(c, 0, "match", even_the_last()), node_errc::older_member);
-    old.say(line, dunlin::word::holds{"match", false});
-    c.advance(1s);
-    EXPECT_FALSE(drop(c, 0, "match"));
 }
 
 // ---- random histories

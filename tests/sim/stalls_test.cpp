@@ -23,49 +23,24 @@ TEST(stalls, a_link_that_is_made_during_a_join_carries_changes) {
     c.restart(2);
     ASSERT_TRUE(c.time().run_until([&] { return c.main(0).machine().is_linked(c.node(2).id()); }, 1min));
     ASSERT_TRUE(c.main(0).context().state.is_rebuilding()) << "the join must last until the link is made";
-    // The test plays one more peer, which sends `closed` only once, as release 0.2 does.
-    constexpr dunlin::peer_number old_peer = 999;
+    // The test plays one more peer, which sends `closed` only once.
+    constexpr dunlin::peer_number one_more = 999;
     auto& closed = c.main(0).known().closed();
-    c.main(0).gossip().peer_up(old_peer, {9}, false);
-    c.main(0).receive(old_peer, dunlin::word::closed{closed.closing(), closed.mark(), closed.origin(), false});
+    c.main(0).gossip().peer_up(one_more, {9}, false);
+    c.main(0).receive(one_more, dunlin::word::closed{closed.closing(), closed.mark(), closed.origin(), false});
     c.advance(10ms);
     c.stop(1);
     ASSERT_TRUE(c.time().run_until([&] { return !c.main(0).context().state.is_rebuilding(); }, 1min));
     dunlin::word::heads all;
     all.complete = true;
-    c.main(0).receive(old_peer, all);
+    c.main(0).receive(one_more, all);
     EXPECT_TRUE(c.until([&] { return c.main(0).gossip().is_level(); }, 30s)) << "it has heard all its peers";
-    c.main(0).gossip().peer_down(old_peer);
+    c.main(0).gossip().peer_down(one_more);
     change(c, 2, "news", [](player& p) { p.score += 1; });
     EXPECT_TRUE(c.until([&] { return score(c, 0, "news") == 1; }, 30s)) << c.describe();
-    c.advance(20s);
-    EXPECT_FALSE(c.says(0, "too old")) << c.describe();
 }
 
-// Seed 165119 found this. A peer that we hear, but that does not hear us, cannot answer `closed`.
-TEST(stalls, a_peer_that_does_not_answer_closed_is_called_too_old_only_if_it_is) {
-    closing_cluster c(2, seed(3406));
-    ASSERT_TRUE(c.close_by(1)) << c.describe();
-    auto talk_without_closed = [&](bool is_older) {
-        constexpr dunlin::peer_number peer = 999;
-        dunlin::node_id const id{9};
-        c.main(0).gossip().peer_up(peer, id, false);
-        for (int k = 0; k < 8; ++k) {
-            auto view = c.main(0).features().closer.cluster();
-            if (is_older) view.older_nodes.insert(id);
-            c.main(0).features().closer.cluster_is(view);
-            c.main(0).receive(peer, dunlin::word::heads());
-            c.advance(1s);
-        }
-        c.main(0).gossip().peer_down(peer);
-    };
-    talk_without_closed(false);
-    EXPECT_FALSE(c.says(0, "too old")) << c.describe();
-    talk_without_closed(true);
-    EXPECT_TRUE(c.says(0, "too old")) << c.describe();
-}
-
-// A node of release 0.2 drops `closed` while it joins a state, and does not ask for it again.
+// A peer that has missed `closed` does not ask for it.
 TEST(stalls, a_peer_is_told_again_how_many_closings_there_are) {
     closing_cluster c(2, seed(3308));
     ASSERT_TRUE(c.close_by(1));

@@ -66,7 +66,7 @@ TEST(tombstones, of_objects_that_are_not_in_memory_leave_the_file) {
     for (std::size_t i = 0; i < 2; ++i) EXPECT_EQ(rows_of_players(c, i), 1) << i;
 }
 
-// Until runs are closed, a member may be downgraded to the first release, which needs the tombstones. So node 0 must
+// Until runs are closed, a tombstone stays until all members have saved its reset. So node 0 must
 // keep them while node 1 is stopped and has not saved the erase.
 TEST(tombstones, wait_for_every_member_until_runs_were_closed) {
     cluster c(2, seed(1703));

@@ -298,6 +298,9 @@ void departures::remove_silent() {
     if (!roster_space_->machine().linked().empty() && !roster_space_->gossip().contact().hears_somebody())
         return wake(retry);
     auto const time = most == 0s ? disposable_silence : most;
+    // A member that waits for its upgrade is not gone, and may have changes that no other has.
+    for (auto const& other : mesh_.foreign_nodes())
+        if (ids_.contains(other.node)) attendance_.unlinked(other.node, now());
     auto const outnumbered = attendance_.gone(now(), time);
     for (auto& n : attendance_.gone(now(), time, true)) {
         bool const is_disposable = disposable_.contains(n) || roster_space_->context().cluster.on_probation.contains(n);

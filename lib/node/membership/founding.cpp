@@ -31,6 +31,31 @@ awaitable<void> founding::read(records& found) {
     auto now = co_await read_by_node<newcomer_entry>(node_.tasks, roster_space_, &answers_in);
     now.all.merge(found.all);
     found = {now.error ? now.error : found.error, std::move(now.all)};
+    auto const read_foreign = [this](auto done) {
+        read_all<foreign_entry>(
+            roster_space_, [](foreign_entry const& e) { return e.node.value(); }, done);
+    };
+    auto const met = co_await node_.tasks.call<error_and<std::map<std::string, std::string>>>(read_foreign);
+    if (!found.error) found.error = met.first;
+    has_foreign_entry_ = !met.second.empty();
+    if (has_foreign_entry_) foreign_ = met.second.begin()->second;
+}
+
+void founding::note_foreign_nodes() {
+    if (is_founded_) return;
+    if (auto const met = mesh_.foreign_nodes(); !met.empty() && foreign_.empty()) foreign_ = met.front().text();
+    if (foreign_.empty() || has_foreign_entry_ || !has_read_) return;
+    change_object<foreign_entry>(roster_space_, "cluster", [text = foreign_](ref<foreign_entry> const& e) {
+        if (!e.exists()) e->node = text;
+    });
+    roster_space_->log().hurry();
+}
+
+/// Call it only if the rule allows a founding, because the archive then begins its restore.
+bool founding::may_begin_cluster() const {
+    if (awaits_upgrade() && (!mesh_.foreign_nodes().empty() || !node_.has_file() || node_.settings.archive().empty()))
+        return false;
+    return node_.archive_gate.may_found();
 }
 
 void founding::take(records found, std::set<node_id> const& declared, std::map<node_id, std::string> const& disks) {
@@ -44,6 +69,7 @@ void founding::take(records found, std::set<node_id> const& declared, std::map<n
     facts_.newcomers = std::move(found.all);
     facts_.disks = disks;
     if (is_founded_) file_.forget_former_peers();
+    note_foreign_nodes();
 }
 
 /// With options::expect, an address may get another node at any time. The workers of a Python folder also join each
@@ -100,7 +126,7 @@ void founding::look(bool is_lone) {
     bool const may_found = has_read_ && (is_lone || (is_newcomer() && is_declared_)) && !knows_of_cluster();
     if (was_paused || !may_found || !verdict().founds) return put_off();
     if (!complete_since_) complete_since_ = now;
-    if (now < *complete_since_ + dns_lag || !node_.archive_gate.may_found()) return;
+    if (now < *complete_since_ + dns_lag || !may_begin_cluster()) return;
     is_founded_ = is_founder_ = true;
     if (node_.settings.archive().empty())
         node_.alarm({alarm_kind::membership,
@@ -135,6 +161,10 @@ std::string founding::expected_obstacle() const {
 std::string founding::obstacle() const {
     if (is_founded_) return {};
     if (auto of_archive = node_.archive_gate.obstacle(); !of_archive.empty()) return of_archive;
+    if (awaits_upgrade())
+        return "this node creates no empty cluster, because one with another protocol was met: " + printable(foreign_) +
+               ". Start its nodes with this release, or stop them and restore their archive or backup. For a new "
+               "cluster, delete the data of all new nodes. See docs/operating/upgrading.md";
     if (file_.cluster().value_or(0)) return "this cluster was restored, and waits for the node that has the first file";
     if (auto const& former = file_.former_peers(); !former.empty())
         return "this node has left a cluster, and has not found it again at " +
@@ -157,7 +187,7 @@ void founding::write(after_change const& next) {
     auto const key = hex_of(file_.id());
     bool const judges = is_newcomer() && is_declared_ && !knows_of_cluster() && !node_.settings.expect();
     auto now = judges ? verdict() : founding_verdict();
-    now.founds = now.founds && node_.archive_gate.may_found();
+    now.founds = now.founds && may_begin_cluster();
     if (now.founds && node_.waits_for_cluster()) stop_waiting();
     if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
         node_.alarm(

@@ -2,11 +2,15 @@
 // Voters and shards wait for that.
 //
 // A newcomer writes a newcomer_entry before it declares itself a member or a guest. So the cluster is founded as soon
-// as the roster has a declared node without one. That covers a node without `join`, and one of an older release. To
-// found the cluster, a node erases its entry. The others then erase theirs.
+// as the roster has a declared node without one. That covers a node without `join`, and the members in old files.
+// To found the cluster, a node erases its entry. The others then erase theirs.
 //
 // Two nodes may do that at once. If both have counted the answer of one member, the roster on its disk names both. The
 // first voters need all members, so they are chosen once (lib/decide/consensus.hpp).
+//
+// A node with another protocol shows that a cluster exists, although it gives no link. A newcomer that meets one writes
+// a foreign_entry, which survives its restarts and reaches the other newcomers. None of them then founds an empty
+// cluster. They may restore the archive, once they meet no such node any more.
 #pragma once
 #include "../../space/own_objects.hpp"
 #include "departures.hpp"
@@ -27,6 +31,8 @@ public:
     bool is_newcomer() const { return !is_founded_ && saved_; }
     /// True if this run has founded the cluster, with options::expect.
     bool is_founder() const { return is_founder_; }
+    /// True if this node knows no cluster, but it or another newcomer has met a node with another protocol.
+    bool awaits_upgrade() const { return !is_founded_ && !foreign_.empty(); }
     /// For errors. Empty if the cluster is founded.
     std::string obstacle() const;
 
@@ -38,18 +44,23 @@ public:
     void look(bool is_lone);
     /// A member of some cluster is looking for this node, so the wait begins anew.
     void put_off() { complete_since_.reset(); }
+    /// Call it when the mesh has met a node with another protocol, and when the roster was read.
+    void note_foreign_nodes();
     /// Writes or erases the entry of this node, if that is due. Then calls `next`, which may be empty.
     void write(after_change const& next);
 
 private:
     founding_facts facts_{file_.id()};
     std::optional<seed_answers> saved_; // the entry of this node
+    std::string foreign_;               // see foreign_entry
+    bool has_foreign_entry_ = false;
     bool is_founded_ = file_.is_alone();
     bool const is_restored_ = file_.cluster().value_or(0) != 0;
     bool has_read_ = false, is_declared_ = false, is_founder_ = false;
     std::optional<std::chrono::nanoseconds> complete_since_; // since when the rule of options::expect holds
     std::chrono::nanoseconds looked_at_{}, next_lookup_{};
 
+    bool may_begin_cluster() const;
     void stop_waiting();
     seed_answers own_answers() const;
     founding_verdict verdict() const;

@@ -22,10 +22,14 @@ static char const* why_unreached(boost::system::error_code ec) {
 /// `setting` names the option that the address comes from; it is empty if the user has not set the address.
 static node_alarm link_alarm(std::string const& address, std::string const& setting, boost::system::error_code ec,
                              std::string const& text) {
-    constexpr net_error lasting[] = {
-        net_error::not_dunlin,       net_error::wrong_version,   net_error::wrong_key,
-        net_error::peer_without_key, net_error::key_missing,     net_error::insecure_not_loopback,
-        net_error::cluster_full,     net_error::too_many_spaces, net_error::other_cluster};
+    constexpr net_error lasting[] = {net_error::not_dunlin,
+                                     net_error::wrong_key,
+                                     net_error::peer_without_key,
+                                     net_error::key_missing,
+                                     net_error::insecure_not_loopback,
+                                     net_error::cluster_full,
+                                     net_error::too_many_spaces,
+                                     net_error::other_cluster};
     node_alarm a;
     a.kind = alarm_kind::link;
     a.cause = "link " + address;
@@ -35,6 +39,13 @@ static node_alarm link_alarm(std::string const& address, std::string const& sett
     if (ec == net_error::copied) {
         a.text = "node " + to_hex(text) + " at " + address + ": " + ec.message(); // `text` is the node's id
         a.cause = "copy of " + text;
+        a.patience = std::chrono::seconds(0);
+        return a;
+    }
+    if (ec == net_error::wrong_version) {
+        auto const subject = subject_of(ec, text); // names the other node (foreign_node.hpp)
+        a.text = subject + ": " + ec.message();
+        a.cause = subject.substr(0, subject.find(" at "));
         a.patience = std::chrono::seconds(0);
         return a;
     }
@@ -113,7 +124,8 @@ void link_alarms::linked(known_peer const& p, bool up) {
             auto const names = [&](auto& a) {
                 return cause == "link " + a || cause.starts_with(std::string(host_of(a)) + " ");
             };
-            return cause == hex_of(p.node) || std::ranges::any_of(p.addresses, names);
+            return cause == hex_of(p.node) || cause.starts_with("node " + hex_of(p.node).substr(0, 8)) ||
+                   std::ranges::any_of(p.addresses, names);
         });
     }
     auto id = hex_of(p.node);

@@ -57,6 +57,7 @@ mesh_options membership::link_options() const {
         o.key = keys.front();
         o.other_keys.assign(keys.begin() + 1, keys.end());
     }
+    if (node_.outside && node_.outside->protocol) o.protocol = node_.outside->protocol;
     o.name = node_.settings.name();
     o.listen = node_.settings.listen();
     o.announce = node_.settings.announce();
@@ -82,9 +83,7 @@ void membership::start_links() {
     net.guard_links(links_->identity);
     links_->identity.on_sought = [this] { links_->roster.founding().put_off(); };
     net.refuse([this](node_id const& n) { return links_->departures.is_removed(n); });
-    net.refuse_older([this] {
-        return file_.has_switched() ? kinds_with_keepers : spaces_.has_transactions() ? kinds_with_commits : 0;
-    });
+    net.on_foreign_node([this] { links_->roster.founding().note_foreign_nodes(); });
     net.limit_nodes([this](node_id const& n) { return links_->roster.has_room_for(n); });
     net.on_peer([this](known_peer const& p, bool up) {
         links_->alarms.linked(p, up);

@@ -31,6 +31,7 @@ struct node_parts {
         if (saving != store_state::open && saving != store_state::disk_full) return is::file_failed;
         if (state.repair() > repair_stage::checking) return is::repairing;
         auto const* const links = members.links();
+        if (links && links->health.is_left_out()) return is::other_protocol;
         if (links && links->alarms.refusal() != is::ready && !links->health.reaches_cluster())
             return links->alarms.refusal();
         if (context.waits_for_cluster() && !members.is_founded()) return is::awaiting_cluster;

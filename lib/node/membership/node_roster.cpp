@@ -59,8 +59,7 @@ after_change change_step(std::shared_ptr<space_body> const& in, std::string cons
 } // namespace
 
 node_roster::node_roster(link_part const& base, departures& removals) : link_part(base), departures_(removals) {
-    for (auto const type : {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<reader_entry>})
-        roster_space_->type_of(type(), true);
+    for (auto const type : {struct_of<roster_entry>, struct_of<guest_entry>}) roster_space_->type_of(type(), true);
     departures_.on_removed = [this] { refresh_soon(std::chrono::milliseconds(0)); };
     departures_.on_silence = [this] { tell_cluster(); };
 }
@@ -118,14 +117,13 @@ void node_roster::refresh_when_synced(std::chrono::milliseconds at_most) {
                                     }));
 }
 
-/// A node that is missing among the guests counts as a member, and one without a reader_entry as an older release. So a
-/// failure of the file ends the reading, and a damaged row leaves what was known.
+/// A node that is missing among the guests counts as a member. So a failure of the file ends the reading, and a
+/// damaged row leaves what was known.
 awaitable<void> node_roster::refresh() {
     auto const is_here = [](guest_entry const&) { return true; };
     auto const row_of = [](roster_entry const& e) {
         return roster_row{e.name.value(), e.address.value(), bool(e.member)};
     };
-    auto const kinds_in = [](reader_entry const& e) { return e.kinds.value(); };
     auto const place_in = [](disk_entry const& e) {
         place found{e.name.value(), e.zone.value(), e.disposable.value(), e.ending.value()};
         if (found.is_disposable && e.probation.value())
@@ -141,8 +139,7 @@ awaitable<void> node_roster::refresh() {
     co_await founding_.read(newcomers);
     auto guests = co_await read_by_node<guest_entry>(node_.tasks, roster_space_, is_here);
     auto const rows = co_await read_by_node<roster_entry>(node_.tasks, roster_space_, row_of);
-    // These three are written before the roster_entry, so they must be read after it.
-    auto readers = co_await read_by_node<reader_entry>(node_.tasks, roster_space_, kinds_in);
+    // These two are written before the roster_entry, so they must be read after it.
     auto const disks = co_await read_by_node<disk_entry>(node_.tasks, roster_space_, place_in);
     co_await founding_.read(newcomers);
     auto identities = co_await node_.tasks.call<error_and<std::map<std::string, std::uint64_t>>>(read_identity);
@@ -150,7 +147,7 @@ awaitable<void> node_roster::refresh() {
     if (!rows.error) identity_ = std::max(identity_, identities.second["cluster"]);
     if (!std::exchange(was_read_, true)) mesh_.dial_again();
     if (rows.error) co_return roster_unreadable(rows.error);
-    for (auto const ec : {guests.error, readers.error, disks.error, newcomers.error})
+    for (auto const ec : {guests.error, disks.error, newcomers.error})
         if (ec.category() == store_category()) co_return roster_unreadable(ec);
     if (guests.error) guests.all.merge(guests_);
     guests_ = std::move(guests.all);
@@ -159,11 +156,6 @@ awaitable<void> node_roster::refresh() {
     for (auto const& [n, row] : rows.all)
         if (row.member || guests_.contains(n)) declared.insert(n);
     founding_.take(std::move(newcomers), declared, disks_);
-    // A guest may have erased its objects between two reads. So its record stays while the roster names it.
-    std::erase_if(readers_, [&](auto const& one) { return !rows.all.contains(one.first); });
-    readers.all.merge(readers_);
-    readers_ = std::move(readers.all);
-    has_all_readers_ = !readers.error;
     whole_ = file_.is_alone() || (was_synced && roster_space_->synced());
     read_roster(rows.all);
     if (node_.settings.expect() && !founding_.is_founded()) {
@@ -223,15 +215,6 @@ void node_roster::choose_identity() {
     });
 }
 
-/// Which kinds of fields a node in the roster can read. Only a node of the first release has no reader_entry. But while
-/// a row is damaged, a missing one proves nothing. A node then counts as it did before, or else as up to date.
-std::uint64_t node_roster::kinds_of(node_id const& n) const {
-    if (auto reader = readers_.find(n); reader != readers_.end()) return reader->second;
-    if (has_all_readers_) return 0;
-    auto before = std::ranges::find(roster_, n, &known_peer::node);
-    return before == roster_.end() ? kinds_known : before->kinds;
-}
-
 /// Called when the roster's space has lost entries and waits for the state of a peer. A node without `join` addresses
 /// knows other nodes only from the roster, so it must wait until one of them connects. If none has connected after
 /// `roster_wait`, the space continues with the entries that it has.
@@ -248,14 +231,13 @@ void node_roster::read_roster(std::map<node_id, roster_row> const& rows) {
     std::vector<known_peer> now;
     std::set<node_id> members;
     for (auto& [id, e] : rows) {
-        // Skip removed nodes: a node of an older release may have added them to the roster again.
+        // A node that had not heard of the removal may have added it to the roster again.
         if (departures_.is_removed(id)) continue;
         known_peer p;
         p.node = id;
         p.name = e.name;
         if (!e.address.empty()) p.addresses.push_back(e.address);
         if (e.member) members.insert(id);
-        p.kinds = kinds_of(id);
         if (id != file_.id()) mesh_.learn(p, peers::source::roster);
         now.push_back(std::move(p));
     }
@@ -338,7 +320,6 @@ void node_roster::sponsor() {
     known_peer self;
     self.node = file_.id();
     self.name = node_.settings.name();
-    self.kinds = kinds_known;
     if (auto const listens = mesh_.local_address(); !listens.empty())
         self.addresses.push_back(node_.settings.announce().empty() ? listens : node_.settings.announce());
     auto mine = in_roster(self.node);
@@ -350,7 +331,7 @@ void node_roster::sponsor() {
     // A new node is added to the roster by a linked peer. So this node writes its own roster_entry only to found the
     // roster, or to update its data.
     if (!known ? founds_the_roster()
-               : mine->addresses != self.addresses || mine->name != self.name || mine->kinds != self.kinds ||
+               : mine->addresses != self.addresses || mine->name != self.name ||
                      members_.contains(self.node) != node_.has_file() || has_new_place())
         write(self, node_.has_file());
     else if (known && !node_.has_file() && !guests_.contains(self.node))
@@ -365,8 +346,7 @@ void node_roster::sponsor() {
     auto const now = node_.now();
     for (auto& [n, p] : linked_) {
         auto const it = in_roster(n);
-        bool const lacks_data = it == roster_.end() || p.kinds < it->kinds ||
-                                (!it->addresses.empty() && is_everywhere(it->addresses.front()));
+        bool const lacks_data = it == roster_.end() || (!it->addresses.empty() && is_everywhere(it->addresses.front()));
         if (!lacks_data) continue;
         // It has probably erased itself, and ends its links soon. Added again, it would count as a member for a day.
         bool const may_stop = it == roster_.end() && has_written(n);
@@ -377,8 +357,7 @@ void node_roster::sponsor() {
     }
 }
 
-/// The roster_entry comes last. Otherwise the node would briefly look like one of the first release, or like one with a
-/// disk of its own.
+/// The roster_entry comes last. Otherwise the node would briefly look like one with a disk of its own.
 void node_roster::write(known_peer const& who, bool member) {
     // An overloaded space throws on a change. So retry when it has room, unless 256 callers already wait on the space.
     if (roster_space_->overloaded()) {
@@ -395,16 +374,6 @@ void node_roster::write(known_peer const& who, bool member) {
         if (e->address.value() != address) e->address = address;
         if (member && !e->member) e->member = true;
     };
-    // A script may end at any moment, and erases what it has seen of itself. So it must see both objects, or none.
-    if (who.node != file_.id() && who.kinds && who.addresses.empty()) {
-        auto const write_both = [in = roster_space_, key, fill_in, kinds = who.kinds](ref<reader_entry> const& reader) {
-            change_object<roster_entry>(in, key, [=](ref<roster_entry> const& e) {
-                reader->kinds = kinds;
-                fill_in(e);
-            });
-        };
-        return change_object<reader_entry>(roster_space_, key, write_both);
-    }
     auto steps = change_step<roster_entry>(roster_space_, key, fill_in, {});
     if (who.node == file_.id() && has_new_place() && !departures_.is_removing_self()) {
         auto const name_place = [disk = node_.settings.disk(), zone = node_.settings.zone(),
@@ -418,18 +387,11 @@ void node_roster::write(known_peer const& who, bool member) {
         };
         steps = change_step<disk_entry>(roster_space_, key, name_place, steps);
     }
-    auto known = readers_.find(who.node);
-    // A node without a file erases both objects when it leaves. readers_ may not show that yet.
-    bool may_be_erased = who.kinds && std::ranges::none_of(roster_, [&](auto& p) { return p.node == who.node; });
-    if (may_be_erased || (known == readers_.end() ? 0 : known->second) != who.kinds) {
-        auto const name_kinds = [kinds = who.kinds](ref<reader_entry> const& e) { e->kinds = kinds; };
-        steps = change_step<reader_entry>(roster_space_, key, name_kinds, steps);
-    }
     who.node == file_.id() ? founding_.write(steps) : steps({});
 }
 
 /// The objects of a node without a file are in memory. One entry erases them all: a roster_entry without the others
-/// would look like a node of the first release.
+/// would look like a member.
 void node_roster::leave() {
     leaving_ = true;
     refresh_->cancel();
@@ -438,8 +400,7 @@ void node_roster::leave() {
     if (node_.has_file() || space.stopped() || space.overloaded()) return;
     auto* const listed = space.find(space.type_of(struct_of<roster_entry>(), true), hex_of(file_.id()));
     if (!listed || !listed->live()) return; // it may be on its way
-    for (auto const type :
-         {struct_of<roster_entry>, struct_of<reader_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>})
+    for (auto const type : {struct_of<roster_entry>, struct_of<guest_entry>, struct_of<newcomer_entry>})
         if (auto o = space.find(space.type_of(type(), true), hex_of(file_.id())); o && o->live())
             space.turns().erase(*o);
     space.seal();
@@ -449,7 +410,6 @@ void node_roster::leave() {
 /// a file counts as gone after a day of silence. A new node is assumed to have a file until it says otherwise.
 void node_roster::tell_cluster() {
     cluster_view view;
-    name_older_nodes(view);
     view.disks = disks_;
     if (!node_.settings.disk().empty()) view.disks[file_.id()] = node_.settings.disk();
     if (!view.disks.empty()) { // then a node that is not listed counts as no copy: its disk is not known yet
@@ -493,23 +453,6 @@ void node_roster::name_standings(cluster_view& view) const {
         if (!view.on_probation.contains(n) && !view.ending.contains(n)) relied_on.insert(n);
     if (node_.has_file()) relied_on.insert(file_.id());
     view.replicated_copies = std::min<std::size_t>(view.disks_of(relied_on), 2);
-}
-
-/// A node of the first release refuses every entry that has a text or a list, so errors name one such node.
-void node_roster::name_older_nodes(cluster_view& view) const {
-    for (auto& p : roster_) {
-        auto linked = linked_.find(p.node);
-        auto kinds = linked == linked_.end() ? p.kinds : linked->second.kinds;
-        if (p.node != file_.id() && kinds < kinds_with_keepers) view.keeps_nothing.insert(p.node);
-        view.shares_no_lives = !view.keeps_nothing.empty();
-        if (p.node == file_.id() || kinds >= kinds_with_commits) continue;
-        auto const where = p.addresses.empty() ? hex_of(p.node) : "at " + p.addresses.front();
-        auto const name = p.name.empty() ? where : p.name + " " + where;
-        if (view.without_commits.empty()) view.without_commits = name;
-        if (kinds < kinds_with_lives && view.without_lives.empty()) view.without_lives = name;
-        if (kinds < kinds_with_holders) view.older_nodes.insert(p.node);
-        if (kinds < kinds_with_sequences && view.older.empty()) view.older = name;
-    }
 }
 
 } // namespace dunlin

@@ -69,7 +69,6 @@ private:
     bool is_ending_ = false;
     std::uint64_t identity_ = 0;
     std::map<node_id, bool> guests_;
-    std::map<node_id, std::uint64_t> readers_; // which kinds of fields each node can read
     std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
     std::map<node_id, known_peer> linked_;
     std::map<node_id, std::chrono::nanoseconds> sponsor_at_;   // when it is this node's turn to add each linked peer
@@ -79,8 +78,6 @@ private:
     std::unique_ptr<timer> refresh_ = node_.make_timer();
     std::chrono::nanoseconds refresh_at_ = std::chrono::nanoseconds::max();
     bool leaving_ = false, reported_unreadable_ = false, whole_ = false, awaits_sync_ = false, was_read_ = false;
-    /// False if damage has hidden some reader_entry from the last reading of the roster.
-    bool has_all_readers_ = true;
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
     void refresh_when_synced(std::chrono::milliseconds at_most);
@@ -88,12 +85,10 @@ private:
     bool all_registered() const;
     void take_places(node_records<place> const& found);
     bool has_new_place() const;
-    std::uint64_t kinds_of(node_id const& n) const;
     void read_roster(std::map<node_id, roster_row> const& rows);
     void register_nodes();
     void name_nodes(cluster_view& view) const;
     void name_standings(cluster_view& view) const;
-    void name_older_nodes(cluster_view& view) const;
     bool has_written(node_id const& n) const;
     void sponsor();
     void choose_identity();

@@ -48,6 +48,20 @@ bool peer_health::reaches_cluster() const {
            std::ranges::any_of(roster_.linked(), [this](auto const& one) { return is_elsewhere(one.first); });
 }
 
+/// The larger side of a half upgraded cluster serves, because it may remove the other. A program that does not listen
+/// may be a forgotten script, which must not take a node out of service.
+bool peer_health::is_left_out() const {
+    if (roster_.founding().awaits_upgrade()) return true;
+    auto const met = mesh_.foreign_nodes();
+    if (std::ranges::none_of(met, &foreign_node::listens)) return false;
+    std::set<node_id> ours{file_.id()}, theirs;
+    for (auto const& n : roster_.members()) {
+        if (roster_.linked().contains(n)) ours.insert(n);
+        if (std::ranges::count(met, n, &foreign_node::node)) theirs.insert(n);
+    }
+    return !reaches_cluster() || roster_.view().disks_of(ours) <= roster_.view().disks_of(theirs);
+}
+
 /// The peer must also do all that this node does. Otherwise each of two nodes could be worse than the other.
 bool peer_health::has_peer_with(std::uint64_t flag) const {
     return std::ranges::any_of(mesh_.health_of_peers(), [&](auto const& one) {

@@ -21,6 +21,8 @@ public:
     std::set<node_id> unable_to_save() const;
     /// Links to newcomers, and to the other workers of its folder, do not count.
     bool reaches_cluster() const;
+    /// True if the cluster may be going on without this node, with another protocol.
+    bool is_left_out() const;
 
 private:
     node_roster const& roster_;

@@ -73,8 +73,7 @@ std::size_t space_keeper::keep_commits(std::string const& space) {
     auto const& view = links().roster.view();
     auto willing = links().roster.members();
     std::erase_if(willing, [&](node_id const& n) {
-        return !directory().holders(space).contains(n) &&
-               (view.keeps_nothing.contains(n) || directory().terms_of(space).declined.contains(n));
+        return !directory().holders(space).contains(n) && directory().terms_of(space).declined.contains(n);
     });
     return std::min<std::size_t>(view.disks_of(willing), copies);
 }
@@ -122,7 +121,6 @@ void space_keeper::look_at_members() {
         auto& m = all[n];
         m.disk = view.disks.contains(n) ? view.disks.at(n) : hex_of(n);
         if (roster.zones().contains(n)) m.zone = roster.zones().at(n);
-        m.takes = !view.keeps_nothing.contains(n);
         m.is_on_probation = view.on_probation.contains(n);
         if (!present.contains(n) || unable.contains(n)) {
             away_since_[n] = before.contains(n) ? before.at(n) : now;
@@ -300,8 +298,7 @@ std::set<node_id> space_keeper::successors(std::string const& space, std::size_t
                                            node_id const& heir) const {
     auto facts = facts_of(space);
     facts.holders.erase(self());
-    // An heir of an older release takes what it is asked for.
-    if (!facts.copies || node_.members.view().keeps_nothing.contains(heir)) facts.favourite = heir;
+    if (!facts.copies) facts.favourite = heir;
     if (!facts.copies) facts.copies = copies_before;
     auto others = members_;
     others.erase(self());

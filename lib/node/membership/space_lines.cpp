@@ -155,8 +155,7 @@ bool space_lines::has_other_holders(std::string const& space) const {
 std::set<node_id> space_lines::unlisted_nodes() const {
     std::set<node_id> all;
     for (auto& p : roster_.nodes())
-        if (p.node != file_.id() && (roster_.view().older_nodes.contains(p.node) || !directory_.has_listed_all(p.node)))
-            all.insert(p.node);
+        if (p.node != file_.id() && !directory_.has_listed_all(p.node)) all.insert(p.node);
     return all;
 }
 
@@ -271,9 +270,6 @@ void space_lines::tell_holders(std::string const& name) {
     cluster_view view;
     view.is_known = all.is_known;
     view.is_founded = all.is_founded;
-    view.older = all.older;
-    view.older_nodes = all.older_nodes;
-    view.shares_no_lives = all.shares_no_lives;
     view.disks = all.disks;
     view.absent_anywhere = all.absent;
     std::set<node_id> members, awaited;
@@ -307,11 +303,11 @@ void space_lines::name_copies(std::string const& name, cluster_view& view) const
     auto const& all = basis_.cluster;
     bool const is_young = directory_.is_young(name, all);
     for (auto const& n : all.proven)
-        if (directory_.holders(name).contains(n) || (is_young && !all.keeps_nothing.contains(n))) view.proven.insert(n);
+        if (directory_.holders(name).contains(n) || is_young) view.proven.insert(n);
     auto const& terms = directory_.terms_of(name);
     auto const could_keep = [&](node_id const& n) {
         bool const has_other_disk = all.disks_of(std::array{n, file_.id()}) > 1;
-        return has_other_disk && !all.keeps_nothing.contains(n) && (is_young || !terms.declined.contains(n));
+        return has_other_disk && (is_young || !terms.declined.contains(n));
     };
     bool const may_ask = !terms.copies && !name.starts_with("dunlin") && !spaces_.is_shard(name); // see want_copies
     bool const wants_copies = is_young || may_ask || terms.wanted(!roster_.disposable().empty()) > 1;

@@ -24,9 +24,9 @@ std::optional<claim> claim_of(node_id const& n, member const& m, space_facts con
     if (m.is != presence::running) return std::nullopt;
     if (is_filled) return held->second.is_kept ? claim::kept : claim::opened;
     if (held != space.holders.end()) return claim::filling;
-    if (space.declined.contains(n)) return m.takes ? std::optional(claim::declined) : std::nullopt;
+    if (space.declined.contains(n)) return claim::declined;
     if (n == space.favourite) return claim::favourite;
-    return m.takes ? std::optional(claim::none) : std::nullopt;
+    return claim::none;
 }
 
 /// Node ids are random already, so they need no costly hash.

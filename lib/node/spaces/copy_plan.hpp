@@ -26,7 +26,6 @@ struct member {
     presence is = presence::running;
     std::string disk{};
     std::string zone{}; // empty: a zone of its own
-    bool takes = true;  // it takes spaces that its program has not opened
     bool is_on_probation = false;
     bool operator==(member const&) const = default;
 };

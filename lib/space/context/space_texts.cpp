@@ -27,9 +27,6 @@ std::string alarm_text(action const& a) {
         return "a peer has sent changes under this node's own name that it has not made; look for a clone of this "
                "process, or a forger";
     if (auto x = std::get_if<event::entry_refused>(&a)) return "an entry of " + writer_text(x->writer) + " was refused";
-    if (auto x = std::get_if<event::too_old>(&a))
-        return "node " + hex_of(x->node) +
-               " runs a release that is too old for what is stored here, and is sent nothing; update it";
     if (auto x = std::get_if<event::stranger>(&a))
         return "node " + hex_of(x->node) +
                " has another history, so nothing is exchanged with it: it belongs to another cluster, or its data file "

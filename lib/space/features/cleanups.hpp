@@ -21,7 +21,7 @@ struct cleanup_note { // object key: see new_key()
     latest<std::int64_t> made_ms;
     set<std::uint64_t> lives;                    // that have ended
     map<std::string, latest<std::string>> names; // field -> hash_of_name() of the value that it had
-    // Release 0.4 does not write these:
+    // Notes that release 0.4 has stored lack these:
     map<std::string, latest<std::string>> plain_names; // field -> the second of hashes_of_name()
     set<std::string> away;                             // see cleanups::away()
     latest<bool> is_by_caller;                         // and not by an expiry

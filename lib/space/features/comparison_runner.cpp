@@ -57,7 +57,6 @@ void comparison_runner::peer_down(peer_number p) {
 
 bool comparison_runner::receive(peer_number from, space_message& content) {
     if (auto question = std::get_if<word::compare>(&content)) {
-        asking_.heard(from);
         run(serving_, [&](auto& out) { serving_.receive(from, std::move(*question), now(), out); });
         gossip_.schedule();
         return true;

@@ -94,16 +94,6 @@ void run_closer::look_at_own_runs(closing_view const& seen) {
     context_.table.each_run(setup.node, [&](std::uint32_t slot) {
         if (slot != self && known_[self].dependencies[slot] < known_[slot].number) log_.dependencies().add(slot);
     });
-    if (closing::seems_ended(seen))
-        goes_on_since_ = 0;
-    else if (!goes_on_since_)
-        goes_on_since_ = known_.of(seen.own).number;
-    // A caller of release 0.2 compares only run numbers. So it names this run although it has seen that it goes on.
-    if (!goes_on_since_ || closing::own_end(seen, agreement()) < goes_on_since_) return;
-    if (std::exchange(holds_up_, true)) return;
-    context_.needs_restart({alarm_kind::membership, "an earlier run of this node has a higher number, so a node of "
-                                                    "release 0.2 cannot compact the history in space " +
-                                                        setup.name + ": restart this node"});
 }
 
 void run_closer::apply() {

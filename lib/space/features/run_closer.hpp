@@ -65,12 +65,10 @@ private:
     closing steps_;
     object* object_ = nullptr;
     closed_runs promised_;
-    bool changed_ = false;  // the object has changed since the last apply()
-    bool holds_up_ = false; // the alarm that this run holds up the closing was raised
+    bool changed_ = false; // the object has changed since the last apply()
     instant due_{}, call_after_{}, started_{};
     std::set<node_id> awaited_; // whose turn it has been since awaited_since_
     instant awaited_since_{};
-    std::uint64_t goes_on_since_ = 0; // an entry with which this run has shown that it goes on; 0: none
 
     closing_object& agreement() const { return *static_cast<closing_object*>(object_->value()); }
     void start(object& closings);

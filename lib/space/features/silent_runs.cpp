@@ -46,8 +46,7 @@ void silent_runs::look_soon() {
     });
 }
 
-/// Empty if the run is heard. A new link does not end a silence, because the node may have started again. The first
-/// release never names its run, so there any link counts.
+/// Empty if the run is heard. A new link does not end a silence, because the node may have started again.
 std::optional<instant> silent_runs::silent_since(std::uint32_t slot, instant now) const {
     auto& run = context_.table.id(slot);
     bool const is_own_earlier_run = run.node == context_.writer().node && run != context_.writer();
@@ -55,7 +54,7 @@ std::optional<instant> silent_runs::silent_since(std::uint32_t slot, instant now
     auto const before = silent_.find(slot);
     auto since = before == silent_.end() ? now : before->second;
     for (auto& [number, p] : peers_) {
-        if (p.node != run.node || (p.run ? *p.run != run : context_.cluster.older.empty())) continue;
+        if (p.run != run) continue;
         if (!p.silent_since) return std::nullopt;
         since = std::min(since, *p.silent_since);
     }

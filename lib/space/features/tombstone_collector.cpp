@@ -51,8 +51,8 @@ void tombstone_collector::count_new() {
 bool tombstone_collector::has_all_nodes() const {
     auto& cluster = closer_.cluster();
     auto is_away = [this](node_id const& n) { return n != setup_.node && !contact_.is_linked(n); };
-    return cluster.is_known && cluster.older.empty() && cluster.absent.empty() &&
-           std::ranges::none_of(cluster.members, is_away) && std::ranges::none_of(cluster.others, is_away);
+    return cluster.is_known && cluster.absent.empty() && std::ranges::none_of(cluster.members, is_away) &&
+           std::ranges::none_of(cluster.others, is_away);
 }
 
 bool tombstone_collector::mark_garbage(object& o) {

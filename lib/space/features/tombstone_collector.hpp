@@ -11,9 +11,8 @@
 // of the size of all objects, so its cost is spread over the erases. One more collection runs each day. It finds the
 // objects that were erased while they were not in memory, and the tombstones of runs that have been closed since.
 //
-// The first release of dunlin needs tombstones, and a node can be downgraded to it until the space first closes a run.
-// So until then, the collector frees a tombstone only when all nodes have saved its reset, and when a restart of this
-// node would no longer replay that reset.
+// Until the space first closes a run, the collector frees a tombstone only when all nodes have saved its reset, and
+// when a restart of this node would no longer replay that reset.
 // Size     It keeps the names of at most 65,536 marked objects, but does not pin them. If such an object is evicted,
 //          its tombstones stay until the next collection.
 // Threads  Used only on the executor of the space.

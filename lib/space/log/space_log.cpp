@@ -64,8 +64,7 @@ void space_log::write(writer_id const& w, std::uint64_t position) {
     written_bytes_ += bytes.size();
     entry_span span{file_.number(), codec_.number_of(w), one.first, one.first};
     file_.write(log_write{span, bytes.view()}, [this, position](write_result const& r) { entry_saved(position, r); });
-    // A node of an older release does not say when it waits for copies.
-    if (is_half_full() || !context_.cluster.older_nodes.empty()) hurry();
+    if (is_half_full()) hurry();
 }
 
 void space_log::entry_saved(std::uint64_t position, write_result const& r) {
@@ -110,7 +109,7 @@ bool space_log::save_heads(bool ends_join) {
     known_.write_whole(all);
     state.progress.write(joined, ends_join, state.first.stored_reach(context_.table));
     auto reached = std::make_shared<version_vector>(known_.applied());
-    file_.write(space_write{file_.number(), joined.take(), all.take(), known_.closed().closing() != 0},
+    file_.write(space_write{file_.number(), joined.take(), all.take()},
                 [this, reached, ends_join](write_result const& r) { heads_saved(r, *reached, ends_join); });
     return true;
 }

@@ -81,9 +81,6 @@ void gossip_runner::act() {
             // A peer says that our copy of the space is too old to be joined. Ask for a state. peer_checks.cpp then
             // uses the heads of that state to check whether the peer is right.
             machine_->want_state();
-        else if (auto mute = std::get_if<event::too_old>(&a);
-                 mute && !context_.cluster.older_nodes.contains(mute->node))
-            continue; // its release knows closings, so our messages do not reach it
         else if (auto text = alarm_text(a); !text.empty())
             setup.alarm({alarm_kind::entry, text});
     }
@@ -106,9 +103,8 @@ void gossip_runner::publish(series const& s, bool hold) {
     tick_by(std::min({*later, features_due(ticked_at_), machine_->next_tick()}));
 }
 
-/// A node of an older release does not say when it waits for copies.
 void gossip_runner::committed() {
-    bool const may_defer = has_ticks() && context_.state.is(run_stage::serving) && context_.cluster.older_nodes.empty();
+    bool const may_defer = has_ticks() && context_.state.is(run_stage::serving);
     run([&](auto& m, auto& out) { m.committed(out, may_defer); });
 }
 
@@ -167,8 +163,7 @@ void gossip_runner::members_are(std::size_t with_file, std::size_t guests) {
 
 void gossip_runner::receive(peer_number from, space_message&& content) {
     if (!machine_ || has_ended()) return;
-    // Gossip fetches the entries of an ignored message later. But a peer of release 0.2 does not repeat `closed`, and
-    // the link is useless without it.
+    // Gossip fetches the entries of an ignored message later. But the link is useless until `closed` has arrived.
     bool const is_allowed = context_.state.allows(activity::messages);
     if (!is_allowed && !std::holds_alternative<word::closed>(content)) {
         machine_->decline(from, content, actions_);

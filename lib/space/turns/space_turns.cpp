@@ -113,7 +113,6 @@ void space_turns::erase(object& o) {
     thread_check::scope inside(context_.threads());
     if (o.type()->is_transactional) refuse_direct_change(o);
     if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
-    if (o.fields().holds_sequence(o.value())) o.host().changes_sequence();
     if (!o.has_lives()) {
         if (has_cascade_in(types_.registry.kinds(), o.type()->name) && o.live()) note_ending(o); // for newer programs
         return erase_fields(o);
@@ -137,7 +136,6 @@ void space_turns::note_ending(object& o) {
 
 template <class F> void space_turns::change_lives(object& o, F f) {
     if (o.type()->is_transactional) refuse_direct_change(o);
-    require_lives_known();
     types_.schema.add_own_field(*o.type(), erase_wins::name(), "I");
     with_new_lives_ = &o;
     try {
@@ -148,15 +146,6 @@ template <class F> void space_turns::change_lives(object& o, F f) {
         throw;
     }
     with_new_lives_ = nullptr;
-}
-
-void space_turns::require_lives_known() const {
-    auto const& older = context_.cluster.without_lives;
-    if (older.empty()) return;
-    throw boost::system::system_error(
-        reworded(node_errc::older_member, "the node " + older +
-                                              " has an older release, which would break erase_wins, unique fields and "
-                                              "cascades; update it, or `dunlin remove` it if it will never return"));
 }
 
 void space_turns::begin_life(object& o, std::uint64_t id) {
@@ -173,7 +162,7 @@ void space_turns::bar_life(object& o, std::uint64_t id) {
 /// A read must not fail, so it leaves the texts as they are if the space takes no change.
 void space_turns::seed_texts(object& o) {
     if (o.made_by()->seeding_of(o.value()) == struct_ops::seeding::done || overloaded() || turn_.is_applying()) return;
-    if ((atomic_now && atomic_now != &context_) || !context_.cluster.older.empty() || context_.is_forked()) return;
+    if ((atomic_now && atomic_now != &context_) || context_.is_forked()) return;
     if (o.shows() && !o.type()->is_transactional)
         o.made_by()->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
 }

@@ -60,8 +60,7 @@ public:
     /// Seals, and makes entries that retract the later creations (crdt/type/origins.hpp). Needs may_housekeep().
     void retract_origins(object& o);
 
-    // ---- lives (crdt/erase_wins.hpp). These throw older_member while a node of release 0.3 is in the cluster
-    void require_lives_known() const;
+    // ---- lives (crdt/erase_wins.hpp)
     /// The object must be blank. Life 0 has no beginning, so it begins with its origin.
     void begin_life(object& o, std::uint64_t id);
     void bar_life(object& o, std::uint64_t id);

@@ -122,7 +122,7 @@ TEST(one_cluster, stays_one_if_its_parts_have_chosen_different_identities) {
     EXPECT_EQ(matches::status(c, 0).at("identity").as_string(), std::to_string(UINT64_MAX));
 }
 
-TEST(a_node_without_a_file, looks_neither_old_nor_replaced_however_soon_it_stops) {
+TEST(a_node_without_a_file, does_not_look_replaced_however_soon_it_stops) {
     for (auto life = 2000us; life < 15ms; life += 250us) {
         cluster c(2, seed(std::uint64_t(life.count())));
         c.advance(2s);
@@ -132,7 +132,6 @@ TEST(a_node_without_a_file, looks_neither_old_nor_replaced_however_soon_it_stops
         c.advance(life);
         c.stop(guest);
         c.advance(1s);
-        EXPECT_EQ(c.node(0).body()->members.view().older, "");
         EXPECT_FALSE(health_says(c, 0, "replaced") || health_says(c, 1, "replaced"));
     }
 }

@@ -169,8 +169,6 @@ TEST(kept_plan, gives_a_young_space_a_member_that_is_past_probation) {
     EXPECT_EQ(p.chosen().back(), 4U);
     p.space.copies = 1;
     EXPECT_EQ(p.chosen(), numbers{4});
-    p.members[plan::id(4)].takes = false;
-    EXPECT_LT(p.chosen().at(0), 3U);
 }
 
 // ---- keeping

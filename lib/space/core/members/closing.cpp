@@ -10,7 +10,6 @@ namespace {
 /// The most runs that one proposal for a closing may name, because the proposal must fit into an entry.
 constexpr std::size_t runs_most = 8192;
 /// A caller withdraws a proposal within this time after it has become impossible.
-constexpr std::chrono::seconds withdrawal_time{90};
 
 void write_node(encoder& out, node_id const& n) { out.raw({reinterpret_cast<char const*>(n.data()), n.size()}); }
 node_id read_node(decoder& in) {
@@ -128,7 +127,7 @@ bool agrees(closing_view const& v, closing_call const& c) {
 
 std::string stays_key(closing_call const& c) { return "stays " + std::to_string(c.id); }
 
-/// A caller of an older release names no stays. No node drops a space while such a node holds it.
+/// A call that release 0.2 has stored names no stays.
 bool has_same_stays(closing_view const& v, closing_call const& c, closing_object const& o) {
     auto named = o.answers.find(stays_key(c));
     return !named || named->value() == std::to_string(v.cluster.stays);
@@ -242,15 +241,6 @@ std::uint32_t closing::later_run(closing_view const& v) {
 
 bool closing::seems_ended(closing_view const& v) {
     return later_run(v) && present_runs(v.known)[v.own.node] > v.own.run;
-}
-
-std::uint64_t closing::own_end(closing_view const& v, closing_object const& o) {
-    auto open = open_call(v, o);
-    if (!open || !after(v, *open).contains(v.own)) return 0;
-    if (auto last = number_in(open->runs, v.own)) return last;
-    // The proposal is older than our first entry. Its caller refuses that entry, and has to withdraw the proposal.
-    bool is_overdue = !v.is_new && v.linked.contains(open->caller) && open->at + withdrawal_time <= v.now;
-    return is_overdue ? dot::number_max : 0;
 }
 
 bool closing::is_due(closing_view const& v, closing_object const& o) const {

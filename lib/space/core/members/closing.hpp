@@ -32,8 +32,8 @@
 // that depends on the last entry of the node's highest run. This shows to all nodes that it goes on. That run and the
 // higher ones stay open until the node's next start, which takes a number above them. Other runs are closed as usual.
 //
-// The first closing of a space is announced a day before it begins. Until it begins, a node can be downgraded to the
-// first release. Two nodes that have each closed runs on their own cannot form one cluster later. So a node that is
+// The first closing of a space is announced a day before it begins.
+// Two nodes that have each closed runs on their own cannot form one cluster later. So a node that is
 // alone delays its first closing until it has many runs. For the same reason, the first closing of a space that only
 // some nodes hold needs links to all members of the cluster.
 //
@@ -70,8 +70,8 @@ struct closing_call {
     node_id caller{};
     std::set<node_id> asked;
     id_vector runs; // the runs to close, each with its last entry; sorted by writer
-    /// The proposing node's last entry of each run that stays open (for common_entries.hpp). Only release 0.2
-    /// fills it, and then frees the markers that these entries have left.
+    /// The proposing node's last entry of each run that stays open (for common_entries.hpp). Only calls that release
+    /// 0.2 has stored have it. That release then freed the markers which these entries had left.
     id_vector others;
 
     std::string write() const;
@@ -85,24 +85,17 @@ struct cluster_view {
     std::set<node_id> members; // nodes with a file, as far as this node knows
     std::set<node_id> others;  // nodes without a file
     std::set<node_id> absent;  // members that are not linked to this node
-    /// The name of a node whose release cannot read texts and lists, for error messages. Empty if there is none.
-    std::string older;
-    std::set<node_id> older_nodes{};        // the nodes whose release does not list the spaces that it holds
     std::set<node_id> without_address{};    // the nodes that do not listen, and so have no links to each other
     std::map<node_id, std::string> disks{}; // of the nodes that name one (options::disk)
-    std::string without_lives{};            // like `older`, for a release that lacks erase_wins
 
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked
     std::uint64_t stays = 0;       // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
     bool is_founded = false;       // false also while the view is not known
-    std::string without_commits{}; // like `older`, for a release that lacks transactions
-    bool shares_no_lives = false;  // some node has a release that knows no shared life but life 0
 
     // Only in the view of the whole cluster (lib/node/membership/probation.hpp):
     std::set<node_id> on_probation{};
-    std::set<node_id> ending{};        // they are leaving, or their disks end with their present runs
-    std::set<node_id> keeps_nothing{}; // their release holds only the spaces that their programs use
+    std::set<node_id> ending{}; // they are leaving, or their disks end with their present runs
 
     /// The members that are past probation and not ending. Empty if nobody is on probation. In a space that only some
     /// nodes hold, it has only those that hold it or are about to.
@@ -167,9 +160,6 @@ public:
     static std::uint32_t later_run(closing_view const& v);
     /// True if there is a later_run(), and the present run has not shown yet that it goes on.
     static bool seems_ended(closing_view const& v);
-    /// If the pending proposal would close the present run, returns the last entry that it names for it. If it
-    /// names none and should have been withdrawn by now, returns dot::number_max. Otherwise returns 0.
-    static std::uint64_t own_end(closing_view const& v, closing_object const& o);
     /// The other nodes whose turn it is in a closing, and the members without which a due closing cannot be proposed.
     std::set<node_id> waits_for(closing_view const& v, closing_object const& o) const;
 

@@ -9,7 +9,7 @@
 //   ended     The heir of X has all reported entries and has written their list. These entries stay valid for ever, and
 //             all others are refused. So only the heir can spend what X could spend (removed_nodes.hpp).
 //
-// If a node is away, or runs an old version that does not know removals, the later stages wait for it. If the heir is
+// If a node is away, the later stages wait for it. If the heir is
 // itself removed before it has ended a removal, its own heir ends it. All records are ordinary objects in the space of
 // the roster (roster.hpp).
 //

@@ -29,9 +29,9 @@ struct roster_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.node", roster_entry, name, address, member)
 
-/// Records which kinds of fields the program of a node can read. A node of the first release has no such object.
-struct reader_entry {            // object key: the node id in hex
-    latest<std::uint64_t> kinds; // see kinds_known in net/wire/message.hpp
+/// Releases 0.2 to 0.6 have stored one for each node. It is never read, and is erased with its node.
+struct reader_entry { // object key: the node id in hex
+    latest<std::uint64_t> kinds;
 };
 DUNLIN_OBJECT_AS("dunlin.reader", reader_entry, kinds)
 
@@ -48,6 +48,12 @@ struct newcomer_entry { // object key: the node id in hex
     map<std::string, latest<std::string>> answers; // join address -> hex id of the node there, or empty
 };
 DUNLIN_OBJECT_AS("dunlin.newcomer", newcomer_entry, waits, answers)
+
+/// Says that a newcomer has met a node with another protocol, so a cluster exists (lib/node/membership/founding.hpp).
+struct foreign_entry {        // object key: "cluster"
+    latest<std::string> node; // describes that node, for errors
+};
+DUNLIN_OBJECT_AS("dunlin.foreign", foreign_entry, node)
 
 /// Only for a member with options::disk, zone or disposable, or one that is leaving. The node writes this object
 /// itself, before it says that it is a member.

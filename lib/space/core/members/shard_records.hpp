@@ -12,7 +12,7 @@
 namespace dunlin::sharding {
 
 /// In the roster's space. The key is a node id in hex, "/" and the name of the sharded space. The object without a node
-/// id is common to all nodes. Release 0.3 writes only the first four fields.
+/// id is common to all nodes. Records that release 0.3 has stored have only the first four fields.
 struct shards_entry {
     latest<std::uint32_t> count;
     latest<std::string> zone;

@@ -103,7 +103,6 @@ std::int64_t object_home::lease_ms(header&, std::uint32_t writer, std::uint64_t 
     return host.lease_ms(writer, stamp);
 }
 void object_home::announced(header&) { host.announced(); }
-void object_home::changes_sequence(header&) { host.changes_sequence(); }
 void object_home::changes_guarded(header& of, std::string_view name) { host.changes_guarded(object::with(of), name); }
 /// Outside of a transaction, a transactional object refuses the assignment itself. So does a snapshot.
 void object_home::adds_to_value(header&) {

@@ -51,8 +51,6 @@ public:
     virtual void announced() = 0;
     /// See owner::read_only().
     virtual owner* read_only() const { return nullptr; }
-    /// Throws if a node of the cluster cannot read texts and lists.
-    virtual void changes_sequence() const {}
     /// Throws unless create() or update() is making the change.
     virtual void changes_guarded(object const&, std::string_view /*field*/) const {}
     /// A register is about to save its old value in undo().
@@ -94,7 +92,6 @@ public:
     std::int64_t now_ms(header& of) override;
     std::int64_t lease_ms(header& of, std::uint32_t writer, std::uint64_t stamp) override;
     void announced(header& of) override;
-    void changes_sequence(header& of) override;
     void changes_guarded(header& of, std::string_view name) override;
     void adds_to_value(header& of) override;
     bool is_transactional(header&) override { return made_by.is_transactional(); }

@@ -1,6 +1,6 @@
 // Packing: decides which objects the store may compress (lib/store/packed.hpp).
 //
-// Only objects that may have texts or lists are compressed, so the first release can still read the rows of all others.
+// Only objects that may have texts or lists are compressed.
 #pragma once
 #include "../../../store/packed.hpp"
 #include "object.hpp"

@@ -15,7 +15,7 @@ void collect(struct_ops const& ops, std::vector<std::string>& lines, unsigned de
     for (auto& m : ops.members()) {
         if (m.rules && !m.rules->cascade_from.empty())
             lines.push_back(std::string(cascade_targets) + '\0' + m.rules->cascade_from + '\0' + 'F');
-        if (!m.id) continue; // release 0.3 refuses the line of erase_wins, so it comes with the first life
+        if (!m.id) continue; // the line of erase_wins comes with the first life
         auto line = ops.name() + '\0' + m.name + '\0' + m.type->kind();
         if (std::find(lines.begin(), lines.end(), line) != lines.end()) continue;
         lines.push_back(std::move(line));

@@ -11,7 +11,7 @@
 //
 // A line with four parts has the description of a field (crdt/type/description.hpp): the type, the id of the field in
 // decimal, a version that ends with `s` for a C++ struct or `d` for a dynamic type, and the text. The greatest version
-// counts. Releases up to 0.4 keep these lines, and ignore them.
+// counts.
 //
 // Folder lib/space/core/schema/: which types a space has, and which fields they have. Read next: space_schema.hpp, for
 // how nodes agree.

@@ -24,13 +24,6 @@ void comparison::peer_down(peer_number p, instant now, comparison_actions& out) 
     peers_.erase(it);
 }
 
-void comparison::heard(peer_number p) {
-    auto it = peers_.find(p);
-    if (it == peers_.end()) return;
-    it->second.is_heard = true;
-    it->second.is_silent = false;
-}
-
 bool comparison::is_in_a_hurry() const {
     return std::any_of(peers_.begin(), peers_.end(), [](auto& p) { return p.second.is_hurried; });
 }
@@ -61,7 +54,7 @@ void comparison::begin_turn(instant now) {
     for (auto left = peers_.size(); left; --left, ++it) {
         if (it == peers_.end()) it = peers_.begin();
         auto& p = it->second;
-        bool is_due = now >= p.first_round && !p.is_silent && p.compared_at != known_.digest();
+        bool is_due = now >= p.first_round && p.compared_at != known_.digest();
         if (hurries ? !p.is_hurried : !is_due) continue;
         if (p.round.from == 0) p.heads_at_start = known_.digest();
         previous_ = it->first;
@@ -113,7 +106,7 @@ instant comparison::tick_due() const {
     if (turn_) return std::max(turn_->retry_at, not_before_);
     auto due = instant::max();
     for (auto& [number, p] : peers_)
-        if (!p.is_silent && p.compared_at != known_.digest()) due = std::min(due, p.first_round);
+        if (p.compared_at != known_.digest()) due = std::min(due, p.first_round);
     return std::max(due, not_before_);
 }
 
@@ -143,7 +136,6 @@ void comparison::page_read(std::shared_ptr<compared_page> page, instant now, com
 }
 
 void comparison::receive(peer_number from, word::compared&& answer, instant now, comparison_actions& out) {
-    heard(from);
     if (!step_ || !step_->page || step_->answer || from != turn_->with || answer.ticket != step_->ticket) return;
     not_before_ = std::max(not_before_, now + answer.pause);
     auto& page = *step_->page;
@@ -184,9 +176,6 @@ void comparison::end_step(instant now) {
 }
 
 void comparison::fail(obstacle why, instant now, comparison_actions& out) {
-    auto& p = peers_.at(turn_->with);
-    // Older releases ignore the question. Such a peer is not asked again in the background, until it is heard.
-    if (why == obstacle::no_answer && !p.is_heard) p.is_silent = true;
     if (why == obstacle::no_answer || ++turn_->failures == tries) return end_turn(why, now, out);
     end_step(now);
     turn_->retry_at = now + retry_pause;

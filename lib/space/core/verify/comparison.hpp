@@ -66,7 +66,6 @@ public:
     void peer_up(peer_number p, node_id const& node, instant now);
     void peer_down(peer_number p, instant now, comparison_actions& out);
     /// Notes that the peer has asked a question itself. So its release can compare.
-    void heard(peer_number p);
     void receive(peer_number from, word::compared&& answer, instant now, comparison_actions& out);
     void page_read(std::shared_ptr<compared_page> page, instant now, comparison_actions& out);
     /// Call it several times a second, and after new entries if awaits_entries() is true.
@@ -90,7 +89,6 @@ private:
     struct peer {
         node_id node{};
         instant first_round{};
-        bool is_heard = false, is_silent = false; // silent: it has ignored a question, and was never heard
         bool is_hurried = false;
         comparison_result round{};                  // a round that was broken off goes on at its next turn
         std::uint64_t heads_at_start = 0;           // the digest of our heads when `round` began
