@@ -6,13 +6,9 @@ namespace dunlin::deciding {
 
 namespace {
 constexpr std::size_t space_name_max = 500; // its record has a key of at most 512 bytes
-constexpr std::uint64_t switched_mark = 2;  // no id and no era is even and greater than 0
-
-/// Skips the mark if it is there.
-bool take_switched_mark(decoder& in) {
-    if (decoder ahead = in; ahead.u64() != switched_mark) return false;
-    return in.u64();
-}
+// These tell a record from an unswitched one, which begins with its wall time, or with its era. No era is 2.
+constexpr std::int64_t batch_mark = INT64_MIN;
+constexpr std::uint64_t head_mark = 2;
 
 void put_names(encoder& out, std::vector<std::uint64_t> const& names) {
     out.u(names.size());
@@ -54,14 +50,11 @@ std::string page_key(std::string const& space, std::uint64_t page) {
 
 std::string commit::bytes() const {
     encoder out;
-    if (is_switched) {
-        out.u64(switched_mark);
-        out.i(since_ms);
-        out.i(until_ms);
-        out.u(queries.size());
-        for (auto const& one : queries) out.u64(one.name), one.where.write(out);
-        out.bytes(rows);
-    }
+    out.i(since_ms);
+    out.i(until_ms);
+    out.u(queries.size());
+    for (auto const& one : queries) out.u64(one.name), one.where.write(out);
+    out.bytes(rows);
     for (auto const number : {id, call, owner}) out.u64(number);
     out.u(position);
     out.u(reads.size());
@@ -73,13 +66,9 @@ std::string commit::bytes() const {
 
 std::optional<commit> commit::read(bytes_view bytes) {
     decoder in(bytes);
-    commit c{.is_switched = take_switched_mark(in)};
-    if (c.is_switched) {
-        c.since_ms = in.i();
-        c.until_ms = in.i();
-        for (auto n = in.count(); n && in.ok(); --n) c.queries.push_back({in.u64(), outline::read(in)});
-        c.rows = in.bytes();
-    }
+    commit c{.since_ms = in.i(), .until_ms = in.i()};
+    for (auto n = in.count(); n && in.ok(); --n) c.queries.push_back({in.u64(), outline::read(in)});
+    c.rows = in.bytes();
     for (auto* const number : {&c.id, &c.call, &c.owner}) *number = in.u64();
     c.position = in.u();
     c.reads.resize(in.count());
@@ -97,13 +86,13 @@ std::span<common_entry const> commit_batch::entries_of(std::string const& space)
 
 std::string commit_batch::bytes() const {
     encoder out;
-    if (is_switched) out.i(INT64_MIN);
+    out.i(batch_mark);
     out.i(wall_ms);
     out.u(writes.size());
     for (auto const& one : writes) {
         out.u64(one.id);
         put_names(out, one.names);
-        if (is_switched) out.bytes(one.rows);
+        out.bytes(one.rows);
     }
     put_entries(out, entries, true);
     return out.take();
@@ -112,10 +101,11 @@ std::string commit_batch::bytes() const {
 std::optional<commit_batch> commit_batch::read(bytes_view bytes) {
     decoder in(bytes);
     commit_batch made{in.i()};
-    made.is_switched = made.wall_ms == INT64_MIN;
-    if (made.is_switched) made.wall_ms = in.i();
+    bool const has_mark = made.wall_ms == batch_mark;
+    if (has_mark) made.wall_ms = in.i();
+    made.has_usual_names = has_mark;
     made.writes.resize(in.count());
-    for (auto& one : made.writes) one = {in.u64(), take_names(in), std::string(made.is_switched ? in.bytes() : "")};
+    for (auto& one : made.writes) one = {in.u64(), take_names(in), std::string(has_mark ? in.bytes() : "")};
     made.entries = take_entries(in, true);
     if (!in.ok() || !std::ranges::is_sorted(made.entries, {}, &common_entry::space)) return std::nullopt;
     return made;
@@ -187,7 +177,8 @@ void window_head::remove(std::uint64_t position) {
 
 std::string window_head::bytes() const {
     encoder out;
-    if (is_switched) out.u64(switched_mark), out.i(time_ms);
+    out.u64(head_mark);
+    out.i(time_ms);
     out.u64(era);
     out.u(last);
     for (auto const& [first, end] : ranges) out.u(first), out.u(end - first);
@@ -196,9 +187,8 @@ std::string window_head::bytes() const {
 
 window_head window_head::read(bytes_view bytes) {
     decoder in(bytes);
-    window_head found{.is_switched = take_switched_mark(in)};
-    if (found.is_switched) found.time_ms = in.i();
-    found.era = in.u64();
+    window_head found{in.u64()};
+    if (found.era == head_mark) found.time_ms = in.i(), found.era = in.u64();
     found.last = in.u();
     for (std::uint64_t end = 1; !in.done();) {
         auto const first = in.u(), count = in.u();

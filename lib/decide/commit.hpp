@@ -4,7 +4,7 @@
 // numbers them. The commits of one proposal form a *batch*, and the number of a batch is a *position*. A *name* is the
 // hash of something that can be read or written. The bytes are (notation: crdt/bytes/codec.hpp):
 //
-//   request           [8 two, i since, i until, u n x {8 name, outline}, bytes rows],
+//   request           i since, i until, u n x {8 name, outline}, bytes rows,
 //                     8 id, 8 call, 8 owner, u position, u n x {8 name, u after}, names,
 //                     {bytes space, writer 24, bytes body}
 //   commits/POSITION  [i least], i wall time, u n x {8 id, names, [bytes rows]}, entries
@@ -15,8 +15,8 @@
 //   names          := u n, n x 8 name
 //   entries        := {bytes space, writer 24, u number, u stamp, bytes body}
 //
-// Release 0.5 knows neither the parts in brackets, nor backlogs. So these begin with the *switch*, when no member has
-// run that release for ten minutes.
+// The parts in brackets are always written. Files, backups and archives of 0.5 and 0.6 may have *unswitched* records,
+// which lack them.
 //
 // An *era* lasts from a founding or a `force` to the next. Each has new common writers, because the last numbers of
 // the era before may be unknown. `window` is the last of these keys, so whoever has it has the other records too.
@@ -56,8 +56,6 @@ struct commit {
     std::vector<read_name> reads{};
     std::vector<std::uint64_t> writes{};
     std::vector<common_entry> entries{};
-
-    bool is_switched = false; // otherwise the following are not sent
     std::vector<read_query> queries{};
     std::string rows{};
     /// The latest deadline that it has seen as passed, and the earliest that it has seen as not passed.
@@ -76,7 +74,8 @@ struct commit_batch {
     std::int64_t wall_ms = 0;
     std::vector<commit_writes> writes{};
     std::vector<common_entry> entries{}; // sorted by space
-    bool is_switched = false;
+    /// False if it was read from an unswitched record. That may name an object by its shard, as no reader does.
+    bool has_usual_names = true;
 
     std::span<common_entry const> entries_of(std::string const& space) const;
     std::string bytes() const;
@@ -124,7 +123,6 @@ struct backlog_page {
 struct window_head {
     std::uint64_t era = 0, last = 0;
     std::vector<std::pair<std::uint64_t, std::uint64_t>> ranges{}; // the first position, and the one behind the last
-    bool is_switched = false;
     std::int64_t time_ms = 0; // some transaction has seen each deadline up to it as passed
 
     void add(std::uint64_t position);

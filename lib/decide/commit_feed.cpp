@@ -86,7 +86,7 @@ commit_log& commit_feed::log() const {
 }
 
 safety commit_feed::safety_of(std::string const& space) const {
-    return {decisions_->voters(), node_.keep(space), !log().head().is_switched, decisions_->context().has_links};
+    return {decisions_->voters(), node_.keep(space), decisions_->context().has_links};
 }
 
 // ---- waits
@@ -338,7 +338,7 @@ awaitable<void> commit_feed::check_order() {
     next_order_check_ = now() + 15s;
     for (auto const all = node_.find(nullptr); auto const& s : all) {
         auto const orders = co_await on_executor_of(s, decisions_->context().setup.executor, count_orders(s));
-        if (orders) node_.keep(s->name()); // its commits may be from release 0.5
+        if (orders) node_.keep(s->name()); // a space from a file of 0.5 has commits, but no kept copies yet
         if (orders < 2 || decisions_->refusal() || !alarmed_.insert(s->name()).second) continue;
         decisions_->context().setup.alarm(
             {alarm_kind::membership,

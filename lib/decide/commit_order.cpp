@@ -10,8 +10,7 @@ bool commit_order::begin(std::uint64_t index) {
     if (!log_.is_current()) return false;
     head_ = log_.head();
     if (std::exchange(head_.era, log_.era()) != log_.era()) head_.last = std::max(head_.last + 1, index);
-    head_.is_switched = true;
-    made_ = {.wall_ms = context_.now_ms(), .is_switched = head_.is_switched};
+    made_ = {.wall_ms = context_.now_ms()};
     marks_ = {};
     streams_.clear();
     bytes_ = 0;
@@ -66,9 +65,7 @@ std::optional<result> commit_order::decide_commit(commit& c) {
     auto found = window.check(c.reads, c.position, marks_);
     if (found.is == standing_of_reads::current) found = window.check(c.queries, c.position, made_);
     if (found.is != standing_of_reads::current) return refusal(found);
-    // A request from before the switch may have read names that nobody writes any more.
-    if ((head_.is_switched && !c.is_switched) || std::max(head_.time_ms, c.since_ms) >= c.until_ms)
-        return refusal({standing_of_reads::conflict});
+    if (std::max(head_.time_ms, c.since_ms) >= c.until_ms) return refusal({standing_of_reads::conflict});
     if (is_too_early(c.since_ms)) return std::nullopt;
     if (c.since_ms > head_.time_ms && !reserved_.lets_time_pass(c.owner)) return std::nullopt;
     if (c.entries.empty()) {

@@ -47,7 +47,7 @@ private:
 
     std::uint64_t position() const { return head_.last + !made_.entries.empty(); }
     /// Then the proposal does nothing else.
-    bool begins_anew() const { return head_.era != log_.head().era || head_.is_switched != log_.head().is_switched; }
+    bool begins_anew() const { return head_.era != log_.head().era; }
     result refusal(commit_window::finding found) const;
     std::optional<result> decide_commit(commit& c);
     std::optional<result> cut(bytes_view value);

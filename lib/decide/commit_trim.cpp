@@ -64,7 +64,7 @@ void commit_trim::drop_batches(window_head& head, record_writer const& put) {
     auto const age_beyond = [&](std::size_t bytes) {
         return context_.setup.thresholds.commit_retention / (window.bytes() > bytes ? 5 : 1);
     };
-    bool may_move = head.is_switched; // a backlog must get its entries in their order
+    bool may_move = true; // a backlog must get its entries in their order
     std::size_t count = 0;
     for (auto const& kept : window.batches()) {
         auto const position = kept.first;
@@ -72,8 +72,7 @@ void commit_trim::drop_batches(window_head& head, record_writer const& put) {
         if (!is_older(kept.second, age_beyond(commit_window::bytes_max / 4)) || count == batches_at_once) break;
         bool const is_safe =
             std::ranges::all_of(content.entries, [&](auto const& e) { return safe_[e.space] >= position; });
-        bool const is_due =
-            is_safe || (head.is_switched && is_older(kept.second, age_beyond(commit_window::bytes_max / 2)));
+        bool const is_due = is_safe || is_older(kept.second, age_beyond(commit_window::bytes_max / 2));
         auto const begins_here = [&](auto const& range) { return range.first == position; };
         count += is_due;
         bool const may_go = is_due &&

@@ -1,7 +1,7 @@
 // Commit trim: the part of the decider that takes old batches out of the window.
 //
-// A batch stays for repeated requests and for slow functions. Its entries stay until they are safe (safety.hpp). After
-// the switch they wait for that in the backlog of their space, so a space whose holders are away holds up no other.
+// A batch stays for repeated requests and for slow functions. Its entries stay until they are safe (safety.hpp). They
+// wait for that in the backlog of their space, so a space whose holders are away holds up no other.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "commit_log.hpp"

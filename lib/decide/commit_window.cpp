@@ -11,6 +11,7 @@ void write_marks::add(std::uint64_t position, std::uint64_t id, std::vector<std:
 void commit_window::add(std::uint64_t position, kept_batch batch) {
     skip_to(position - 1);
     last_ = position;
+    if (!batch.content->has_usual_names) dropped_ = position; // no earlier read can be checked against it
     bytes_ += batch.bytes;
     for (auto const& [id, names, rows] : batch.content->writes) marks_.add(position, id, names);
     for (auto const& e : batch.content->entries) spaces_[e.space].insert(position);

@@ -5,13 +5,12 @@ namespace dunlin::deciding {
 bool safety::are_enough(space_body& in, std::vector<node_id> nodes) const {
     auto const& cluster = in.context().cluster;
     auto const of_voters = voters.size() / 2 + 1;
-    if (!is_lenient) std::erase_if(nodes, [this](node_id const& n) { return copies.unfilled.contains(n); });
+    std::erase_if(nodes, [this](node_id const& n) { return copies.unfilled.contains(n); });
     if (!cluster.is_known || nodes.empty()) return false;
-    if (is_lenient && !cluster.absent.empty()) return true;
     if (in.name() == "main")
         return std::size_t(std::ranges::count_if(nodes, [&](auto const& n) { return voters.contains(n); })) >=
                of_voters;
-    auto const due = std::max(is_lenient ? 0 : copies.disks_due, cluster.disks_of(cluster.members));
+    auto const due = std::max(copies.disks_due, cluster.disks_of(cluster.members));
     return cluster.disks_of(nodes) >= std::min(of_voters, due / 2 + 1);
 }
 

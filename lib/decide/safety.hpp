@@ -19,8 +19,6 @@ struct kept_copies {
 struct safety {
     node_set voters;
     kept_copies copies{};
-    /// Without backlogs, one space could fill the window. So only its present holders count.
-    bool is_lenient = false;
     bool has_cluster = false; // a space that has just been opened does not know that yet
 
     bool holds(space_body& in, writer_id const& writer, std::uint64_t number) const;

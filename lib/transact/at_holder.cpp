@@ -91,11 +91,11 @@ fetched_object fetched(space_body& here, writer_id const& common, object const& 
     return {common, old ? *old : past.encoded(o), lines.take()};
 }
 
-/// position, type, key, the lines that the caller has, and for a report its pin -> the parts of a fetched_object
-template <class... Pin> awaitable<std::string> send_state(space here, std::string arguments) {
+/// the parts of a fetch_request -> the parts of a fetched_object
+awaitable<std::string> send_state(space here, std::string arguments) {
     auto const r =
         std::apply([](auto... part) { return fetch_request{std::move(part)...}; },
-                   sharding::decoded<std::uint64_t, std::string, std::string, std::uint64_t, Pin...>(arguments));
+                   sharding::decoded<std::uint64_t, std::string, std::string, std::uint64_t, std::uint64_t>(arguments));
     auto const common = co_await reach_position(here, r.position);
     admit_type(*here.body(), r.type);
     auto const o = co_await rules::held_object::open(here, r.type, r.key);
@@ -170,17 +170,15 @@ awaitable<std::string> end_direct_changes(space here, std::string type) {
     co_return std::string();
 }
 
-constexpr char const* ending_function = "dunlin.transactional#2";
-constexpr rules::step fetch_step{"dunlin.fetch#2", send_state<>}, past_step{"dunlin.past#2", send_state<std::uint64_t>};
+constexpr char const* ending_function = "dunlin.transactional";
+constexpr rules::step fetch_step{"dunlin.fetch", send_state};
 } // namespace
 
-rules::step const show_step{"dunlin.show#2", show_commits}, pin_step{"dunlin.pin#2", change_pin};
+rules::step const show_step{"dunlin.show", show_commits}, pin_step{"dunlin.pin", change_pin};
 
 awaitable<fetched_object> fetch_object(space main, query_scope in, fetch_request r) {
-    auto arguments = sharding::encoded(r.position, r.type, r.key, r.known_lines);
-    if (r.pin) arguments += sharding::encoded(r.pin);
-    auto const& step = r.pin ? past_step : fetch_step;
-    auto const answer = co_await rules::run_step(main, in, step, r.key, std::move(arguments));
+    auto arguments = sharding::encoded(r.position, r.type, r.key, r.known_lines, r.pin);
+    auto const answer = co_await rules::run_step(main, in, fetch_step, r.key, std::move(arguments));
     auto [writer, state, lines] = sharding::decoded<std::string, std::string, std::string>(answer);
     decoder common(writer);
     co_return fetched_object{read_writer(common), std::move(state), std::move(lines)};
@@ -254,8 +252,7 @@ void offer_steps(sharding::offers& to) {
     to.functions.emplace(sharding::terms_function,
                          std::bind_front(run_at_position, std::make_shared<sharding::offers const>(to)));
     to.functions.emplace(ending_function, end_direct_changes);
-    for (auto const* const one : {&fetch_step, &past_step, &show_step, &pin_step})
-        to.functions.emplace(one->name, one->run);
+    for (auto const* const one : {&fetch_step, &show_step, &pin_step}) to.functions.emplace(one->name, one->run);
 }
 
 awaitable<void> make_transactional(space main, query_scope in, std::string type) {

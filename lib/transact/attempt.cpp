@@ -13,7 +13,7 @@ using deciding::standing_of_reads;
 attempt::attempt(std::shared_ptr<flights> shared, space main, terms given)
     : shared_(std::move(shared)), main_(std::move(main)), terms_(std::move(given)),
       now_ms_(std::max(main_.body()->now_ms(), shared_->feed->log().head().time_ms)),
-      seen_{.position = shared_->feed->window().last(), .is_switched = shared_->feed->log().head().is_switched} {}
+      seen_{.position = shared_->feed->window().last()} {}
 
 void attempt::close() {
     if (std::exchange(is_closed_, true)) return;
@@ -114,7 +114,7 @@ void attempt::advance() {
     for (auto const& one : followed_)
         if (one->at > flight::stage::committed)
             lose({loss::cause::commit, std::ranges::find(seen_.reads, one->id, &deciding::read_name::after)->name});
-    auto const time_ms = seen_.is_switched ? log.head().time_ms : main_.body()->now_ms();
+    auto const time_ms = log.head().time_ms;
     if (rare_path<"commit: an object has expired meanwhile">(std::max(time_ms, seen_.since_ms) >= seen_.until_ms))
         lose({loss::cause::commit});
     if (window.last() == seen_.position) return;
@@ -249,7 +249,6 @@ awaitable<attempt::copy*> attempt::copy_of(query_scope in, std::string type, str
         count_read();
         auto& from = *space_of(in, key);
         note_read(name, type, sent ? sent->id : 0);
-        if (!seen_.is_switched && in.shards()) note_read(name_in(from.name, type, 'o', key), type, sent ? sent->id : 0);
         if (rare_path<"commit: it follows an undecided one">(sent != nullptr))
             found = followed_.emplace_back(sent)->objects.at(name);
         if ((!sent && !is_current) || (from.common && *from.common != found->common)) lose({loss::cause::commit, name});

@@ -7,8 +7,7 @@
 //   any other query                            place, type               each change of an object of the type that may
 //                                              and an outline            meet the outline (outlines.hpp)
 //
-// The place of a shard is its sharded space. Release 0.5 may use the name of the shard, so until the switch
-// (lib/decide/commit.hpp) both names count.
+// The place of a shard is its sharded space.
 //
 // Before each read, it checks the earlier ones against the window of this node, and moves its position on. So most
 // conflicts end the run early, with the error `conflict`. Only the check of the decider counts for the result. A run
@@ -211,7 +210,7 @@ private:
     awaitable<index_page> ask_rows(query_scope in, sharding::index_query r, struct_ops const& type);
     awaitable<std::uint64_t> begin_query(query_scope in);
     void note_query(query_scope const& in, std::string const& type, outline where, std::uint64_t position);
-    bool needs_moment(struct_ops const& type) const { return terms_.report || (seen_.is_switched && type.may_end()); }
+    bool needs_moment(struct_ops const& type) const { return terms_.report || type.may_end(); }
     awaitable<std::vector<std::string>> keys_with_any(rules::scoped_field where, std::vector<std::string> values,
                                                       std::size_t limit);
 
@@ -235,7 +234,7 @@ private:
     awaitable<binding> find_parent(copy& child, rules::guard wanted);
     awaitable<bool> is_left_for_later(query_scope in, pinned one, unsigned levels_left);
 
-    void add_written_names(copy const& one, std::string_view place, std::vector<std::uint64_t>& to) const;
+    static void add_written_names(copy const& one, std::vector<std::uint64_t>& to);
     std::string rows() const;
     pinned schema_for(std::shared_ptr<copied_space> const& in, std::vector<private_copy*> const& all);
 };

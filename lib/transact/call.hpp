@@ -50,7 +50,7 @@ private:
     /// Then the other transactions of this node wait too.
     bool goes_alone() const { return losses_ >= 3; }
     void name(deciding::commit& c) const;
-    bool may_report() const { return !has_changed_ && key_.empty() && feed().log().head().is_switched; }
+    bool may_report() const { return !has_changed_ && key_.empty(); }
     bool becomes_report(attempt::loss::cause lost_by);
     awaitable<void> open_feed();
     void require_room(deciding::commit const& made) const;

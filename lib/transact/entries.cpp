@@ -97,11 +97,11 @@ std::string attempt::rows() const {
     return all.take();
 }
 
-void attempt::add_written_names(copy const& one, std::string_view place, std::vector<std::uint64_t>& to) const {
+void attempt::add_written_names(copy const& one, std::vector<std::uint64_t>& to) {
     auto const& type = *one->type.ops;
-    bool const is_usual = !one.in.shards() || place != one->from().name;
-    to.push_back(is_usual ? one->name : name_in(place, type.name(), 'o', one->get().key));
-    to.push_back(is_usual ? one->class_name : name_in(place, type.name(), 't'));
+    auto const place = rules::name_of(one.in);
+    to.push_back(one->name);
+    to.push_back(one->class_name);
     for (auto const& m : type.members())
         for (bool const is_name : {false, true}) {
             if (!m.is_guarded() || (is_name && !m.rules->has_computed_name())) continue;
@@ -151,12 +151,11 @@ std::vector<attempt::copy const*> attempt::write_to(deciding::commit& to, flight
         changes[one->from().name].push_back(one.operator->());
         if (one->type.is_transactional || !one.in.shards()) examples.emplace(one->from().name, &one);
         if (!one->type.is_transactional) continue;
-        add_written_names(one, rules::name_of(one.in), to.writes);
-        if (!seen_.is_switched && one.in.shards()) add_written_names(one, one->from().name, to.writes);
+        add_written_names(one, to.writes);
         sent.objects[name].common = one->from().common.value();
     }
     if (leaves_children_) to.writes.push_back(late_children_name);
-    if (seen_.is_switched) to.rows = rows();
+    to.rows = rows();
     std::ranges::sort(to.writes);
     to.writes.erase(std::unique(to.writes.begin(), to.writes.end()), to.writes.end());
 

@@ -164,17 +164,15 @@ void attempt::note_query(query_scope const& in, std::string const& type, outline
     encoder bytes;
     where.write(bytes);
     outline_bytes_ += bytes.size() + 8;
-    if (!seen_.is_switched || outline_bytes_ > outline_bytes_max) where = {};
-    std::vector<deciding::read_query> own{{name_in(place_of(in), type, 't'), std::move(where)}};
-    if (!seen_.is_switched && place_of(in) != rules::name_of(in))
-        own.push_back({name_in(rules::name_of(in), type, 't')});
-    queried_types_.emplace(own[0].name, type);
+    if (outline_bytes_ > outline_bytes_max) where = {};
+    auto const name = name_in(place_of(in), type, 't');
+    deciding::read_query own{name, std::move(where)};
+    queried_types_.emplace(name, type);
     auto const& window = shared_->feed->window();
-    bool const is_current =
-        position == window.last() || window.check(own, position).is == deciding::standing_of_reads::current;
-    for (auto& one : own)
-        one.where.takes_all() ? void(note_read(one.name, type)) : seen_.queries.push_back(std::move(one));
-    if (!is_current) lose({loss::cause::commit, own[0].name});
+    bool const is_current = position == window.last() ||
+                            window.check(std::span(&own, 1), position).is == deciding::standing_of_reads::current;
+    own.where.takes_all() ? void(note_read(name, type)) : seen_.queries.push_back(std::move(own));
+    if (!is_current) lose({loss::cause::commit, name});
 }
 
 std::vector<std::uint64_t> attempt::names_of_value(std::string_view place, struct_ops const& type,
@@ -194,14 +192,13 @@ awaitable<std::vector<std::string>> attempt::keys_with_any(rules::scoped_field w
     advance();
     note_place(in);
     if (terms_.report) co_await cover(in);
-    for (auto const& place : std::set{place_of(in), seen_.is_switched ? place_of(in) : rules::name_of(in)}) {
-        auto const most = main_.body()->context().setup.thresholds.value_reads;
-        if (rare_path<"lookup: it reads a class in place of values">(seen_.reads.size() + values.size() > most))
-            note_read(name_in(place, type.name(), 't'), type.name());
-        else
-            for (auto const& value : values)
-                for (auto const name : names_of_value(place, type, *where.member, value)) note_read(name, type.name());
-    }
+    auto const place = place_of(in);
+    auto const most = main_.body()->context().setup.thresholds.value_reads;
+    if (rare_path<"lookup: it reads a class in place of values">(seen_.reads.size() + values.size() > most))
+        note_read(name_in(place, type.name(), 't'), type.name());
+    else
+        for (auto const& value : values)
+            for (auto const name : names_of_value(place, type, *where.member, value)) note_read(name, type.name());
     if (in.executor() == main_.executor()) in.storage().declare(in, type);
     for (auto& value : values) value = sortable_value(where.kind(), std::move(value));
     std::ranges::sort(values);

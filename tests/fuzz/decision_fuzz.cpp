@@ -88,14 +88,17 @@ std::vector<std::string> fuzz_samples() {
                          0,
                          {},
                          {outline::one_of(0x07070707, std::array<std::string, 1>{"a"}), outline::between(8, "a", "c")}};
-    return {char(250) + commit{1, 2, 3, 4, {{5, 6}}, {7}, {empty}, true, {{5, either}}, rows.take(), 1, 2}.bytes(),
-            char(251) + commit_batch{1, {{2, {3}, "rows"}}, {empty}, true}.bytes(),
-            char(252) + window_head{1, 9, {{2, 5}}, true, 77}.bytes(),
+    dunlin::encoder unswitched_batch, unswitched_head;
+    unswitched_batch.i(1), unswitched_batch.u(1), unswitched_batch.u64(2), unswitched_batch.u(0);
+    unswitched_head.u64(1), unswitched_head.u(9), unswitched_head.u(2), unswitched_head.u(3);
+    return {char(250) + commit{1, 2, 3, 4, {{5, 6}}, {7}, {empty}, {{5, either}}, rows.take(), 1, 2}.bytes(),
+            char(251) + commit_batch{1, {{2, {3}, "rows"}}, {empty}}.bytes(),
+            char(252) + window_head{1, 9, {{2, 5}}, 77}.bytes(),
             char(253) + backlog_page{4, {empty}}.bytes(),
             char(254) + bytes_of({{"match", {1, 2, 3, 4, {5, empty.writer, 6}}}}),
             char(250) + commit{1, 2, 3, 4, {{5, 6}}, {7}, {empty}}.bytes(),
-            char(251) + commit_batch{1, {{2, {3}}}, {empty}}.bytes(),
-            char(252) + window_head{1, 9, {{2, 5}}}.bytes(),
+            char(251) + unswitched_batch.take(),
+            char(252) + unswitched_head.take(),
             '\0' + fuzz::piece("") + call.bytes(),
             '\0' + fuzz::piece(std::string(17, '\1')) + call.bytes(),
             '\1' + reply.bytes(),

@@ -429,7 +429,6 @@ def test_the_tool_imports_purges_and_restores(tmp_path, space):
         tool(node, "purge")
         tool(node, "backup", "kept")
         bank.get("x").transfer("y", 5)
-    assert (tmp_path / "a/0.db").read_bytes()[63] == 4, "release 0.5 would open the file"
     assert not any(b"forget-me" in one.read_bytes() for one in tmp_path.glob("a/*.db*"))
     subprocess.run([PROGRAMS / "dunlin", "restore", "kept", "b/", "--new-cluster"], check=True, capture_output=True)
     with dunlin.Node(data="b") as node:

@@ -185,8 +185,7 @@ TEST(a_commit, that_is_requested_twice_is_accepted_twice_and_made_once) {
                                 .position = window.last(),
                                 .reads = {{name}},
                                 .writes = {name},
-                                .entries = {{"main", {}, 0, 0, body.take()}},
-                                .is_switched = true};
+                                .entries = {{"main", {}, 0, 0, body.take()}}};
     for (int k = 0; k < 2; ++k) {
         EXPECT_TRUE(ask({.operation = deciding::operation::commit, .value = made.bytes()}).is_yes());
         EXPECT_EQ(window.last(), made.position + 1);
