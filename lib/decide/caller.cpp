@@ -13,7 +13,7 @@ void caller::add(request r, instant deadline, result_handler done, instant now) 
     deadlines_.emplace(deadline, last_id_);
 }
 
-std::optional<call_message> caller::next_message(route const& to, instant now, std::optional<instant> ahead) {
+std::optional<call_message> caller::next_message(route const& to, instant now, instant ahead) {
     constexpr std::size_t sent_bytes_max = 512 << 10; // a link drops messages when it has 4 MiB to send
     if (to != route_ || (sent_bytes_ && now >= std::max(sent_at_, heard_at_) + patience_)) {
         patience_ = to == route_ ? std::min(2 * patience_, longest_patience) : first_patience;
@@ -28,7 +28,7 @@ std::optional<call_message> caller::next_message(route const& to, instant now, s
         last_sent_ = it->first;
         sent_bytes_ += it->second.request.bytes();
         auto& sent = m.requests.emplace_back(it->first, it->second.request).second;
-        if (ahead && it->second.deadline != instant::max()) sent.deadline = clock_number(it->second.deadline + *ahead);
+        if (it->second.deadline != instant::max()) sent.deadline = clock_number(it->second.deadline + ahead);
     }
     return m.requests.empty() ? std::nullopt : std::optional(std::move(m));
 }

@@ -29,7 +29,7 @@ public:
     void add(request r, instant deadline, result_handler done, instant now);
     /// Returns the next message for the decider, if there is something to send. The clock of the decider is at least
     /// `ahead` of ours.
-    std::optional<call_message> next_message(route const& to, instant now, std::optional<instant> ahead = {});
+    std::optional<call_message> next_message(route const& to, instant now, instant ahead);
     void receive(reply_message&& reply, instant now);
     /// Fails the requests whose deadline is `until` or earlier.
     void fail(instant until, boost::system::error_code why);

@@ -69,7 +69,8 @@ bool group::receive(peer_number from, space_message& content) {
     } else if (auto* const answer = std::get_if<word::answer>(&content)) {
         if (node) on(from, *node, *answer);
     } else if (auto const* const call = std::get_if<word::call>(&content)) {
-        if (auto m = call_message::read(call->bytes); m && decider_) decider_->receive(from, std::move(*m));
+        if (auto m = call_message::read(call->bytes); m && decider_)
+            m->requests.empty() ? tell_clock(from) : decider_->receive(from, std::move(*m));
     } else if (auto const* const reply = std::get_if<word::reply>(&content)) {
         auto m = reply_message::read(reply->bytes);
         if (m && m->attempt == reply_message::tells_clock && !m->results.empty())
@@ -187,14 +188,16 @@ void group::step_decider() {
         decider_.emplace(space_, values_, votes_, commits_, std::move(reply), [this] { wake(); });
         wake();
     }
-    if (now() >= clock_due_) tell_clock();
+    if (now() >= clock_due_) {
+        clock_due_ = now() + std::chrono::seconds(1);
+        for (auto const p : space_->gossip().contact().peers()) tell_clock(p);
+    }
     decider_->step(now());
 }
 
-void group::tell_clock() {
-    clock_due_ = now() + std::chrono::seconds(1);
+void group::tell_clock(peer_number to) const {
     reply_message const m{reply_message::tells_clock, {{0, result{.number = clock_number(now())}}}};
-    for (auto const p : space_->gossip().contact().peers()) send(p, word::reply{m.bytes()});
+    send(to, word::reply{m.bytes()});
 }
 
 /// A message that was slow shows the clock too early. So the earlier bound stays, less 1 % of its age for the drift.
@@ -213,9 +216,11 @@ void group::send_calls() {
     auto const peer = is_here ? here : peer_of(t.run.node);
     if (!peer || latest().term != t) return;
     route_ = {t, *peer};
-    std::optional<instant> ahead;
-    if (is_here) ahead = instant(0);
-    if (auto const it = clocks_.find(*peer); it != clocks_.end()) ahead = it->second.ahead;
+    if (!is_here && !clocks_.contains(*peer)) {
+        if (host_.calls.waits_since()) send(*peer, word::call{call_message{t, 0, {}}.bytes()}); // it asks for the clock
+        return;
+    }
+    auto const ahead = is_here ? instant(0) : clocks_.at(*peer).ahead;
     for (auto* const lane : host_.calls.both())
         if (auto m = lane->next_message(*route_, now(), ahead))
             is_here ? decider_->receive(here, std::move(*m)) : send(*peer, word::call{m->bytes()});

@@ -117,7 +117,7 @@ private:
     void step_consensus();
     void step_decider();
     void send_calls();
-    void tell_clock();
+    void tell_clock(peer_number to) const;
     void note_clock(peer_number of, std::uint64_t microseconds);
     void take_reply(reply_message&& m);
     bool ask();

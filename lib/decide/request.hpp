@@ -6,8 +6,8 @@
 //   reply := u attempt, {u id, u8 outcome, u number, bytes value}*
 //
 // The decider sends its steady clock to its peers, in microseconds: as the number of a reply whose attempt is 2^64 - 1.
-// A caller that knows this clock gives its deadlines in it, and sets the bit 0x80 of the operation. Release 0.3 does
-// neither.
+// It does so each second, and for a call without requests. A caller sends no request before it knows this clock, and
+// gives its deadlines in it. The bit 0x80 of the operation says that the request has one.
 //
 // Each request can be repeated without harm.
 #pragma once

@@ -15,7 +15,7 @@ struct calling : testing::Test {
                   [this](auto, auto const&) { ++answers; }, {});
     }
     call_message send(caller::route const& to, instant now = {}) {
-        return calls.next_message(to, now).value_or(call_message());
+        return calls.next_message(to, now, {}).value_or(call_message());
     }
     void reply_to(call_message const& m, std::size_t k, instant now = {}) {
         calls.receive({m.attempt, {{m.requests.at(k).first, result()}}}, now);
