@@ -66,7 +66,7 @@ result batch::run(request const& r) {
     case operation::replace:
         return replace(r);
     default:
-        return {outcome::invalid}; // of a later release
+        return {outcome::invalid}; // only a faulty peer sends it
     }
 }
 
@@ -224,11 +224,10 @@ std::vector<std::uint64_t> sharers_in(bytes_view record, bytes_view leases) {
     std::set<std::uint64_t> living;
     for (decoder in(leases); !in.done(); read_node(in)) living.insert(in.u());
     decoder in(record);
-    auto const owner = in.u();
+    in.u(), in.u(); // the lease and the token
     std::vector<std::uint64_t> all;
-    for (in.u(); !in.done();)
+    while (!in.done())
         if (auto const lease = in.u(); living.contains(lease)) all.push_back(lease);
-    if (living.contains(owner) && !std::ranges::count(all, owner)) all.clear(); // an older decider has given it away
     return all;
 }
 
@@ -239,7 +238,7 @@ std::vector<std::uint64_t> batch::sharers_of(std::string const& key) const {
 void batch::put_sharers(std::string const& key, std::vector<std::uint64_t> const& all, std::uint64_t token) {
     encoder list;
     for (auto const lease : all) list.u(lease);
-    put_owner(key, {all.empty() ? 0 : all.back(), token, list.take()});
+    put_owner(key, {0, token, list.take()});
 }
 
 /// A node asks for a name only while it does not hold it. So a request of the present lease is a repeated one.

@@ -16,8 +16,7 @@
 //
 // A run has one lease for all that it owns. A name is free if its lease is not in `leases`.
 //
-// Several runs can share a queue/NAME, if each asks with `shares` as its amount. The value then lists their leases. Its
-// own lease is one of them, so that a decider of release 0.4 takes the name for owned.
+// Several runs can share a queue/NAME, if each asks with `shares` as its amount. The value then lists their leases.
 #pragma once
 #include "request.hpp"
 #include <functional>

@@ -1,8 +1,8 @@
 // Epoch: lets sequences and fencing tokens jump when voters were forced, or a backup was restored. The cluster has then
 // forgotten numbers that it gave. The same backup may be restored twice, so the jump follows the time.
 //
-// The low 32 bits of an epoch count these events, and release 0.4 goes by them alone. The high bits are the second of
-// the last event since 2025. Each second has room for four million numbers, which stay below 2^53 until 2093.
+// The low 32 bits of an epoch count these events. The high bits are the second of the last event since 2025, or 0 in an
+// epoch that 0.4 or older has stored. Each second has room for four million numbers, which stay below 2^53 until 2093.
 #pragma once
 #include <chrono>
 #include <cstdint>

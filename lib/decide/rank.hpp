@@ -3,7 +3,7 @@
 // A group counts its terms and the indexes of its proposals from its rank. The greatest term, proposal and record win
 // in any merge. So the senior group goes on as if nothing had happened, and the index of a record shows who made it.
 //
-// Release 0.3 counts from 0. Such a group moves to the highest rank when a later release leads it.
+// A group in the files of 0.3 has counted from 0. Its next leader moves it to the highest rank.
 #pragma once
 #include "proposal.hpp"
 #include <chrono>

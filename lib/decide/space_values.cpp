@@ -100,7 +100,7 @@ void space_values::write(proposal const& p) {
     if (is_forced) group_->foundings.clear();
     if (is_forced || (latest().voters.empty() && !p.voters.empty())) group_->foundings.insert(p.founding);
     if (auto const given = rank_given_by(latest()); given && !rank() && !p.is_inherited)
-        group_->ranks[given] = latest().voters.empty(); // a group of release 0.3 keeps its rule
+        group_->ranks[given] = latest().voters.empty(); // a group from the files of 0.3 keeps its rule
     if (is_forced && !rank() && latest().voters.empty()) group_->ranks[p.founding] = true;
     group_->proposal.raise(p.bytes());
     publish();
@@ -125,7 +125,7 @@ bytes_view space_values::valid_bytes(object& o) const {
     };
     bytes_view const greatest = bytes_in(o).value();
     if (!is_of_junior(greatest)) return greatest;
-    auto older = bytes_in(o).values(); // a value from release 0.3 is less than that of a junior
+    auto older = bytes_in(o).values(); // a value that 0.3 has stored is less than that of a junior
     std::erase_if(older, is_of_junior);
     if (!older.empty()) return older.back();
     std::string_view const key = o.key;

@@ -38,7 +38,7 @@ void job_lanes::read_sharers(deciding::decisions_body& body) {
     body.ask_until_answered({operation::read, "queue/" + queue_}, while_alive(weak_from_this(), with_record));
 }
 
-/// Without sharers, a decider of release 0.4 has made this node the only owner.
+/// There is no sharer if the lease has just ended, or if forced voters lack the record.
 void job_lanes::divide(std::vector<std::uint64_t> const& sharers, std::uint64_t own) {
     for (std::size_t lane = 0; lane < count; ++lane) {
         auto const weight = [&](std::uint64_t lease) {

@@ -25,7 +25,7 @@ public:
 
     job_lanes(std::shared_ptr<deciding::decisions_body> const& body, std::string queue, worker w);
 
-    /// All pushes of one id have the same lane. Nodes of all releases must agree on it.
+    /// All pushes of one id have the same lane. All nodes must agree on it.
     static std::size_t of(std::string_view key);
     bool has(std::string_view key) const { return usable_[of(key)]; }
     /// True if no further job of its lane should begin, so that the lane can go to another node.
