@@ -142,6 +142,21 @@ TEST(claims, survive_a_power_cut_of_all_nodes) {
     EXPECT_FALSE(claim(c, 2, "ada", "2"));
 }
 
+TEST(claims, that_reach_the_decider_after_their_deadline_have_no_effect_also_over_a_new_link) {
+    voting_cluster c(3, seed(1));
+    auto const leader = decider(c), caller = (leader + 1) % 3;
+    for (auto age = 100ms; age < 1s; age += 130ms) {
+        auto const name = std::to_string(age.count());
+        c.stop(caller);
+        c.restart(caller);
+        c.advance(age);
+        c.wire().clog(voting_cluster::name(caller), voting_cluster::name(leader), 500ms);
+        EXPECT_TRUE(try_claim(c, caller, name, "late", 50ms).first);
+        c.advance(2s);
+        EXPECT_TRUE(claim(c, leader, name, "next")) << name;
+    }
+}
+
 TEST(claims, refuse_bad_input) {
     cluster c(1, seed(6), make_lone);
     EXPECT_EQ(try_claim(c, 0, "", "1").first, node_errc::bad_call);
