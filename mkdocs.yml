@@ -43,12 +43,6 @@ markdown_extensions:
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}} # anchors as on GitHub
 
 # These pages only point to their new places.
-not_in_nav: |
-  /docs/*.md
-  !/docs/architecture.md
-  !/docs/caveats.md
-  !/docs/README.md
-
 nav:
   - Home:
       - README.md
