@@ -32,7 +32,6 @@ export class Connection {
     #silentBeats = 0
     #failures = 0
     #pings = 0
-    #pongs = 0
     /** @type {Map<string, number>} targets whose messages are dropped, each until the pong with this number */
     #ended = new Map()
 
@@ -101,8 +100,7 @@ export class Connection {
         }
         this.#silentBeats = this.#failures = 0
         if (message.watch) return this.#ended.has(message.watch) ? undefined : this.#events.received(message, json)
-        this.#pongs = message.pong ?? this.#pongs + 1 // a node of release 0.2 answers a ping with an error
-        for (const [target, ping] of this.#ended) if (ping <= this.#pongs) this.#ended.delete(target)
+        for (const [target, ping] of this.#ended) if (ping <= message.pong) this.#ended.delete(target)
     }
 
     /** Counts beats, not time. So a page whose timers were suspended does not give up a healthy socket. */
@@ -124,7 +122,7 @@ export class Connection {
         const socket = this.#socket
         clearTimeout(this.#timer)
         this.#socket = undefined
-        this.#silentBeats = this.#pings = this.#pongs = 0
+        this.#silentBeats = this.#pings = 0
         this.#ended.clear()
         if (!socket) return
         socket.onopen = socket.onmessage = socket.onclose = socket.onerror = () => {}

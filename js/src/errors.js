@@ -59,15 +59,6 @@ export const isTimedOut = ({status, code}) => status === 504 && code.endsWith("t
 export const isBadToken = ({code}) => code.endsWith("bad_token")
 
 /**
- * A node of release 0.2 has refused a parameter or a text version of a later release.
- * @param {GatewayError} error
- */
-export const isFromOldNode = (error) =>
-    error.status === 400 &&
-    !isBadToken(error) &&
-    /The parameter '(unit|listed)' is not known|does not know the version/.test(error.detail)
-
-/**
  * Calls a function of the page. If it throws, the client and the other callbacks go on.
  * @template {unknown[]} Values
  * @param {((...values: Values) => void) | undefined} callback

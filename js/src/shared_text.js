@@ -5,7 +5,7 @@
 // applied only while no own edit is waiting. If a report of the watch has to be dropped for that reason, the watch is
 // started again from the version of the copy.
 import {applyEdit, editsBetween, hasEffect, joinEdits, splitsPair, transformEdits} from "./edits.js"
-import {GatewayError, callSafely, clientError, isBadToken, isFromOldNode, isTemporary, isTimedOut} from "./errors.js"
+import {GatewayError, callSafely, clientError, isBadToken, isTemporary, isTimedOut} from "./errors.js"
 import {pauseAfter, sleep} from "./pauses.js"
 import {convertEdit, offsetAt, positionAt, surrogatePairs} from "./positions.js"
 import {randomKey} from "./secret.js"
@@ -27,7 +27,6 @@ import {randomKey} from "./secret.js"
 const unsentEditsMax = 10_000
 const editUnitsMax = 65_536 // JSON takes up to 6 bytes for a unit, and a body may have 1 MiB
 const timeoutsUntilLost = 12 // a node waits 10 seconds for the changes of a version
-const oldNodePause = 10_000
 
 export class SharedText {
     #text = ""
@@ -273,11 +272,6 @@ export class SharedText {
     #watchFailed(error) {
         const {watches} = this.#links
         if (!mayPass(error) && !(isBadToken(error) && this.#version)) return this.#fail(error)
-        if (isFromOldNode(error)) {
-            clearTimeout(this.#timer)
-            this.#timer = setTimeout(() => watches.reconnect(), oldNodePause)
-            return this.#tell(clientError("old_node", "This node runs an older release. Trying another one.", error))
-        }
         if (!this.#isLoaded) return this.#tell(error)
         if (this.#isSending) this.#missed = "" // the answer to the edit decides whether the version is lost
         else if (isBadToken(error) || this.#isVersionLost(error)) this.#forgetVersion()
@@ -319,7 +313,7 @@ export class SharedText {
 }
 
 /** @param {GatewayError} error */
-const mayPass = (error) => isTemporary(error) || isFromOldNode(error) || error.code === "dunlin.client.too_many"
+const mayPass = (error) => isTemporary(error) || error.code === "dunlin.client.too_many"
 
 /**
  * @param {string} text

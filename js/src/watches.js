@@ -1,6 +1,6 @@
 // Watches: runs all watches of a Gateway on one connection. Subscribers of the same target share one watch.
 import {Connection} from "./connection.js"
-import {TokenNeeded, callSafely, clientError, errorOf, isBadToken, isFromOldNode, isTemporary} from "./errors.js"
+import {TokenNeeded, callSafely, clientError, errorOf, isBadToken, isTemporary} from "./errors.js"
 import {parseJson, toJson} from "./json.js"
 import {patched} from "./patches.js"
 import {parameterOf} from "./paths.js"
@@ -85,22 +85,16 @@ export class Watches {
      */
     subscribeToAll(target, changed, exact) {
         let objects = new Map(), shown = objects
-        /** @type {(marksEnd: boolean) => Changed} */
-        const collect = (marksEnd) => (state, error, isFirst) => {
-            if (error && marksEnd && isFromOldNode(error)) {
-                const endRefused = end
-                end = this.subscribe(target, collect(false), exact)
-                return endRefused()
-            }
+        /** @type {Changed} */
+        const collect = (state, error, isFirst) => {
             if (error) return changed(shown, error)
             if (isFirst) objects = new Map() // objects may have been erased while there was no connection
             if (state.value) objects.set(state.key, state.value)
             else objects.delete(state.key)
-            if (state.listed || !marksEnd) shown = objects
+            if (state.listed) shown = objects
             if (shown === objects) changed(shown)
         }
-        let end = this.subscribe(`${target}${target.includes("?") ? "&" : "?"}listed`, collect(true), exact)
-        return () => end()
+        return this.subscribe(`${target}${target.includes("?") ? "&" : "?"}listed`, collect, exact)
     }
 
     /** Moves all watches to a new socket, also those that were refused. */

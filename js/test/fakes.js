@@ -70,4 +70,3 @@ export function fakeNetwork(t, options) {
 
 export const timedOut = {status: 504, code: "dunlin.node.timed_out", detail: "Too late."}
 export const badToken = {status: 400, code: "dunlin.node.bad_token", detail: "Not a token."}
-export const unknownParameter = (name) => ({status: 400, detail: `The parameter '${name}' is not known here.`})

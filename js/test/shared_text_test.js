@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import {test} from "node:test"
-import {badToken, fakeNetwork, timedOut, unknownParameter} from "./fakes.js"
+import {badToken, fakeNetwork, timedOut} from "./fakes.js"
 
 const whole = (insert, version) => ({state: {since: "", edits: [{at: 0, erase: 0, insert}], version}})
 const bodiesOf = (requests) => requests.map(({body}) => Object.values(JSON.parse(body)))
@@ -78,17 +78,6 @@ test("a watch whose version is refused reads the text anew", (t) => {
     socket.report({error: badToken})
     socket.report(whole("new", "w1"))
     assert.deepEqual([text.text, codes()], ["new", ["read_anew"]])
-})
-
-test("at a node of release 0.2, edits are kept and another node is tried", async (t) => {
-    const {text, requests, socket, sockets, pass, codes} = opened(t, "")
-    socket.report({error: unknownParameter("unit")})
-    text.edit({insert: "a"})
-    const detail = "this node does not know the version 'v1' of this text"
-    await requests[0].answer(400, {code: "dunlin.crdt.bad_operation", detail})
-    await pass(10_000)
-    await requests[1].answer(200, {version: "v2"})
-    assert.deepEqual([text.status, text.text, codes(), sockets.length], ["saved", "a", ["old_node"], 2])
 })
 
 test("a refused edit ends the editing, and the text is kept", async (t) => {

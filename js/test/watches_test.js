@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import {test} from "node:test"
 import {TokenNeeded} from "../src/index.js"
-import {fakeNetwork, unknownParameter} from "./fakes.js"
+import {fakeNetwork} from "./fakes.js"
 
 const home = "/v1/main/page/home", pages = "/v1/main/page"
 
@@ -73,15 +73,6 @@ test("watchAll gives only whole maps: when empty, to a late subscriber, and afte
     sockets[1].accept()
     list(sockets[1])
     assert.deepEqual([early, late], [["", "a", "a,b", "a,b", "b", ""], ["a,b", "b", ""]])
-})
-
-test("watchAll also works with a node that cannot mark the end of the list", (t) => {
-    const {gateway, sockets} = fakeNetwork(t)
-    const heard = recordAll(gateway)
-    sockets[0].accept()
-    sockets[0].report({error: unknownParameter("listed")})
-    sockets[0].report({state: {key: "a", value: {}}})
-    assert.deepEqual([heard, sockets[0].watched], [["a"], pages])
 })
 
 test("an overloaded watch starts again by itself, and a refused one only with reconnect()", async (t) => {
