@@ -21,8 +21,8 @@ Duration: TypeAlias = float | timedelta
 """Seconds, or a timedelta."""
 
 
-class BadArgument(BadValue, TypeError):
-    """It has the right type, but no valid value. Earlier releases raise a TypeError for most of these."""
+class BadArgument(BadValue):
+    """It has the right type, but no valid value."""
 
     code = "bad_option"
 

@@ -1,7 +1,6 @@
 """Objects: turns the annotations of a class into a type of dunlin."""
 
 import dataclasses
-import dis
 import functools
 import importlib
 import inspect
@@ -238,17 +237,30 @@ class _ConvertedMember(_Member):
             return self.form.watched.from_native(None)
 
 
-_NOT_GIVEN: Any = object()
+# The class keywords that must not get lost on their way to Object, and where it notes each.
+_GUARANTEES = {
+    "erase_wins": "_dunlin_erase_wins",
+    "sharded": "_dunlin_sharded",
+    "transactional": "_dunlin_transactional",
+    "validate": "_dunlin_validates",
+}
 
 
-class _WithoutDict(type):
-    """So assigning to a misspelt field raises, instead of being forgotten."""
-
+class _ObjectClass(type):
     def __new__(cls, name: str, bases: tuple[type, ...], members: dict[str, Any], /, **options: Any) -> type:
-        return super().__new__(cls, name, bases, {"__slots__": (), **members}, **options)
+        # Without a __dict__, assigning to a misspelt field raises, instead of being forgotten.
+        made = super().__new__(cls, name, bases, {"__slots__": (), **members}, **options)
+        for keyword, attribute in _GUARANTEES.items():
+            if options.get(keyword) and not getattr(made, attribute):
+                raise error(
+                    "bad_struct",
+                    f"a base class of '{name}' takes {keyword}=, so dunlin does not get it; pass it on to "
+                    "super().__init_subclass__(), or give the keyword of that class another name",
+                )
+        return made
 
 
-class Object(View, metaclass=_WithoutDict):
+class Object(View, metaclass=_ObjectClass):
     """The base of your classes. Each annotation is a field. `del` empties it, and it then reads as its default.
 
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
@@ -259,7 +271,7 @@ class Object(View, metaclass=_WithoutDict):
 
     The inspector names an object by the field `label`, and its table shows the fields in `columns`.
 
-    If a base class of yours takes `validate`, `transactional`, `label` or `columns` itself, dunlin ignores that keyword.
+    These class keywords belong to dunlin. All others are passed on to your mixins.
     """
 
     __slots__ = ("_field",)
@@ -290,24 +302,20 @@ class Object(View, metaclass=_WithoutDict):
         name: str | None = None,
         erase_wins: bool | None = None,
         sharded: ShardedSpace | None = None,
-        validate: bool | None = _NOT_GIVEN,
-        transactional: bool = _NOT_GIVEN,
-        label: str | None = _NOT_GIVEN,
-        columns: Iterable[str] | None = _NOT_GIVEN,
+        validate: bool | None = None,
+        transactional: bool = False,
+        label: str | None = None,
+        columns: Iterable[str] | None = None,
         **options: Any,
     ) -> None:
-        ours: dict[str, Any] = {}
-        for keyword, value in {"validate": validate, "transactional": transactional, "label": label, "columns": columns}.items():
-            if value is not _NOT_GIVEN:
-                (options if _is_for_mixin(cls, keyword) else ours)[keyword] = value
         super().__init_subclass__(**options)
         cls._name = text(name or cls.__name__, "name")
         structs: dict[str, type[Object]] = {}
-        cls._dunlin_validates = cls._dunlin_validates if ours.get("validate") is None else ours["validate"]
+        cls._dunlin_validates = cls._dunlin_validates if validate is None else validate
         hints = _take_key(cls, _hints_of(cls))
         cls._dunlin_declared = {field: _declared_of(cls, field) for field in hints}
         bases = [base for base in cls.__bases__ if issubclass(base, Object)]
-        cls._dunlin_transactional = bool(ours.get("transactional")) or any(base._dunlin_transactional for base in bases)
+        cls._dunlin_transactional = bool(transactional) or any(base._dunlin_transactional for base in bases)
         has_lives = bool(erase_wins) or cls._dunlin_transactional or any(base._dunlin_erase_wins for base in bases)
         cls._dunlin_erase_wins = has_lives or any(one.on_erase() and not _is_set(hints[field]) for field, one in cls._dunlin_declared.items())
         cls._forms = _forms_of(cls, hints, structs)
@@ -319,7 +327,7 @@ class Object(View, metaclass=_WithoutDict):
         cls._dunlin_has_secret = any(form.has_secret for form in cls._forms.values())
         if cls._dunlin_has_secret:
             guard_fastapi()
-        _choose_view(cls, ours.get("label"), ours.get("columns"))
+        _choose_view(cls, label, columns)
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
             cls.__setattr__ = _set_or_warn  # type: ignore[method-assign, assignment]
@@ -440,29 +448,6 @@ def _take_key(cls: type[Object], hints: dict[str, Any]) -> dict[str, Any]:
     return {name: hint for name, hint in hints.items() if name not in keys}
 
 
-def _is_for_mixin(cls: type[Object], keyword: str) -> bool:
-    """Release 0.4 passed this keyword on to the bases after Object. This reads their code, because a trial would run it twice."""
-    for base in cls.__mro__[cls.__mro__.index(Object) + 1 :]:
-        hook = getattr(vars(base).get("__init_subclass__"), "__func__", None)
-        if not (code := hook and getattr(inspect.unwrap(hook), "__code__", None)):
-            continue
-        taken = inspect.getargs(code)
-        if keyword in taken.args:
-            return True
-        if not taken.varkw:
-            return False
-        if any(keyword in (one if isinstance(one, tuple | frozenset) else [one]) for one in code.co_consts):  # options.pop("label")
-            return True
-        if all(step.opname != "CALL_FUNCTION_EX" for step in dis.get_instructions(code)):  # it has no call with **
-            if keyword in ("validate", "transactional"):
-                warn(
-                    f"'{base.__name__}' takes all class keywords of '{cls.__name__}', so dunlin ignores {keyword}=; "
-                    "in its __init_subclass__, name the keywords that it needs, and pass the others to super()"
-                )
-            return True
-    return False
-
-
 def _choose_view(cls: type[Object], label: str | None, columns: Iterable[str] | None) -> None:
     """A class inherits what it does not choose."""
 
@@ -480,7 +465,7 @@ def _choose_view(cls: type[Object], label: str | None, columns: Iterable[str] | 
 
 
 def type_of(cls: type[Object]) -> _native.Type:
-    if not (isinstance(cls, _WithoutDict) and cls._type):
+    if not (isinstance(cls, _ObjectClass) and cls._type):
         raise TypeError(f"{shown(cls)} is no subclass of dunlin.Object with fields")
     return cls._type
 
@@ -623,7 +608,7 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
                 raise TypeError("its name begins with an underscore")
             if inspect.isroutine(declared.default):
                 raise TypeError("its default is a function; write dunlin.field(default_factory=...)")
-            if isinstance(hint, _WithoutDict):
+            if isinstance(hint, _ObjectClass):
                 raise TypeError(
                     f"an Object can be an element of a Map or a List; elsewhere, use dunlin.Ref[{hint.__name__}], "
                     "or a frozen dataclass"
@@ -757,7 +742,7 @@ def require_object(given: object, call: str) -> None:
     elif isinstance(given, Ref):
         advice = "; get it with node.get(ref)"
     else:
-        advice = f"; get one with node.get({given.__name__}, key)" if isinstance(given, _WithoutDict) else ""
+        advice = f"; get one with node.get({given.__name__}, key)" if isinstance(given, _ObjectClass) else ""
     raise TypeError(f"{call}() takes an object, and got {shown(given)}{advice}")
 
 

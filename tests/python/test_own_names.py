@@ -1,9 +1,9 @@
-"""A class may use any private name that it could use in 0.3, except those that begin with `_dunlin_`."""
+"""A class may use any private name, except five and those that begin with `_dunlin_`."""
 
 import dunlin
 import pytest
 
-TAKEN_IN_0_3 = {"_field", "_forms", "_name", "_of", "_type"}
+TAKEN = {"_field", "_forms", "_name", "_of", "_type"}
 NAMES = ["_followers", "_declared", "_sharded", "_erase_wins", "_plain_copy", "_read_from", "_refs"]
 
 
@@ -32,49 +32,42 @@ def test_dunlin_takes_no_further_name(node):
 
     node.create(Child, parent=node.create(Parent, name="ada"))
     taken = {name for name in dir(Parent) + dir(Child) if not name.startswith(("__", "_dunlin_"))}
-    assert taken == TAKEN_IN_0_3 | {"name", "parent"}
+    assert taken == TAKEN | {"name", "parent"}
+
+
+class Keeping:
+    def __init_subclass__(cls, **options):
+        super().__init_subclass__()
+        cls._got = options
 
 
 class Naming:
-    def __init_subclass__(cls, label, columns, *, validate, transactional, **options):
+    def __init_subclass__(cls, colour, transactional=False, **options):
         super().__init_subclass__(**options)
-        cls._got = [label, columns, validate, transactional]
+        cls._got = {"colour": colour}
 
 
-class Popping:
-    def __init_subclass__(cls, **options):
-        cls._got = [options.pop("label"), *map(options.pop, ("columns", "validate", "transactional"))]
+class Passing:
+    def __init_subclass__(cls, colour, **options):
         super().__init_subclass__(**options)
+        cls._got = {"colour": colour}
 
 
-@pytest.mark.parametrize("bases", [(dunlin.Object, Naming), (Naming, dunlin.Object), (dunlin.Object, Popping)])
-def test_a_mixin_keeps_the_class_keywords_that_it_got_in_0_4(node, bases):
-    class Leaflet(*bases, label="A leaflet", columns=2, validate=None, transactional=True):
+@pytest.mark.parametrize("bases", [(dunlin.Object, Keeping), (dunlin.Object, Naming), (Passing, dunlin.Object)])
+def test_dunlin_gets_its_class_keywords_and_a_mixin_the_others(bases):
+    class Poster(*bases, colour="red", label="title", columns=["title"], validate=True, transactional=True):
         title: str
 
-    assert Leaflet._got == ["A leaflet", 2, None, True]
-    node.open(Leaflet, "a").title = "needs no transaction"
+    assert Poster._got == {"colour": "red"}
+    assert (Poster._dunlin_label, Poster._dunlin_columns) == ("title", ("title",))
+    assert Poster._dunlin_transactional
+    assert Poster._dunlin_validates
 
 
-def test_a_mixin_that_takes_all_keywords_does_not_drop_a_guarantee_silently():
-    class Keeping:
-        def __init_subclass__(cls, **options):
-            cls._got = options
+@pytest.mark.parametrize("keyword", ["erase_wins", "sharded", "transactional", "validate"])
+def test_a_mixin_cannot_swallow_a_guarantee(node, keyword):
+    value = node.sharded("flyers", shards=1) if keyword == "sharded" else True
+    with pytest.raises(dunlin.BadType, match=f"a base class of 'Flyer' takes {keyword}="):
 
-    with pytest.warns(Warning, match="dunlin ignores transactional="):
-
-        class Flyer(dunlin.Object, Keeping, label="A flyer", transactional=True):
+        class Flyer(Keeping, dunlin.Object, **{keyword: value}):
             title: str
-
-    assert Flyer._got == {"label": "A flyer", "transactional": True}
-
-
-def test_dunlin_gets_the_keywords_that_a_mixin_does_not_take():
-    class Passing:
-        def __init_subclass__(cls, label, **options):
-            super().__init_subclass__(**options)
-
-    class Poster(dunlin.Object, Passing, label="A poster", columns=["title"], transactional=True):
-        title: str
-
-    assert (Poster._dunlin_label, Poster._dunlin_columns, Poster._dunlin_transactional) == ("", ("title",), True)
