@@ -179,6 +179,10 @@ dunlin::tool_reply connection::ask(std::vector<std::string> const& words) {
                 e.code(),
                 "'" + dunlin::printable(address_) +
                     "' has not answered, so the change may have been made; read the object before you repeat it"));
+        if (e.code() == dunlin::net_error::wrong_version)
+            throw boost::system::system_error(dunlin::reworded(
+                e.code(), dunlin::subject_of(e) + ". Use the program `dunlin` of the node's release, or upgrade all "
+                                                  "nodes (docs/operating/upgrading.md)"));
         throw boost::system::system_error(about_link(e.code(), address_, key_));
     }
 }

@@ -130,10 +130,15 @@ class importer {
         return fields_[{space, type}] = ask_fields(node_, space, type).at(type);
     }
 
+    /// `rows` has commas between them.
+    json::value ask_import(std::string const& space, std::string const& type, char const* how,
+                           std::string const& rows) {
+        return node_.json({"import", space, type, how, is_verbatim_ ? "stored" : "new", "[" + rows + "]"});
+    }
+
     void send(std::pair<std::string, std::string> const& to, batch const& b, char const* how) {
         if (b.lines.empty()) return;
-        auto const answer =
-            node_.json({"import", to.first, to.second, how, (is_verbatim_ ? " [" : "[") + b.rows + "]"});
+        auto const answer = ask_import(to.first, to.second, how, b.rows);
         if (auto const* const wrong = answer.as_object().if_contains("row")) {
             auto const field = plain_text(answer.at("field"));
             throw bad_row(b.lines.at(wrong->to_number<std::size_t>()),
@@ -164,8 +169,8 @@ class importer {
         for (std::size_t at = 0; at < values.size(); at += bytes_max) {
             json::object piece;
             piece[""] = json::array{id, at, dunlin::to_base64(values.substr(at, bytes_max))};
-            auto const rows = "[" + dunlin::json_text(json::array{r.key, std::move(piece)}) + "]";
-            auto const answer = node_.json({"import", r.space, r.type, how, rows});
+            auto const answer =
+                ask_import(r.space, r.type, how, dunlin::json_text(json::array{r.key, std::move(piece)}));
             if (answer.as_object().contains("row")) throw bad_row(r.at, "", plain_text(answer.at("problem")));
         }
         return R"({"":)" + dunlin::json_text(json::array{id, values.size()}) + "}";
@@ -208,7 +213,7 @@ public:
         auto const size = double(database_ ? database_->size() : std::filesystem::file_size(file));
         firsts_.clear();
         for (auto const& last : writes&& database_ ? database_->last_keys() : std::vector<row>())
-            node_.json({"import", last.space, last.type, "reserve", "[[\"" + last.key + "\",{}]]"});
+            ask_import(last.space, last.type, "reserve", "[\"" + last.key + "\",{}]");
         progress shown;
         auto const take = [&](row&& r) {
             shown.show(writes ? "importing" : "checking", double(r.bytes_read) / size);

@@ -56,7 +56,7 @@ constexpr table_row command_table[] = {
     {"get", 3, get_object},        // space, type, key
     {"set", 5, set_object},        // space, type, key, operations, words
     {"erase", 3, erase_object},    // space, type, key
-    {"import", 4, import_objects}, // space, type, "check" or "write", rows
+    {"import", 5, import_objects}, // space, type, a step such as "check", "new" or "stored", rows
     {"watch", 4, watch_object},    // space, type, key, seen
     {"query", 3, query_objects},   // space, type, the query as JSON
     {"rules", 0, list_rules},
