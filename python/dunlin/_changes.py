@@ -258,5 +258,5 @@ def check_classes(path: str | os.PathLike[str], *checked: type[Object], accept: 
         try:
             file.write_text(after)
         except OSError:
-            if _kinds_in(kept) != _kinds_in(noted):  # a file of 0.4 only lacks the units, and may be read-only
+            if _kinds_in(kept) != _kinds_in(noted):  # a file that 0.4 wrote only lacks the units, and may be read-only
                 raise

@@ -80,7 +80,7 @@ def _meet_workers(node: _native.Node, slot: Slot, seconds: float) -> Steps[None]
             raise error(
                 "timed_out",
                 f"other processes have the data of '{slot.file().parent}', and none of them answers; if they run on "
-                "another machine, or an older release in another container, give each its own folder and use `join`",
+                "another machine, give each its own folder and use `join`",
             )
         yield Pause(0.01)
 

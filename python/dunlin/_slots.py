@@ -1,7 +1,7 @@
 """Slots: the places for nodes in a data folder. These are the files of slot 1:
 
     1.db        its data. Without it, the slot uses what `dunlin restore` has made: data.db.2, or data.db for slot 0
-    1.slot      locked while a process has the slot; it says who that is, and where it listens
+    1.slot      locked while a process has the slot; it says who that is, where it listens, and its protocol
     1.home      the folder in which its member began. A copy of that folder cannot know whether the member runs
     1.new       its member may not have got the data of the others
     1.copy      the pages of a sibling, while they are being copied (_copies.py); then 1.db.copied marks the result
@@ -121,6 +121,8 @@ class Holder(NamedTuple):
     parent: int = 0
     start: float = 0
     process: int = 0
+    protocol: int = 0
+    release: str = "0.6 or older"  # these name neither
 
     @property
     def is_stand_in(self) -> bool:
@@ -180,7 +182,7 @@ class Slot:
             Path(f"{file}{suffix}").unlink(missing_ok=True)
         if self.file().exists():  # it was hidden so far, and may be of another cluster
             self.path("db").touch(0o600)
-        for kind in ("ahead", "home", "new", "wanted", "leaving"):  # the first is of release 0.3
+        for kind in ("ahead", "home", "new", "wanted", "leaving"):  # folders of release 0.3 have the first
             (self._folder / f"{self.number}.{kind}").unlink(missing_ok=True)
 
     def take_peers_of(self, other: "Slot") -> None:
@@ -221,7 +223,8 @@ class Slot:
         self._opened = self.file().stat()
         host, _, port = address.rpartition(":")
         parent = _STAND_IN if is_stand_in else os.getppid()
-        holder = Holder(f"{_LOOPBACK.get(host, host)}:{port}", parent, process_start(), os.getpid())
+        local = f"{_LOOPBACK.get(host, host)}:{port}"
+        holder = Holder(local, parent, process_start(), os.getpid(), _native.protocol_number, _native.release)
         _replace_text(self._lock, json.dumps(holder))
 
     def is_mine(self) -> bool:

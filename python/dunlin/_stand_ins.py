@@ -2,7 +2,7 @@
 
 Such a member may have the folder's vote, shards, rights and changes. Its stand-in keeps them available, and gives the
 slot up as soon as a new worker wants it. If none comes, the member leaves the cluster, and its file is deleted.
-Slot 0 stays: it has the port that others are given, and release 0.3 would take a folder without it for empty.
+Slot 0 stays, because it has the port that others are given.
 
 Nothing here blocks. Each stand-in is a generator, which the dispatcher's thread advances now and then.
 """

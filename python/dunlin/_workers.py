@@ -1,6 +1,6 @@
 """Workers: lets several processes use one data folder. Each is a node of its own, and takes a slot (_slots.py).
 
-    folder        locked while a worker starts, so that the next one finds its address; it has the disk's name
+    folder        locked while a worker starts, so that the next one finds its address; it has the disk's name (_protocol.py)
     cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
     *.socket      by these the workers reach each other, also from another container (net/link/folder_sockets.hpp)
     written       the last change for which each worker has answered a request (_board.py)
@@ -16,13 +16,13 @@ import math
 import multiprocessing
 import os
 import re
-import secrets
 from pathlib import Path
 from typing import IO, NamedTuple
 
 from . import _native
 from ._dispatcher import log
 from ._errors import error
+from ._protocol import disk_name, mark_as_ours, refusal_of, refuse_upgraded_folder
 from ._servers import gunicorn_times_this_wait, is_worker
 from ._slots import (
     Holder,
@@ -40,6 +40,7 @@ _SAME_START = 2  # seconds between the starts of workers that a server has start
 # A new slot must fetch all data, so a worker first waits for one that is about to be free.
 _WAIT_FOR_OLD_WORKERS = 0.5
 _WAIT_FOR_OLD_PORTS = 10  # a firewall may keep other machines from the port of a new slot
+_WAIT_FOR_OTHER_PROTOCOL = 10  # a server that reloads ends its old workers after it has started the new ones
 _WAIT_FOR_STAND_IN = 10
 _WAIT_FOR_FIRST_FILE = 15  # to copy it costs far less than to fetch the objects again
 _WAIT_FOR_SLOT = 30
@@ -104,14 +105,21 @@ class Folder:
             if self._texts.get("archive") or os.environ.get("DUNLIN_ARCHIVE"):  # a sibling may be restoring it
                 self._copy_seen = steady_time()
         else:
-            self._disk = text_made_once(self._starting, secrets.token_hex(8))
+            refuse_upgraded_folder(self._starting, self._path)
             free, held = self.survey()
+            if foreign := [one for one in held.values() if one.address and one.protocol != _native.protocol_number]:
+                self.leave()
+                if _is_reload(foreign) and waited < _WAIT_FOR_OTHER_PROTOCOL:
+                    return None
+                raise refusal_of(foreign[0], self._path)
+            self._disk = disk_name(self._starting)
             if not held and not self._is_private():
                 self._refuse_copy(free)
             # With nobody to join, a script would be an empty cluster of its own.
             if self._workers == 0 and (self._texts.get("join", "").strip() or _workers_in(held)):
                 return self.options(None, held)
             if slot := self._choose(free, held, waited):
+                mark_as_ours(self._starting)
                 if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
                     log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
                     (self._path / "cluster.key").unlink(missing_ok=True)
@@ -347,6 +355,7 @@ class Folder:
 
     def _choose(self, free: list[Slot], held: dict[Slot, Holder], waited: float) -> Slot | None:
         workers = _workers_in(held)
+        # A holder that starts or ends has no address, and may have another protocol.
         if (held and not workers) or (self._workers is not None and len(workers) >= self._workers):
             return None
         free = [*free, Slot(self._path, len(free) + len(held))]

@@ -1,6 +1,7 @@
 // Siblings: asks the other workers of a folder, and tells when they come and go.
 #include "bindings.hpp"
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/net/link/protocol.hpp>
 #include <dunlin/net/mesh/tool.hpp>
 #include <nanobind/stl/string.h>
 #include <nanobind/stl/vector.h>
@@ -42,6 +43,8 @@ private:
 
 void bind_siblings(nb::module_& m) {
     using boost::asio::co_spawn;
+    m.attr("protocol_number") = protocol_number;
+    m.attr("release") = std::string(release_name);
     m.def("connect", [](held<node> const& n, std::string const& address) {
         auto const start = [&](node const& it, auto done) {
             co_spawn(n.its_engine().executor(), connect_sibling(it.body()->context, address), std::move(done));
