@@ -39,6 +39,7 @@ database_report check_database(std::string const& copy, std::function<void()> co
     file_content found(false);
     store_summary summary;
     auto const failed = store_opener(file).open(options, found, summary);
+    if (failed == store_errc::newer_file) throw boost::system::system_error(failed);
     if (failed) return {failed.message()};
     if (!found.damage.empty()) return {"a row of its log or its own records has a wrong checksum"};
     found.checkpoint_row = summary.checkpoint_row;

@@ -14,6 +14,7 @@ struct database_report {
 };
 
 /// `copy` is a private copy, because the check may write to it. `pulse` is called often, and may throw to end it.
+/// Throws newer_file for the file of a later release, which is not damaged.
 database_report check_database(std::string const& copy, std::function<void()> const& pulse);
 
 } // namespace dunlin

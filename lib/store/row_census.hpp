@@ -1,9 +1,9 @@
 // Row census: counts the hashed rows (store_format.hpp), so that a start can learn their ids without reading them.
 //
 // SQLite's index on `type` has all ids, but a flipped bit could hide one. So the file keeps the number of the ids and a
-// checksum of them. If the index agrees with these, it is whole. If not, an older release may have written the file.
-// Then the table is read too, and the index is whole if it agrees with that. Both are read in steps, while writes
-// go on.
+// checksum of them. If the index agrees with these, it is whole. If not, the numbers may be damaged or missing, as in
+// a migrated file. Then the table is read too, and the index is whole if it agrees with that. Both are read in steps,
+// while writes go on.
 #pragma once
 #include "lasting_hash.hpp"
 #include <utility>

@@ -42,7 +42,6 @@ void store::write(store_write write, write_callback done) { core_->submit(std::m
 void store::hurry() { core_->hurry(); }
 
 void store::keep_log(std::uint64_t bytes) { core_->keep_log(bytes); }
-void store::append_from(std::int64_t wall_ms) { core_->append_from(wall_ms); }
 
 void store::load(object_name object, std::function<void(error_code, object_state)> done, bool look) {
     if (!look && core_->is_absent(object)) return core_->answer([done = std::move(done)] { done({}, object_state()); });

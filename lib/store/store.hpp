@@ -86,8 +86,6 @@ public:
     void write(store_write write, write_callback done = {});
     /// Commits what is queued without delay, because somebody waits for it.
     void hurry();
-    /// See store_file::appends_from_ms.
-    void append_from(std::int64_t wall_ms);
     /// Keeps so many bytes of the log, within its budget, even if no peer needs them.
     void keep_log(std::uint64_t bytes);
     /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.

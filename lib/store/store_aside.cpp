@@ -178,7 +178,7 @@ boost::system::error_code store_file::put_back(store_options const& options) {
                 continue;
             }
             // The data file has a WAL already, so `wal` must not be moved back. Either `wal` is an unfinished copy, or
-            // an older release has started a new WAL since the move.
+            // the file was opened since the move, by a release that did not put it back.
             if (exists(vfs, options.path + "-wal")) {
                 if (!move(vfs, wal, to + "-wal")) return store_errc::unwritable;
                 continue;
@@ -192,14 +192,15 @@ boost::system::error_code store_file::put_back(store_options const& options) {
 /// Indexes and places can be built again, so their damage is no reason to give up the objects.
 bool store_file::lose_damaged_indexes() {
     auto& c = *connection_;
-    if (!store_indexes::has_tables(c) && now_.format < format_5) return false;
+    std::string const of_indexes = " FROM sqlite_master WHERE name GLOB 'index_*' OR name = 'place';";
+    if (std::int64_t count = 0; c.query(("SELECT count(*)" + of_indexes).c_str(), count) || !count) return false;
     for (auto const* table : {"log", "object", "part", "space", "name", "meta", "quarantine"})
         if (check_integrity(c, table)) return false;
     c.log_frames = 0;
     // This takes the tables out of the file without reading their pages.
-    int const rc =
-        c.run("PRAGMA writable_schema = ON; DELETE FROM sqlite_master WHERE name GLOB 'index_*' OR name = 'place';"
-              "PRAGMA writable_schema = RESET; PRAGMA temp_store = FILE; VACUUM");
+    int const rc = c.run(("PRAGMA writable_schema = ON; DELETE" + of_indexes +
+                          "PRAGMA writable_schema = RESET; PRAGMA temp_store = FILE; VACUUM")
+                             .c_str());
     if (c.log_frames) sure_frames_ = c.log_frames;
     return !rc && !check_integrity(c, "1");
 }
@@ -215,11 +216,13 @@ bool store_file::mend_places() {
 }
 
 boost::system::error_code store_file::look_again(store_options const& options) {
-    if (auto error = open(options, false)) return error;
+    if (auto error = connect(options)) return error;
     int const rc = check_integrity(*connection_, "1");
     bool const damaged = (rc & 0xFF) == SQLITE_CORRUPT || (rc & 0xFF) == SQLITE_NOTADB;
     has_lost_indexes_ = damaged && lose_damaged_indexes();
-    bool const is_sound = rc == SQLITE_OK || has_lost_indexes_, whole = is_sound && mend_places();
+    bool const is_sound = rc == SQLITE_OK || has_lost_indexes_;
+    if (auto error = is_sound ? prepare() : boost::system::error_code()) return give_up_opening(error);
+    bool const whole = is_sound && mend_places();
     // Mark the file as broken even if it is intact, so that closing it writes nothing.
     broken_ = damaged && !is_sound ? store_errc::damaged_file : store_errc::reopen_needed;
     auto error = whole ? boost::system::error_code() : broken_;

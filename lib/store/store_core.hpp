@@ -60,7 +60,6 @@ public:
     store_state state() const { return state_; }
     bool takes_long() const { return file_.takes_long; }
     void keep_log(std::uint64_t bytes) { file_.log_bytes_wanted = bytes; }
-    void append_from(std::int64_t wall_ms) { file_.appends_from_ms = wall_ms; }
     std::size_t queued_bytes() const { return queued_bytes_; }
     std::uint64_t first_row() const { return first_row_; }
     std::uint64_t checkpoint_row() const { return checkpoint_row_; }

@@ -73,8 +73,6 @@ public:
 
     /// Set before work whose time grows with the size of the file. The owner resets it. Any thread may read it.
     std::atomic<bool> takes_long = false;
-    /// The time from which a file may get its first appended row, which release 0.5 cannot read. Any thread may set it.
-    std::atomic<std::int64_t> appends_from_ms = never_ms;
     /// See store::keep_log(). Any thread may set it.
     std::atomic<std::uint64_t> log_bytes_wanted = 0;
 
@@ -84,8 +82,8 @@ public:
     store_file& operator=(store_file const&) = delete;
 
     /// Opens the file, or creates it. After an error the file is closed. A file of another program stays unchanged.
-    /// Without `reads_indexes`, it can only be checked.
-    boost::system::error_code open(store_options const& options, bool reads_indexes = true);
+    /// A file of an older format is migrated in memory, and the first commit saves that (store_file_migrate.cpp).
+    boost::system::error_code open(store_options const& options);
     /// Checkpoints the WAL and closes the file. If broken(), it writes nothing.
     void close();
     bool is_open() const { return connection_ != nullptr; }
@@ -211,7 +209,7 @@ private:
         std::uint64_t first_row = 1;
         std::int64_t first_at_ms = 0;
         std::uint64_t log_bytes = 0;
-        std::int64_t format = 1;
+        bool has_places = false;
         row_census census;
         std::string next_place; // of next_windows()
     };
@@ -236,14 +234,24 @@ private:
     void note_content();
     bool was_written_to();
 
+    boost::system::error_code connect(store_options const& options);
     boost::system::error_code check_file();
     boost::system::error_code set_up();
+    boost::system::error_code prepare();
+    boost::system::error_code give_up_opening(boost::system::error_code error);
     boost::system::error_code read_positions();
     bool scan_small_tables(store_sink& sink, store_summary& summary);
     template <class F> bool each_log_row(char const* sql, F f);
     bool scan_old_log(store_sink& sink, store_summary& summary, std::vector<std::uint64_t>& dropped);
     bool scan_new_log(store_sink& sink, store_summary& summary);
     bool is_newer_than_its_heads(std::uint64_t row, std::vector<entry_span> const& spans) const;
+
+    int begin_migration();
+    bool take_migration();
+    void migration_committed();
+    /// For work that SQLite refuses inside a transaction. Returns its code, unless the file has become broken().
+    int outside_migration(std::function<int()> const& work);
+    int checkpoint_wal(int mode, int* frames, int* copied);
 
     write_result apply(log_write const& w);
     write_result apply(state_write const& w);
@@ -263,7 +271,6 @@ private:
     bool count_in_index(std::vector<std::int64_t>& windows);
     bool count_in_table();
     void end_row();
-    void raise_format(std::int64_t to);
     bool find_slot(object_name const& object, std::int64_t& h, bool& exists);
     bool find_appended(object_name const& object, std::int64_t& h);
     std::int64_t new_row(object_name const& object, std::int64_t slot);
@@ -350,8 +357,9 @@ private:
 
     std::unique_ptr<store_connection> connection_;
     std::unique_ptr<store_indexes> indexes_; // its statements must go before the connection
-    std::unique_ptr<row_places> places_;     // so must these; null before format 5
+    std::unique_ptr<row_places> places_;     // so must these; null before the first appended row
     store_options options_;
+    std::int64_t stored_format_ = 0; // on the disk
     position now_, before_;
     disk_reserve reserve_;
     bool has_more_to_cut_ = false, has_lost_indexes_ = false;

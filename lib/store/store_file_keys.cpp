@@ -1,6 +1,6 @@
 // Store file keys: lists the rows of one type in the order of their keys.
 //
-// A type with many rows gets a partial index of SQLite. Older releases keep it up to date without knowing of it.
+// A type with many rows gets a partial index of SQLite.
 #include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"

@@ -24,7 +24,7 @@ void store_file::end_row() {
     if (row_spans_.empty()) return;
     auto id = now_.next_row++;
     auto heads = encode_heads(id, row_spans_);
-    auto sum = sum_of_log(id, now_ms_, heads, row_bytes_, now_.format >= format_5);
+    auto sum = sum_of_log(id, now_ms_, heads, row_bytes_);
     use q(connection_->log_insert);
     q.bind(1, id).bind(2, now_ms_).bind(3, heads).bind(4, bytes_view(sum)).bind(5, row_bytes_);
     step(q);

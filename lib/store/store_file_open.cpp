@@ -31,29 +31,17 @@ CREATE TABLE meta(k INTEGER PRIMARY KEY, sum BLOB NOT NULL, v BLOB NOT NULL);
 CREATE TABLE quarantine(id INTEGER PRIMARY KEY, h INT NOT NULL, at INT NOT NULL, type INT NOT NULL, key BLOB NOT NULL,
                         bytes BLOB NOT NULL);
 PRAGMA application_id = 0x64756E6C;
-PRAGMA user_version = 1;
-COMMIT;
-)";
-
-/// A file from before deadlines existed has this many columns in `object`. `with_deadlines` upgrades such a file.
-constexpr std::int64_t columns_without_deadlines = 8;
-char const with_deadlines[] = R"(
-BEGIN IMMEDIATE;
-ALTER TABLE object ADD COLUMN ends INT;
-CREATE INDEX object_ends ON object(ends) WHERE ends IS NOT NULL;
-COMMIT;
 )";
 
 /// SQLite keeps the definitions of the tables as text, without a checksum. If a bit in that text has changed, these
 /// queries fail.
-constexpr char const* all_columns[] = {
-    "SELECT id, at, heads, sum, bytes FROM log",
-    "SELECT h, type, key, upto, sum, parts, tail, state FROM object", // older files have no `ends`
-    "SELECT id, h, sum, bytes FROM part",
-    "SELECT n, at, sum, vector, heads FROM space",
-    "SELECT k, sum, bytes FROM name",
-    "SELECT k, sum, v FROM meta",
-    "SELECT id, h, at, type, key, bytes FROM quarantine"};
+constexpr char const* all_columns[] = {"SELECT id, at, heads, sum, bytes FROM log",
+                                       "SELECT h, type, key, upto, sum, parts, tail, state, ends FROM object",
+                                       "SELECT id, h, sum, bytes FROM part",
+                                       "SELECT n, at, sum, vector, heads FROM space",
+                                       "SELECT k, sum, bytes FROM name",
+                                       "SELECT k, sum, v FROM meta",
+                                       "SELECT id, h, at, type, key, bytes FROM quarantine"};
 
 store_errc meaning(int rc) {
     if (rc == SQLITE_IOERR_LOCK) return store_errc::no_locks;
@@ -95,6 +83,14 @@ int count_frames(void* connection, sqlite3*, char const*, int frames) {
     return SQLITE_OK;
 }
 
+/// SQLite makes an empty WAL when it opens a file that has none.
+bool has_wal(sqlite3* database) {
+    sqlite3_file* wal = nullptr;
+    sqlite3_int64 size = 0;
+    sqlite3_file_control(database, "main", SQLITE_FCNTL_JOURNAL_POINTER, &wal);
+    return wal && wal->pMethods && (wal->pMethods->xFileSize(wal, &size) || size);
+}
+
 } // namespace
 
 store_file::store_file() = default;
@@ -104,7 +100,9 @@ void store_file::close() {
     if (!connection_) return;
     // When SQLite closes the file, it checkpoints and deletes the WAL. If a complete checkpoint is not possible, the
     // WAL must stay as it is.
-    if (broken_ || !checks_in_whole()) sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    if (take_migration()) connection_->run("ROLLBACK");
+    if (broken_ || (options_.read_only ? has_wal(connection_->db) : !checks_in_whole()))
+        sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     indexes_.reset();
     places_.reset();
     connection_.reset();
@@ -141,17 +139,30 @@ void store_file::found_damage() {
 /// Returns SQLITE_CORRUPT if they are damaged. A start reads all of them anyway, and can mend them only at this point.
 int store_file::open_places() {
     places_.reset();
-    std::int64_t tables = 0;
+    std::int64_t tables = 0, first = 0;
     if (int const rc = connection_->query("SELECT count(*) FROM sqlite_master WHERE name = 'place'", tables)) return rc;
-    if (tables) now_.format = format_5; // the number in the file has no checksum
-    if (now_.format < format_5) return SQLITE_OK;
+    // Without this, appended rows whose table is lost would seem absent. A damaged page may never be needed.
+    if (int const rc = tables ? SQLITE_OK : connection_->query("SELECT min(h) FROM object", first);
+        rc && (rc & 0xFF) != SQLITE_CORRUPT)
+        return rc;
+    now_.has_places = tables || is_appended(first);
+    if (!now_.has_places) return SQLITE_OK;
     places_ = std::make_unique<row_places>(*this);
     if (int const rc = places_->table().open()) return rc == SQLITE_ERROR ? SQLITE_CORRUPT : rc;
     if (places_->table().is_sound()) return SQLITE_OK;
     return broken_ == store_errc::unknown_outcome ? SQLITE_IOERR : SQLITE_CORRUPT;
 }
 
-boost::system::error_code store_file::open(store_options const& options, bool reads_indexes) {
+boost::system::error_code store_file::open(store_options const& options) {
+    if (auto error = connect(options)) return error;
+    auto error = prepare();
+    if (int const rc = error ? SQLITE_OK : checked(indexes_->open())) error = meaning(rc);
+    if (int const rc = error ? SQLITE_OK : open_places()) error = meaning(rc);
+    return error ? give_up_opening(error) : error;
+}
+
+/// The first half of open(). Afterwards the pages of the file can be checked, whatever its format.
+boost::system::error_code store_file::connect(store_options const& options) {
     close();
     options_ = options;
     ++rows_version_;
@@ -172,20 +183,32 @@ boost::system::error_code store_file::open(store_options const& options, bool re
     if (!error) error = check_file();
     if (!error && !options_.forget_power_loss && mixes_pages(connection_->db)) error = store_errc::damaged_file;
     // A full disk must not keep the file closed.
-    if (int rc = error ? SQLITE_OK : checked(check_replay(connection_->db)); rc && rc != SQLITE_FULL)
+    if (int rc = error || options.read_only ? SQLITE_OK : checked(check_replay(connection_->db));
+        rc && rc != SQLITE_FULL)
         error = meaning(rc);
     if (!error) error = set_up();
-    if (!error) error = read_positions();
     if (!error && options.vfs.empty() && !connection_->lock.take(sqlite3_db_filename(connection_->db, "main")))
         error = store_errc::locked;
+    if (error) return give_up_opening(error);
+    note_place();
+    if (options.vfs.empty()) connection_->files.emplace(closer_of_files(*connection_));
+    return {};
+}
+
+/// The second half of open(), but for the indexes and the places. From here on, the file has the present format.
+boost::system::error_code store_file::prepare() {
+    auto& c = *connection_;
+    if (int const rc = begin_migration()) return meaning(rc);
+    for (auto columns_of_a_table : all_columns)
+        if (checked(store_statement().prepare(c.db, columns_of_a_table)) == SQLITE_ERROR)
+            return store_errc::damaged_file;
+    if (int const rc = checked(c.prepare_all())) return meaning(rc);
     indexes_ = std::make_unique<store_indexes>(*this);
-    if (int const rc = error || !reads_indexes ? SQLITE_OK : checked(indexes_->open())) error = meaning(rc);
-    if (int const rc = error || !reads_indexes ? SQLITE_OK : open_places()) error = meaning(rc);
-    if (!error) {
-        note_place();
-        if (options.vfs.empty()) connection_->files.emplace(closer_of_files(*connection_));
-        return boost::system::error_code();
-    }
+    return read_positions();
+}
+
+boost::system::error_code store_file::give_up_opening(boost::system::error_code error) {
+    if (connection_->db) take_migration(); // closing rolls it back
     bool read_only = connection_->db && sqlite3_db_readonly(connection_->db, "main") == 1;
     if (read_only && (error == store_errc::no_locks || error == store_errc::reopen_needed))
         error = store_errc::unwritable;
@@ -209,10 +232,11 @@ boost::system::error_code store_file::check_file() {
     if (!rc) rc = checked(c.query("PRAGMA schema_version", tables));
     if (rc) return meaning(rc);
     fresh_ = !id && !version && !tables;
+    stored_format_ = fresh_ ? file_format : version;
     if (fresh_ && options_.only_existing) return store_errc::not_a_database;
     if (fresh_) return sqlite3_db_readonly(c.db, "main") ? store_errc::unwritable : boost::system::error_code();
     if (id != our_application_id) return store_errc::foreign_file;
-    if (version > format_5) return store_errc::newer_file;
+    if (version > file_format) return store_errc::newer_file;
     if (version < 1) return store_errc::foreign_file;
     if (sqlite3_db_readonly(c.db, "main")) return store_errc::unwritable;
     return {};
@@ -220,9 +244,6 @@ boost::system::error_code store_file::check_file() {
 
 boost::system::error_code store_file::set_up() {
     auto& c = *connection_;
-    for (auto columns_of_a_table : all_columns)
-        if (!fresh_ && checked(store_statement().prepare(c.db, columns_of_a_table)) == SQLITE_ERROR)
-            return store_errc::damaged_file;
     auto number = [](char const* name, std::int64_t n) {
         return "PRAGMA " + std::string(name) + " = " + std::to_string(n);
     };
@@ -251,17 +272,9 @@ boost::system::error_code store_file::set_up() {
     run("PRAGMA trusted_schema = OFF");
     if (!rc) rc = checked(sqlite3_db_config(c.db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr));
     if (fresh_) {
-        run(schema);
+        run(schema + number("user_version", file_format) + "; COMMIT");
         if (rc) c.run("ROLLBACK");
     }
-    if (!rc && store_statement().prepare(c.db, "SELECT ends FROM object") == SQLITE_ERROR) {
-        std::int64_t columns = 0;
-        rc = checked(c.query("SELECT count(*) FROM pragma_table_info('object')", columns));
-        if (!rc && columns != columns_without_deadlines) return store_errc::damaged_file;
-        run(with_deadlines);
-        if (rc) c.run("ROLLBACK");
-    }
-    if (!rc) rc = checked(c.prepare_all());
     if (rc) return meaning(rc);
     // An earlier run may have left frames in the WAL. Count one frame, so that the store checkpoints when it is idle.
     c.wal_frames = 1;
@@ -276,8 +289,7 @@ boost::system::error_code store_file::read_positions() {
     now_ = {};
     std::int64_t last = 0, first = 0, part = 0;
     bool is_damaged = false;
-    int rc = checked(c.query("PRAGMA user_version", now_.format));
-    if (!rc) rc = checked(c.query("SELECT max(id) FROM log", last));
+    int rc = checked(c.query("SELECT max(id) FROM log", last));
     if (!rc) rc = checked(c.query("SELECT min(id) FROM log", first));
     if (!rc) rc = checked(c.query("SELECT max(id) FROM part", part));
     if (!rc) {

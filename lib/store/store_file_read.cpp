@@ -267,11 +267,17 @@ int store_file::wal_frames() const { return connection_ ? connection_->wal_frame
     return true;
 }
 
+int store_file::checkpoint_wal(int mode, int* frames, int* copied) {
+    return outside_migration(
+        [&] { return checked(sqlite3_wal_checkpoint_v2(connection_->db, nullptr, mode, frames, copied)); });
+}
+
 bool store_file::checkpoint() {
     BOOST_ASSERT(connection_ && !in_batch_);
     BOOST_ASSERT_MSG(none_open(connection_->db), "an open statement blocks every checkpoint");
+    if (stored_format_ != file_format && !connection_->wal_frames) return true; // the migration need not run again
     int frames = 0, copied = 0;
-    int rc = checked(sqlite3_wal_checkpoint_v2(connection_->db, nullptr, SQLITE_CHECKPOINT_PASSIVE, &frames, &copied));
+    int rc = checkpoint_wal(SQLITE_CHECKPOINT_PASSIVE, &frames, &copied);
     note_content(); // even a checkpoint that hit a full disk may have changed the database file
     if ((rc & 0xFF) == SQLITE_FULL) return false;
     if (rc) {
@@ -287,7 +293,7 @@ bool store_file::checkpoint() {
 
 bool store_file::checks_in_whole() {
     int frames = 0, copied = 0;
-    int rc = sqlite3_wal_checkpoint_v2(connection_->db, nullptr, SQLITE_CHECKPOINT_PASSIVE, &frames, &copied);
+    int rc = checkpoint_wal(SQLITE_CHECKPOINT_PASSIVE, &frames, &copied);
     note_content();
     if (rc || frames != copied) return false;
     if (frames < 0) return true; // there is no WAL
@@ -317,8 +323,7 @@ bool store_file::empty_wal() {
     auto sure = sure_frames_;
     if (!checkpoint()) return false;
     if (is_short_) return true;
-    if (int rc = checked(
-            sqlite3_wal_checkpoint_v2(connection_->db, nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr))) {
+    if (int rc = checkpoint_wal(SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr)) {
         sure_frames_ = sure; // the truncation failed, so the WAL still has its frames
         break_with(rc);
         return false;

@@ -1,6 +1,5 @@
 // Store file write: writes a batch of the queue in one transaction.
 #include "../../net/system/rare_path.hpp"
-#include "../../net/wire/entry.hpp"
 #include "packed.hpp"
 #include "row_places.hpp"
 #include "store_connection.hpp"
@@ -34,7 +33,7 @@ void store_file::begin(std::int64_t now_ms, bool frugal) {
     row_bytes_.clear();
     row_spans_.clear();
     in_batch_ = true;
-    step(use(connection_->begin));
+    if (!take_migration()) step(use(connection_->begin));
     indexes_->begin();
 }
 
@@ -73,11 +72,13 @@ commit_result store_file::commit() {
     if (places_) places_->before_commit();
     put_census();
     spare_reserve();
+    if (options_.read_only) checked(SQLITE_FULL);
     // If the commit writes something, the WAL hook sets log_frames again. Otherwise it stays 0.
     connection_->log_frames = 0;
     step(use(connection_->commit));
     in_batch_ = false;
     if (!failed_) {
+        migration_committed();
         indexes_->committed();
         if (places_) places_->table().committed();
         if (!reserve_.applies()) extend_wal(connection_->db, sure_frames_, connection_->log_frames);
@@ -89,12 +90,13 @@ commit_result store_file::commit() {
     // would have been committed separately. The outcome is disk_full only if the disk was full and the rollback has
     // worked. Otherwise it is unknown.
     now_ = before_;
-    if (now_.format < format_5) places_.reset();
+    if (!now_.has_places) places_.reset();
     if (places_) places_->rolled_back();
     has_more_to_cut_ = false;
     rare_path<"file: a commit fails">();
     if (!sqlite3_get_autocommit(connection_->db)) use(connection_->rollback).step();
     bool clean = (failed_ & 0xFF) == SQLITE_FULL && sqlite3_get_autocommit(connection_->db);
+    if (int const rc = clean ? begin_migration() : SQLITE_OK) std::tie(clean, failed_) = std::pair(false, rc);
     if (clean && quarantine_changed_) clean = read_quarantine() == SQLITE_OK;
     clean = clean && indexes_->rolled_back() == SQLITE_OK;
     if (clean) return {commit_outcome::disk_full, store_errc::disk_full, last_row(), now_.first_row};
@@ -183,9 +185,8 @@ bool store_file::has_row(object_name const& object) {
 
 /// The id of the first row of an object. `slot` is what find_slot() has found.
 std::int64_t store_file::new_row(object_name const& object, std::int64_t slot) {
-    if (!places_ && now_.census.kept.rows >= std::int64_t(options_.thresholds.hashed_rows) &&
-        now_ms_ >= appends_from_ms) {
-        raise_format(format_5);
+    if (!places_ && now_.census.kept.rows >= std::int64_t(options_.thresholds.hashed_rows)) {
+        now_.has_places = true;
         places_ = std::make_unique<row_places>(*this);
         places_->table().create();
     }
@@ -273,7 +274,7 @@ write_result store_file::apply(state_write const& w) {
     object_row row{h, w.object.type, w.object.key, upto, {}, {}, {}, {}, w.object.hash};
     std::string parts, packed;
     auto state = pack(w.state, packed);
-    if (rare_path<"file: a state is packed">(is_packed(state))) raise_format(format_2);
+    rare_path<"file: a state is packed">(is_packed(state));
     if (state.size() <= options_.thresholds.inline_state_bytes)
         row.state = state;
     else {
@@ -459,19 +460,10 @@ write_result store_file::apply(space_write const& w) {
     auto sum = sum_of_space(w.space, result.row, w.vector, w.heads);
     use q(connection_->space_put);
     step(q.bind(1, w.space).bind(2, result.row).bind(3, view_of(sum)).bind(4, w.vector).bind(5, w.heads));
-    if (w.closed) raise_format(format_2);
     return result;
 }
 
-/// From now on, releases that know only earlier formats refuse the file.
-void store_file::raise_format(std::int64_t to) {
-    if (now_.format >= to || failed_) return;
-    checked(connection_->run(("PRAGMA user_version = " + std::to_string(to)).c_str()));
-    now_.format = to;
-}
-
 write_result store_file::apply(name_write const& w) {
-    if (decoder in(w.bytes); w.kind == name_kind::writer && is_common(read_writer(in))) raise_format(format_3);
     write_result result;
     if (w.bytes.size() > key_bytes_max) return result.error = store_errc::too_large, result;
     auto k = std::uint64_t(w.kind) << 32 | w.number;
@@ -479,7 +471,6 @@ write_result store_file::apply(name_write const& w) {
         step(use(connection_->name_erase).bind(1, k));
         return result;
     }
-    if (w.number > name_number_max) raise_format(format_2);
     auto sum = sum_of_name(k, w.bytes);
     step(use(connection_->name_put).bind(1, k).bind(2, view_of(sum)).bind(3, w.bytes));
     return result;
@@ -487,8 +478,7 @@ write_result store_file::apply(name_write const& w) {
 
 write_result store_file::apply(meta_write const& w) {
     write_result result;
-    BOOST_ASSERT(w.key >= 16 || w.key == meta_writers_kept || w.key == meta_reserve || w.key == meta_switched);
-    if (w.key == meta_switched) raise_format(format_4);
+    BOOST_ASSERT(w.key >= 16 || w.key == meta_writers_kept || w.key == meta_reserve);
     if (w.value.size() > log_write_bytes_max) return result.error = store_errc::too_large, result;
     put_meta(w.key, w.value);
     return result;

@@ -1,4 +1,5 @@
 #include "store_format.hpp"
+#include "store_migration.hpp"
 
 namespace dunlin {
 
@@ -111,12 +112,14 @@ object_copy object_row::copy_at(std::uint32_t found_type, std::uint64_t found_ha
     return made;
 }
 
-inline_bytes<16> sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes, bool is_quick) {
-    if (!is_quick)
-        return view_of(row_summer().number(row).number(std::uint64_t(at_ms)).bytes(heads).bytes(bytes).finish());
+inline_bytes<16> sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes) {
     encoder out;
     out.u64(lasting_hash().number(std::int64_t(row)).number(at_ms).words(heads).words(bytes).value());
     return out.view();
+}
+bool is_sum_of_log(bytes_view sum, std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes) {
+    return sum.size() == row_sum().size() ? same_sum(long_sum_of_log(row, at_ms, heads, bytes), sum)
+                                          : same_sum(sum_of_log(row, at_ms, heads, bytes), sum);
 }
 row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes) {
     return row_summer().number(id).number(std::uint64_t(h)).bytes(bytes).finish();

@@ -16,8 +16,9 @@
 //   directory := u base, u n, n x (u id, u size in bytes)
 //
 // The column `sum` of a row is BLAKE2b-128 of the row's fields. An integer is hashed as u64, and a blob as its u64
-// length and its bytes. `heads` has its own checksum, so that the scan at start does not have to read the entries. An
-// appended row has a lasting_hash of 8 bytes in that column, and then the hash of its object in 6 bytes.
+// length and its bytes. `heads` has its own checksum, so that the scan at start does not have to read the entries. Log
+// rows and appended rows have a lasting_hash of 8 bytes in that column. In an appended row, the hash of its object
+// follows in 6 bytes.
 //
 // Any bit of a file may be damaged, so the decoders check everything.
 #pragma once
@@ -26,15 +27,9 @@
 
 namespace dunlin {
 
-/// A file gets this format when its heads leave out closed runs, when it has packed states (packed.hpp), or when a
-/// writer's number exceeds name_number_max. The first release cannot read such a file, and must refuse it.
-constexpr std::int64_t format_2 = 2;
-/// The file has commits. An older release would change their objects without transactions.
-constexpr std::int64_t format_3 = 3;
-/// Its commits have switched (lib/decide/commit.hpp). An older release would lose those in a backlog.
-constexpr std::int64_t format_4 = 4;
-/// It has appended rows. An older release would not find their objects.
-constexpr std::int64_t format_5 = 5;
+/// The format that this release writes, as SQLite's `user_version`. Raise it with each change that the last release
+/// would misread, and let a step in migrate/ bring older files there.
+constexpr std::int64_t file_format = 6;
 
 using row_sum = octets<16>;
 
@@ -113,11 +108,8 @@ bool decode_heads(std::uint64_t row, bytes_view heads, std::vector<entry_span>& 
 std::string encode_directory(part_directory const& directory);
 bool decode_directory(bytes_view bytes, part_directory& directory);
 
-/// A quick sum has 8 bytes. It needs format 5.
-inline_bytes<16> sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes, bool is_quick);
-inline bool is_sum_of_log(bytes_view sum, std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes) {
-    return same_sum(sum_of_log(row, at_ms, heads, bytes, sum.size() == 8), sum);
-}
+inline_bytes<16> sum_of_log(std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes);
+bool is_sum_of_log(bytes_view sum, std::uint64_t row, std::int64_t at_ms, bytes_view heads, bytes_view bytes);
 row_sum sum_of_part(std::uint64_t id, std::int64_t h, bytes_view bytes);
 row_sum sum_of_name(std::uint64_t k, bytes_view bytes);
 row_sum sum_of_meta(std::uint64_t k, bytes_view value);
@@ -125,7 +117,6 @@ row_sum sum_of_meta(std::uint64_t k, bytes_view value);
 constexpr std::uint64_t meta_checkpoint = 1;   // the checkpoint row
 constexpr std::uint32_t meta_writers_kept = 2; // how many writers were left when the unused ones were last deleted
 constexpr std::uint32_t meta_reserve = 3;      // the size of the reserve (disk_reserve.hpp)
-constexpr std::uint32_t meta_switched = 4;     // the node writes it, and the file then has format 4
 constexpr std::uint32_t meta_census = 5;       // see row_census.hpp
 row_sum sum_of_space(std::uint64_t n, std::uint64_t at, bytes_view vector, bytes_view heads);
 

@@ -12,18 +12,11 @@ CREATE TABLE index_def(ix INTEGER PRIMARY KEY, space INT, type INT, layout INT, 
                        terms INT, sum INT);
 CREATE TABLE index_object(type INT, id INT, sum INT, terms BLOB, PRIMARY KEY(type, id)) WITHOUT ROWID;
 )";
-constexpr char const* index_tables_count = "SELECT count(*) FROM sqlite_master WHERE name GLOB 'index_*'";
-constexpr char const* older_tables_count = "SELECT count(*) FROM sqlite_master WHERE name = 'index_object_doubtful'";
+constexpr char const* index_tables_count =
+    "SELECT count(*) FROM sqlite_master WHERE name IN ('index_def', 'index_object', 'index_term')";
 constexpr char const* index_tables_removal = R"(
-DROP TRIGGER IF EXISTS index_INSERT; DROP TRIGGER IF EXISTS index_UPDATE; DROP TRIGGER IF EXISTS index_DELETE;
 DROP TABLE IF EXISTS index_def; DROP TABLE IF EXISTS index_object; DROP TABLE IF EXISTS index_term;
 )";
-
-std::string index_trigger(std::string const& change) {
-    return "CREATE TRIGGER index_" + change + " AFTER " + change +
-           " ON object WHEN EXISTS(SELECT 1 FROM index_def) BEGIN DELETE FROM index_def; DELETE FROM index_object; "
-           "DELETE FROM index_term; END";
-}
 
 constexpr auto replaces_any_patch = ~std::uint64_t(0);
 
@@ -48,19 +41,18 @@ store_indexes::tables::tables(store_file& file) : objects(file), terms(file, "in
 
 int store_indexes::open() {
     forget_all();
-    auto& c = *file_.connection_;
-    std::int64_t count = 0, older = 0;
-    int rc = c.query(index_tables_count, count);
-    if (!rc && count) rc = c.query(older_tables_count, older);
-    has_other_tables_ = older;
+    std::int64_t count = 0;
+    int rc = file_.connection_->query(index_tables_count, count);
+    bool const has_all = count == 3;
+    has_bad_tables_ = count && !has_all;
     if (rc || !count) return rc;
-    rc = read_definitions(older);
-    if (!rc && !older) rc = indexes_.empty() && dropped_.empty() ? SQLITE_ERROR : prepare();
-    if (!rc && !older) rc = tables_->terms.open();
+    rc = read_definitions(has_all);
+    if (!rc && has_all) rc = indexes_.empty() && dropped_.empty() ? SQLITE_ERROR : prepare();
+    if (!rc && has_all) rc = tables_->terms.open();
     if (!rc) return rc;
     forget_all();
-    has_other_tables_ = rc == SQLITE_ERROR;
-    return has_other_tables_ ? SQLITE_OK : rc;
+    has_bad_tables_ = rc == SQLITE_ERROR;
+    return has_bad_tables_ ? SQLITE_OK : rc;
 }
 
 int store_indexes::prepare() {
@@ -71,8 +63,8 @@ int store_indexes::prepare() {
     return rc ? rc : tables_->objects.open();
 }
 
-/// Returns SQLITE_ERROR if a checksum is wrong. The indexes of an older release count as empty.
-int store_indexes::read_definitions(bool are_older) {
+/// Returns SQLITE_ERROR if a checksum is wrong.
+int store_indexes::read_definitions(bool have_terms) {
     store_statement all;
     int rc = all.prepare(file_.connection_->db,
                          "SELECT ix, space, type, layout, definition, built_to, terms, sum FROM index_def");
@@ -85,8 +77,9 @@ int store_indexes::read_definitions(bool are_older) {
         index_info const info{id, std::string(q.blob(4)), index_layout(q.integer(3)), q.integer(5),
                               std::uint64_t(q.integer(6))};
         if (definition_sum(ix, space, info) != q.integer(7)) return SQLITE_ERROR;
-        if (space < 0) dropped_.emplace(ix, dropped_index{id, appended_id(id.space, 0)});
-        if (space > 0) indexes_.emplace(id, index{ix, are_older ? index_info{id, info.definition, info.layout} : info});
+        if (space < 0 && have_terms) dropped_.emplace(ix, dropped_index{id, appended_id(id.space, 0)});
+        if (space > 0)
+            indexes_.emplace(id, index{ix, have_terms ? info : index_info{id, info.definition, info.layout}});
         news_.insert(id);
     }
     return rc == SQLITE_DONE ? SQLITE_OK : rc;
@@ -102,11 +95,10 @@ void store_indexes::forget_all() {
 /// Removes the tables. New ones get the definitions that are left.
 void store_indexes::replace_tables(bool makes_new) {
     is_changed_ = file_.takes_long = true;
-    has_other_tables_ = false;
+    has_bad_tables_ = false;
     file_.run(index_tables_removal);
     if (!makes_new) return;
     file_.run(index_tables);
-    for (auto const* change : {"INSERT", "UPDATE", "DELETE"}) file_.run(index_trigger(change).c_str());
     if (int const rc = prepare(); !file_.has_failed()) file_.checked(rc);
     tables_->terms.create();
     for (auto& [id, one] : indexes_) one.is_changed = true;
@@ -161,11 +153,6 @@ write_result store_indexes::apply(index_write const& w) {
     return {};
 }
 
-bool store_indexes::has_tables(store_connection& c) {
-    std::int64_t count = 0;
-    return c.query(index_tables_count, count) == SQLITE_OK && count;
-}
-
 // ---- dropped indexes
 
 /// Returns true if the span may have more.
@@ -216,9 +203,9 @@ void store_indexes::scrub() {
 
 // ---- transactions
 
-/// Other tables go before any object is written, because nothing keeps them up to date.
+/// Bad tables go before any object is written, because nothing keeps them up to date.
 void store_indexes::begin() {
-    if (rare_path<"index: other tables are replaced">(has_other_tables_)) replace_tables(!indexes_.empty());
+    if (rare_path<"index: bad tables are replaced">(has_bad_tables_)) replace_tables(!indexes_.empty());
 }
 
 /// The indexes share their tables, so a damaged row costs all of them.

@@ -10,9 +10,7 @@
 // terms are written in the transaction of their row, and a row that comes without terms becomes stale. Changes that are
 // not saved yet are patches in memory (index_patches.hpp).
 //
-// Releases 0.4 and 0.5 have other tables with these names. They take ours for damaged, and remove them. We replace
-// theirs, and keep only the definitions. Still older releases know no indexes, so triggers empty the tables when one of
-// them changes an object. Our own connection has no triggers.
+// If the table of the terms is missing, the definitions stay, and their indexes are built again.
 // Threads  Only the thread that uses the store_file. Private to lib/store/.
 #pragma once
 #include "index_audit.hpp"
@@ -54,8 +52,6 @@ public:
     // ---- between transactions (store_index_reader.cpp)
     index_answer read(index_read request);
 
-    static bool has_tables(store_connection& c);
-
 private:
     using use = store_statement::use;
     class reader;
@@ -94,7 +90,7 @@ private:
 
     store_file& file_;
     std::unique_ptr<tables> tables_; // null if there are none that can be used
-    bool has_other_tables_ = false;  // they are damaged, or from an older release; the next commit replaces them
+    bool has_bad_tables_ = false;    // they are damaged, or some are missing; the next commit replaces them
     std::map<index_id, index> indexes_;
     std::map<std::int64_t, dropped_index> dropped_;
     std::set<index_id> news_;
@@ -104,7 +100,7 @@ private:
 
     bool is_damaged() const { return tables_ && (tables_->terms.is_damaged() || tables_->objects.is_damaged()); }
     int prepare();
-    int read_definitions(bool are_older);
+    int read_definitions(bool have_terms);
     void forget_all();
     void replace_tables(bool makes_new);
     void create(index_info const& info);

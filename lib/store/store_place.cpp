@@ -151,11 +151,12 @@ boost::system::error_code store_file::copy_to_name() {
     ::close(fd);
     store_handle to;
     int rc = to.open(fresh, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
-    if (!rc) {
+    auto const copy_pages = [&] {
         auto copy = sqlite3_backup_init(to.db, "main", connection_->db, "main");
         if (copy) sqlite3_backup_step(copy, -1);
-        rc = copy ? sqlite3_backup_finish(copy) : sqlite3_errcode(to.db);
-    }
+        return copy ? sqlite3_backup_finish(copy) : sqlite3_errcode(to.db);
+    };
+    if (!rc) rc = outside_migration(copy_pages);
     sqlite3_close(std::exchange(to.db, nullptr));
     if (rc) {
         ::unlink(fresh.c_str());

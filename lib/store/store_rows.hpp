@@ -109,8 +109,6 @@ struct space_write {
     std::uint32_t space = 0;
     std::string vector;
     std::string heads;
-    /// Set if the heads leave out closed runs. The file then gets format 2, which the first release refuses.
-    bool closed = false;
 };
 struct name_write {
     name_kind kind{};
@@ -343,6 +341,7 @@ struct store_options {
     // Called when the sink has the contents of the file. If it returns a suffix, open() moves it to FILE.SUFFIX-N.
     std::function<char const*()> moves_as;
     bool only_existing = false;     // open() fails on an empty file instead of setting it up
+    bool read_only = false;         // the file and its WAL stay as they are: each commit fails with disk_full
     bool forget_power_loss = false; // tests only: synchronous=NORMAL, so a power loss may undo confirmed commits
     dunlin::thresholds thresholds = {};
 };

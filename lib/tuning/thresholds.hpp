@@ -46,7 +46,6 @@ struct thresholds {
     std::size_t hashed_rows = 4096;            // further rows are appended
     std::size_t block_bytes = 4000;            // a larger block of a sorted table is split
     std::size_t journal_bytes = 32 << 10;      // a shorter journal of such a table is not worth replacing
-    std::chrono::seconds rollback_time{600};   // so long after release 0.5 was last seen, no row is appended
 
     // ---- indexes
     std::size_t index_memory_rows = 1000; // a larger index is in memory only while its queries pay for that

@@ -1,7 +1,6 @@
 // Packed (compressed) states: the store returns them unchanged, and they take less room.
 #include "store_folder.hpp"
 #include <dunlin/lib/store/packed.hpp>
-#include <fstream>
 
 namespace dunlin {
 namespace {
@@ -18,19 +17,6 @@ std::string words(std::size_t bytes) {
 state_write packable(std::string const& key, std::string state) {
     may_be_packed(state);
     return {named(key), std::move(state)};
-}
-std::uint32_t format_of(std::string const& path) {
-    std::ifstream file(path);
-    char head[64] = {};
-    file.read(head, sizeof head);
-    // Bytes 60 to 63 of SQLite's header are `user_version`, which is the format number. Two of them are enough.
-    return std::uint32_t(std::uint8_t(head[62])) << 8 | std::uint8_t(head[63]);
-}
-/// Returns the format number of the file. Closes the file first, so that nothing is left in the WAL.
-std::uint32_t format_of(opened& o) {
-    (void)o.file.checkpoint();
-    o.file.close();
-    return format_of(o.options().path);
 }
 
 } // namespace
@@ -62,17 +48,6 @@ TEST(packed, states_take_a_third_of_their_size) {
     std::string back(in_row);
     EXPECT_TRUE(unpack(back));
     EXPECT_TRUE(back == state);
-}
-
-// Packed states need format 2, which the first release cannot read. Only states with texts or lists are packed, and
-// that release has no such types. So packing must not raise the format until a state is really packed.
-TEST(packed, only_packed_states_raise_the_format) {
-    opened plain;
-    plain.write({state_write{named("set"), words(100'000)}, packable("short", words(4'095))});
-    EXPECT_EQ(format_of(plain), 1u);
-    opened with;
-    with.write({packable("note", words(100'000))});
-    EXPECT_EQ(format_of(with), 2u);
 }
 
 TEST(packed, what_does_not_get_smaller_stays_as_it_is) {

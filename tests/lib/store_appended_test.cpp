@@ -14,7 +14,6 @@ struct appending_file : rotten {
 
     explicit appending_file(std::size_t hashed_rows = 20) {
         with.thresholds = {.key_index_rows = 50, .hashed_rows = hashed_rows, .block_bytes = 200, .journal_bytes = 200};
-        file.appends_from_ms = 0;
         open();
         write(new_index());
     }
@@ -54,19 +53,15 @@ struct appending_file : rotten {
     }
 };
 
-TEST(appended_rows, come_only_when_the_file_is_large_and_may_switch) {
+TEST(appended_rows, come_only_when_the_file_is_large) {
     appending_file f;
     f.add(0, 20);
-    f.file.appends_from_ms = 2;
-    f.add(20, 100);
     f.file.close();
-    EXPECT_EQ(f.sql("PRAGMA user_version"), "1");
+    EXPECT_EQ(f.sql("SELECT count(*) FROM sqlite_master WHERE name = 'place'"), "0");
     f.open();
-    f.file.appends_from_ms = 1;
     f.add(0, 130);
     f.file.close();
-    EXPECT_EQ(f.sql("PRAGMA user_version"), "5");
-    EXPECT_EQ(f.sql("SELECT count(*) || ' ' || sum(h < 0) FROM object"), "130 30");
+    EXPECT_EQ(f.sql("SELECT count(*) || ' ' || sum(h < 0) FROM object"), "130 110");
 }
 
 TEST(appended_rows, are_listed_among_the_hashed_ones) {
@@ -128,8 +123,7 @@ TEST(appended_rows, that_are_damaged_are_unknown_until_they_are_written_again) {
             appending_file f;
             f.add(0, 100);
             f.file.close();
-            f.sql("DROP TRIGGER index_UPDATE; DROP TRIGGER index_DELETE;" + damage +
-                  " WHERE key = CAST('key 70.' AS BLOB)");
+            f.sql(damage + " WHERE key = CAST('key 70.' AS BLOB)");
             f.open();
             if (way) f.list({1, way == 1 ? 0U : 1U});
             EXPECT_EQ(load(f.file, named("key 70.")).is, row_presence::damaged) << damage;
@@ -199,7 +193,7 @@ TEST(row_census, lets_a_start_learn_all_ids_without_reading_the_rows) {
     write(0, 3000);
     for (bool const is_known : {true, false, true}) {
         ASSERT_FALSE(file.open(with));
-        if (is_known) { ASSERT_FALSE(file.scan(seen, summary)); } // as if an older release had written the file
+        if (is_known) { ASSERT_FALSE(file.scan(seen, summary)); } // without it, the numbers are missing
         auto const before = disk.counts.reads;
         std::vector<std::int64_t> windows;
         auto found = store_file::learning::more;

@@ -1,6 +1,7 @@
 // store_file alone, on a real disk. It returns what was written, in the same order, and each state records exactly
 // which log rows it includes.
 #include "store_folder.hpp"
+#include <dunlin/lib/store/store_format.hpp>
 #include <fstream>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -202,7 +203,7 @@ TEST(store_file, refuses_a_newer_file_and_one_of_another_program_and_touches_nei
     store_file file;
     EXPECT_EQ(file.open(with), store_errc::foreign_file);
     EXPECT_EQ(contents(with.path), before);
-    sql(with.path, "PRAGMA application_id = 0x64756E6C; PRAGMA user_version = 6;");
+    sql(with.path, "PRAGMA application_id = 0x64756E6C; PRAGMA user_version = " + std::to_string(file_format + 1));
     before = contents(with.path);
     EXPECT_EQ(file.open(with), store_errc::newer_file);
     EXPECT_EQ(contents(with.path), before);
@@ -243,7 +244,7 @@ TEST(store_file, gives_an_older_file_the_column_of_deadlines) {
     opened o;
     o.write({logged(1, "aa"), state_write{named("alice"), "AA"}});
     o.file.close();
-    sql(o.with.path, "DROP INDEX object_ends; ALTER TABLE object DROP COLUMN ends;");
+    sql(o.with.path, "DROP INDEX object_ends; ALTER TABLE object DROP COLUMN ends; PRAGMA user_version = 1");
     o.reopen();
     EXPECT_EQ(load(o.file, named("alice")).state, "AA");
     o.write({state_write{named("bob"), "B", 7}});

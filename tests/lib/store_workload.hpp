@@ -43,7 +43,7 @@ struct workload {
     std::map<std::string, std::uint64_t> dirty;                // object -> first log row not in its stored state
     std::map<std::string, std::vector<std::uint64_t>> pending; // ids not yet in the stored state of "big"
 
-    explicit workload(std::uint64_t seed) : random(seed) { file.appends_from_ms = 0; }
+    explicit workload(std::uint64_t seed) : random(seed) {}
 
     struct batch {
         std::vector<store_write> writes;

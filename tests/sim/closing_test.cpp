@@ -306,34 +306,6 @@ TEST(closing, leaves_nothing_of_nodes_without_a_file) {
     EXPECT_EQ(score(c, 0, "alice"), 20);
 }
 
-TEST(closing, gives_the_file_a_number_that_earlier_programs_refuse) {
-    restarting c(1, seed(809));
-    auto format = [&] {
-        c.stop(0);
-        sqlite3* db = nullptr;
-        EXPECT_EQ(sqlite3_open_v2("node.db", &db, SQLITE_OPEN_READWRITE, c.disk(0).vfs_name()), SQLITE_OK);
-        std::string text;
-        auto read = [](void* to, int, char** values, char**) {
-            *static_cast<std::string*>(to) = values[0];
-            return 0;
-        };
-        EXPECT_EQ(sqlite3_exec(db, "PRAGMA locking_mode=EXCLUSIVE", nullptr, nullptr, nullptr), SQLITE_OK);
-        EXPECT_EQ(sqlite3_exec(db, "PRAGMA user_version", read, &text, nullptr), SQLITE_OK);
-        sqlite3_close(db);
-        c.restart(0);
-        return text;
-    };
-    change(c, 0, "alice", one_more, true);
-    EXPECT_EQ(format(), "1");
-    for (int k = 0; k < 70; ++k) {
-        change(c, 0, "alice", one_more, true);
-        c.advance(1s);
-        c.renew(0);
-    }
-    EXPECT_GT(c.closings(0), 0u);
-    EXPECT_EQ(format(), "2");
-}
-
 namespace {
 
 /// Adds 1 to the score of one of four players, changes another field at random, and waits until that is saved.

@@ -441,9 +441,9 @@ private:
             return damage_an_index(i);
         case 10:
             return check_indexes(i);
-        default: // an older release, which changes a row and knows nothing of indexes
+        default: // as a migration does
             c_.stop(i);
-            change_file(c_, i, "UPDATE object SET ends = ends");
+            change_file(c_, i, "DROP TABLE IF EXISTS index_term");
             start(i);
         }
     }

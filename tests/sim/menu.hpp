@@ -113,7 +113,6 @@ inline dunlin::thresholds draw_thresholds(dunlin::sim::generator& c) {
     draw(t.hashed_rows, 1, 64);
     draw(t.block_bytes, 32, 1000);
     draw(t.journal_bytes, 16, 1000);
-    if (c.happens(share)) t.rollback_time = std::chrono::seconds(c.below(3));
     return t;
 }
 

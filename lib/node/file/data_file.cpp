@@ -3,7 +3,6 @@
 #include "../../backup/backup_file.hpp"
 #include "../../space/core/members/member_names.hpp"
 #include "../../store/store_aside.hpp"
-#include "../../store/store_format.hpp"
 #include "../context/settings_check.hpp"
 #include <filesystem>
 
@@ -122,38 +121,7 @@ void data_file::note_run(std::uint32_t run) {
     write_run();
 }
 
-void data_file::write_run() {
-    encoder bytes;
-    bytes.u(highest_run());
-    bytes.i(older_ms_);
-    bytes.i(began_ms_);
-    store_->write(meta_write{meta_run, bytes.take()});
-}
-
-void data_file::note_older_members(bool are_there) {
-    auto const next = are_there ? INT64_MAX : std::min<std::int64_t>(older_ms_, node_.seams.clock.wall_now().count());
-    if (std::exchange(older_ms_, next) != next && store_ && stage_ == stage::open && !is_copy_ &&
-        !node_.state.is(repair_stage::ordered))
-        write_run();
-    if (store_) store_->append_from(end_of_rollback_ms());
-}
-
-/// A new member cannot know who has left before it came, so it waits as if an older one had just left.
-std::int64_t data_file::end_of_rollback_ms() const {
-    auto const last_ms = std::max(older_ms_, began_ms_);
-    if (has_switched_ || !last_ms) return 0;
-    auto const patience = std::chrono::milliseconds(file_options().thresholds.rollback_time).count();
-    return std::min<std::int64_t>(last_ms, never_ms - patience) + patience;
-}
-
-bool data_file::has_known_older_within(std::chrono::milliseconds time) const {
-    return older_ms_ && older_ms_ > (node_.seams.clock.wall_now() - time).count();
-}
-
-void data_file::note_switch() {
-    if (!std::exchange(has_switched_, true) && store_) write_number(meta_switched, 1);
-    if (store_) store_->append_from(0);
-}
+void data_file::write_run() { write_number(meta_run, highest_run()); }
 
 void data_file::note_seed(std::string const& seed) {
     used_seeds_.push_back(seed);
@@ -234,10 +202,8 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     if (order_) take_order(found->run);
     enter(stage::open);
     began_empty_ = !found->run;
-    began_ms_ = began_empty_ && !is_alone() ? node_.seams.clock.wall_now().count() : found->began_ms;
     if (auto const copied_run = is_simulated() ? std::string() : note(copy_note); !copied_run.empty()) {
-        is_copy_ =
-            copied_run == std::to_string(found->run); // an older release ignores the note, and may have used the file
+        is_copy_ = copied_run == std::to_string(found->run); // with another number, a run has used the file
         if (!is_copy_) erase_note(file_options(), copy_note);
     }
     used_seeds_ = addresses_in(found->used_seeds);
@@ -248,8 +214,6 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
     auto run = number_after(std::max(found->run, run_before_), node_.seams.clock.wall_now());
     if (node_.outside && node_.outside->run) run = node_.outside->run;
     writer_ = {id(), run, std::uint32_t(node_.seams.chance.next())};
-    older_ms_ = found->older_ms.value_or(began_empty_ ? 0 : node_.seams.clock.wall_now().count());
-    has_switched_ = found->has_switched;
     if (!is_copy_) write_run();
     trust_.opened(*found, id(), is_simulated() ? std::string() : path_);
     co_return found;
@@ -421,7 +385,6 @@ void data_file::reopened(file_content& found, boost::system::error_code ec, stor
                     " meanwhile: nothing more is saved; restart this node");
     if (stage_ != stage::failed) return;
     if (found.run < highest_run()) write_run();
-    if (has_switched_ && !found.has_switched) write_number(meta_switched, 1);
     if (cluster_.value_or(0) != found.cluster) join_cluster(cluster_.value_or(0));
     trust_.reopened();
     reopen_delay_ = std::chrono::seconds(1);

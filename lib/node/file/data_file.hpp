@@ -71,13 +71,6 @@ public:
     /// The same for a procedure. Returns timed_out after `patience`.
     awaitable<error_code> written(std::optional<std::chrono::seconds> patience = {});
     void note_run(std::uint32_t run);
-    /// Call it with each view of the cluster: whether some member has release 0.5 or older.
-    void note_older_members(bool are_there);
-    /// True if such a release has used this file, or was a member, within this time.
-    bool has_known_older_within(std::chrono::milliseconds time) const;
-    /// The commits of the cluster have switched (lib/decide/commit.hpp), so such a release must not use the file.
-    void note_switch();
-    bool has_switched() const { return has_switched_; }
     void note_seed(std::string const& seed);
     void note_heir(node_id const& heir);
     /// The next start moves the file aside, and joins these addresses.
@@ -116,9 +109,7 @@ private:
     std::optional<node_id> heir_;
     std::vector<std::string> former_peers_, used_seeds_;
     bool began_empty_ = true; // no earlier run has used the file
-    bool is_copy_ = false, has_switched_ = false;
-    std::int64_t older_ms_ = 0; // when it has last known an older release; INT64_MAX while it does
-    std::int64_t began_ms_ = 0; // when the file was made, if its node did not begin alone
+    bool is_copy_ = false;
     std::unique_ptr<timer> reopen_timer_;
     std::chrono::seconds reopen_delay_{1};
     std::function<void()> after_reopening_, give_up_writing_; // they end the waits of mend() and written()
@@ -127,7 +118,6 @@ private:
     store_options file_options() const;
     void check_restored(std::string const& owner);
     void write_run();
-    std::int64_t end_of_rollback_ms() const;
     void write_number(std::uint32_t key, std::uint64_t number);
     awaitable<std::shared_ptr<file_content>> read();
     void was_moved_aside(file_content const& old, std::string const& to);

@@ -1,7 +1,6 @@
 #include "file_content.hpp"
 #include "../../space/core/entries/log_row.hpp"
 #include "../../space/core/state/join_progress.hpp"
-#include "../../store/store_format.hpp"
 #include <algorithm>
 
 namespace dunlin {
@@ -19,12 +18,7 @@ void file_content::on_name(name_kind kind, std::uint32_t number, bytes_view byte
 }
 
 void file_content::on_meta(std::uint32_t key, bytes_view value) {
-    if (decoder in(value); key == meta_run) {
-        run = std::uint32_t(in.u());
-        if (!in.done()) older_ms = in.i();
-        if (!in.done()) began_ms = in.i();
-    }
-    has_switched = has_switched || key == meta_switched;
+    if (key == meta_run) run = std::uint32_t(decoder(value).u()); // in files of 0.6, two unused times follow
     if (key == meta_sound_votes) sound_votes = value;
     if (key == meta_clean_stop) clean_stop = value;
     if (key == meta_leaving) leaving = value;

@@ -21,7 +21,7 @@ constexpr std::uint32_t meta_unarchived_drops = 31;
 /// Key of `meta`: the restored spaces that the roster does not describe yet (space_set::note_restored).
 constexpr std::uint32_t meta_restored_spaces = 32;
 
-/// The name that a dropped space gets in the file. It looks like that of staging rows, which older releases skip.
+/// The name that a dropped space gets in the file. It looks like that of staging rows, which nobody serves.
 std::string dropped_space_name(std::uint32_t number, std::string const& space);
 
 class file_content final : public store_sink {
@@ -33,12 +33,10 @@ public:
     std::map<std::uint32_t, std::string> dropped; // the same for dropped spaces
     std::vector<std::uint32_t> never_synced;      // the numbers of spaces
     std::uint32_t run = 0;
-    std::optional<std::int64_t> older_ms; // follows the run in its row. Releases up to 0.5 leave it out
-    std::int64_t began_ms = 0;            // follows that
     std::uint64_t cluster = 0;
     std::string sound_votes, clean_stop, leaving, restored_as, used_seeds, archived, unarchived_drops,
         restored_spaces; // from these rows
-    bool is_removed = false, is_outdated = false, has_switched = false, is_half_restored = false;
+    bool is_removed = false, is_outdated = false, is_half_restored = false;
     std::vector<store_damage> damage;
     std::uint64_t checkpoint_row = 0; // must be set before take() is called
 

@@ -9,19 +9,14 @@ namespace dunlin {
 // ---- which indexes the file keeps
 
 /// Goes on with the indexes of the file whose terms this program can find. The rows that it writes become stale in the
-/// others. An index with the words of release 0.5 is built anew.
+/// others.
 void indexes::take_stored() {
     if (!space_.file.exists() || context_.ended() || !context_.state.is(start_stage::done) || !space_.file.number())
         return;
     for (auto const& info : space_.file->indexes(space_.file.number())) {
         auto& type = space_.types.codec.type_of(info.id.type);
         if (dropped_.contains(info.id)) continue;
-        if (auto const shape = dunlin::shape_of(info.definition, *type.ops)) {
-            store(of(type, *shape));
-        } else if (auto const older = shape_with_older_words(info.definition, *type.ops)) {
-            drop_stored(info.id);
-            store(of(type, *older));
-        }
+        if (auto const shape = dunlin::shape_of(info.definition, *type.ops)) store(of(type, *shape));
     }
 }
 
@@ -33,7 +28,7 @@ void indexes::store(field_index& x) {
     load_pending(x.of);
 }
 
-/// It leaves 32 indexes to the queries, as programs of release 0.4 expect.
+/// It leaves 32 indexes to the queries.
 void indexes::prepare(object_type& type, index_shape const& shape) {
     auto& x = of(type, shape);
     auto const count = std::ranges::count_if(x.of.all, [](auto const& one) { return exists(*one); });
