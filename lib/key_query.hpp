@@ -80,9 +80,6 @@ struct key_page {
 
 class key_query {
 public:
-    /// Deprecated: limit() takes any number.
-    static constexpr std::size_t limit_max = 10'000;
-
     ///@{
     /// objects_of::keys() and any_objects::keys() call these.
     key_query(query_scope in, struct_ops const& type);

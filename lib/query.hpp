@@ -421,8 +421,6 @@ template <class T, class F> class query : public basic_object_group<T> {
 public:
     using value_type = typename query_value<F>::type;
     using rows = ranking<value_type>;
-    /// Deprecated: limit() takes any number.
-    static constexpr std::size_t limit_max = 10'000;
 
     explicit query(query_builder built) : basic_object_group<T>(std::move(built)) { this->built_.declare(); }
 

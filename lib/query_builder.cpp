@@ -114,7 +114,7 @@ std::string query_builder::value_kinds() const {
 query_plan query_builder::plan() const {
     bool const compares = compares_references(*type_, wish);
     if (!compares && !has_integer_keys(*type_)) return plan_query(*type_, wish);
-    return plan_with_numbers(*type_, wish, compares && !scope_.storage().has_older_holders(scope_));
+    return plan_with_numbers(*type_, wish, compares);
 }
 
 query_body query_builder::body() const {
@@ -181,7 +181,8 @@ awaitable<query_explanation> explain_query(query_builder of) {
     auto const page = co_await rules::read_exactly(of.body());
     query_explanation made{shape.examined ? "" : index_title(definition_of(shape, of.type())), page.examined,
                            page.rows.size()};
-    for (auto const& title : page.indexes) made.index += (made.index.empty() ? "" : " or ") + title;
+    if (shape.examined)
+        for (auto const& title : page.indexes) made.index += (made.index.empty() ? "" : " or ") + title;
     constexpr std::string_view hidden_order = ",$number"; // of integer keys: the query has not named it
     for (std::size_t at = 0; (at = made.index.find(hidden_order, at)) != std::string::npos;)
         made.index.erase(at, hidden_order.size());

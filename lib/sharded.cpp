@@ -92,20 +92,11 @@ awaitable<std::string> sharding::call_at(std::optional<node_id> holder, address 
     co_return std::move(bytes);
 }
 
-awaitable<std::optional<std::string>> sharding::unless_older(awaitable<std::string> calling) {
-    try {
-        co_return co_await std::move(calling);
-    } catch (boost::system::system_error const& e) {
-        if (e.code() != node_errc::older_member) throw;
-    }
-    co_return std::nullopt;
-}
-
 sharded node::sharded(std::string const& name, shard_options const& o) const {
     thread_check::scope const inside(*body()->context.threads);
     auto& all = body()->sharded_spaces();
     all.named(name, o);
-    service::offer_reads(all.own_offers(), service::write_words);
+    service::offer_reads(all.own_offers());
     service::offer_writes(all.own_offers());
     rules::offer_steps(all.own_offers());
     transacting::offer_steps(all.own_offers());

@@ -68,6 +68,12 @@ template <class... T> std::tuple<T...> decoded(bytes_view bytes, void (*refuse)(
     if (!std::apply([&](auto&... v) { return (take(v) && ...); }, all) || !in.finished()) refuse();
     return all;
 }
+
+/// The same two for the result of std::tie().
+template <class... T> std::string encoded_parts(std::tuple<T&...> parts) {
+    return std::apply([](auto const&... part) { return encoded(part...); }, parts);
+}
+template <class... T> void decode_parts(bytes_view bytes, std::tuple<T&...> parts) { parts = decoded<T...>(bytes); }
 } // namespace sharding
 
 /// Calls a function on a node that holds the shard of its key. It is cheap to copy.

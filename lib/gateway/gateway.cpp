@@ -31,7 +31,7 @@ bool parse(gateway::request const& q, web::request& out) {
 } // namespace
 
 gateway::gateway(node const& n, gateway_options o) : server_(std::make_shared<web::server>(n.body(), std::move(o))) {
-    server_->router().serve_shards(server_);
+    server_->router().serve_shards();
     server_->follow_token_files();
 }
 gateway::~gateway() {

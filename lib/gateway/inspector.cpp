@@ -62,6 +62,8 @@ char const* name_of_state(readiness r) {
         return "stopping";
     case readiness::wrong_shards:
         return "wrong_shards";
+    case readiness::other_protocol:
+        return "other_protocol";
     case readiness::stopped:
         return "stopped";
     }

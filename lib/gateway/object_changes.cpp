@@ -34,54 +34,13 @@ awaitable<bool> require_change(permit& asks, request const& q, bool is_edit) {
     co_return may_read;
 }
 
-/// An edit of a text, as the two steps of a write request.
-class text_change {
-public:
-    text_change(space in, request const& q, target const& t, std::string const& path, std::shared_ptr<permit> asks,
-                std::chrono::milliseconds deadline)
-        : in_(std::move(in)), q_(q), edit_(q.body), text_(t[2], t[3], path, edit_.version, text_unit::utf16),
-          asks_(std::move(asks)), deadline_(deadline) {
-        if (asks_) asks_->what.operations = {edit_.at_path(read_path(path))};
-    }
-
-    void add_to(service::write_request& r) {
-        r.shows_json = r.repeat.shows_current = false;
-        auto const edit = [this](any_ref const& object) {
-            auto& body = *in_.body();
-            std::string reply;
-            text_.edit(found(object), edit_, body.known(), dot(body.self(), body.known()[body.self()].number + 1),
-                       reply);
-            return reply;
-        };
-        r.change = service::own_edit{[this](any_ref object) { return prepare(std::move(object)); }, edit};
-    }
-
-private:
-    space const in_;
-    request const& q_;
-    text_edit const edit_;
-    shown_text text_;
-    std::shared_ptr<permit> const asks_;
-    std::chrono::milliseconds const deadline_;
-
-    dunlin::object& found(any_ref const& object) const {
-        auto& body = *in_.body();
-        body.turns().try_seal(); // new characters get their ids only when the turn ends
-        return *body.find(*body.find_type(object.type()), object.key());
-    }
-
-    awaitable<void> prepare(any_ref object) {
-        co_await until_arrived(in_, object, text_, deadline_);
-        // A version follows its list element. So the program must also allow the place where that element is now.
-        if (!asks_ || text_.path(found(object)) == asks_->what.operations[0].path) co_return;
-        asks_->what.operations[0].path = text_.path(found(object));
-        co_await require_change(*asks_, q_, true);
-    }
-};
+awaitable<void> require_edit_at(std::shared_ptr<permit> asks, std::vector<std::string> path) {
+    asks->what.operations.at(0).path = std::move(path);
+    co_await asks->require();
+}
 } // namespace
 
-awaitable<bool> objects::ask_for_change(permit& asks, request const& q, target& t) {
-    auto const text = q.method == verb::patch ? t.take("text") : std::nullopt;
+awaitable<bool> objects::ask_for_change(permit& asks, request const& q, std::optional<std::string> const& text) {
     asks.what.operations = text ? std::vector{text_edit(q.body).at_path(read_path(*text))} : operations_of(q);
     return require_change(asks, q, text.has_value());
 }
@@ -128,19 +87,18 @@ outcome objects::change_now(served_space& s, request const& q, target& t, respon
 /// Changes or erases an object of a space that is open here.
 awaitable<void> objects::change(call& c) const {
     query_scope const in(c.s.all.space());
-    auto const text = c.t.take("text"); // for a text edit: the path of the text
-    if (text && c.q.method == verb::delete_) c.t.refuse("DELETE erases an object, not a text: leave out 'text'.");
+    auto const text = take_text_path(c.q, c.t);
     auto r = write_request_of(c.q, c.t, c.earlier, c.asks != nullptr, options_.kept_max());
     if (c.t.why()) co_return c.a.problem(c.t.why());
-    std::optional<text_change> edit;
-    if (text) edit.emplace(in.in(), c.q, c.t, *text, c.asks, c.earlier.deadline());
     if (c.asks) {
-        if (!edit) c.asks->what.operations = operations_of(c.q);
-        bool const may_read = co_await require_change(*c.asks, c.q, edit.has_value());
+        bool const may_read = co_await ask_for_change(*c.asks, c.q, text);
         if (!may_read) hide_object(r);
     }
-    if (edit) edit->add_to(r);
-    if (c.ticket) r.may_begin = [&] { return c.ticket->may_begin(in.in().body()->context().now()); };
+    if (text) {
+        move_check may_move;
+        if (c.asks) may_move = std::bind_front(require_edit_at, c.asks);
+        set_edit(r, edit_of_text(in.in(), r, *text, c.q.body, std::move(may_move)));
+    }
     r.may_share_entry =
         c.s.is_here && !c.q.is_conditional && !r.copies && !r.waits_for_rights && !r.deadline && r.tokens.empty();
     bool const needs_disk = r.confirm == service::confirmation::saved;

@@ -217,20 +217,19 @@ awaitable<void> objects::name_types(query_scope in, target& t, std::shared_ptr<p
     co_await show_names("types", std::move(names), asks.get(), a.body);
 }
 
-/// The read of a text is the first report of its feed.
+awaitable<void> objects::show_first_report(std::unique_ptr<feed> from, response& a) {
+    co_await from->begin();
+    co_await from->read(a.body);
+    a.body += '\n';
+}
+
 awaitable<void> objects::read(call& c) {
     auto& t = c.t;
     std::optional<text_query> text;
     if (t.has("text")) text.emplace(t);
     t.finish("watch, reach, deadline, text, and with text also since and unit");
     if (t.why()) co_return c.a.problem(t.why());
-    if (text) {
-        auto from = feed_of_text(c.s.all, t, *text, c.earlier.deadline());
-        co_await from->begin();
-        co_await from->read(c.a.body);
-        c.a.body += '\n';
-        co_return;
-    }
+    if (text) co_return co_await show_first_report(feed_of_text(c.s.all, t, *text, c.earlier.deadline()), c.a);
     service::object_request const one{std::string(t[2]), std::string(t[3])};
     auto json = co_await service::ask(c.s.all.space(), one);
     show_found(std::move(json), t, c.s.all.space().synced(), c.a);

@@ -37,8 +37,8 @@ public:
     /// Returns the feed for a watch. On failure, throws, or returns null and writes the error to `a`.
     std::unique_ptr<feed> watch(target& t, std::string_view tokens, std::shared_ptr<applicant const> const& who,
                                 response& a);
-    /// Answers the requests that other gateways pass on to this node, as long as `owner` and the result exist.
-    std::shared_ptr<sharding::offers const> offer_to_gateways(std::weak_ptr<void> owner);
+    /// Serves the watches and the texts of this node's shards to other gateways, as long as the result exists.
+    std::shared_ptr<sharding::offers const> offer_to_gateways() const;
     void add(served_index index) { indexes_.push_back(std::move(index)); }
     std::deque<served_index> const& indexes() const { return indexes_; }
 
@@ -57,7 +57,6 @@ private:
         response& a;
         std::shared_ptr<permit> asks; // null if the program does not authorize requests
         earlier_changes earlier;
-        sharding::call_ticket* ticket = nullptr; // if the request was forwarded
     };
 
     std::shared_ptr<node_body> node_;
@@ -65,7 +64,6 @@ private:
     boost::unordered_flat_map<std::string, std::shared_ptr<served_space>, name_hash, std::equal_to<>> spaces_;
     std::size_t spaces_kept_ = 0; // how many were left when the closed ones were last forgotten
     std::deque<served_index> indexes_;
-    bool serves_gateways_ = false; // false in a mounted inspector, whose peers have no gateways either
 
     /// Null if the space is not open. Keep the result while you wait, because the space may be closed meanwhile.
     std::shared_ptr<served_space> find(std::string_view space);
@@ -87,18 +85,17 @@ private:
     /// `json` is null if there is no such object.
     static void show_found(std::string json, target const& t, bool is_synced, response& a);
     static awaitable<void> read(call& c);
+    /// The read of a text is the first report of its feed.
+    static awaitable<void> show_first_report(std::unique_ptr<feed> from, response& a);
     awaitable<void> change(call& c) const;
-    /// Asks the program for a change that another node will make. Returns whether the answer may show the object.
-    static awaitable<bool> ask_for_change(permit& asks, request const& q, target& t);
+    /// Asks the program for a change, or for an edit of the `text`. Returns whether the answer may show the object.
+    static awaitable<bool> ask_for_change(permit& asks, request const& q, std::optional<std::string> const& text);
 
     // forwarding.cpp
     awaitable<void> forward(sharding::address to, request const& q, target& t, std::shared_ptr<permit> asks,
                             response& a) const;
     struct forwarded;
-    awaitable<bool> ask_any_holder(forwarded const& f, response& a) const;
-    static awaitable<void> ask_gateway_of_holder(forwarded const& f, response& a);
-    awaitable<std::string> answer_forwarded(std::weak_ptr<void> owner, std::string shard, std::string arguments,
-                                            std::shared_ptr<sharding::call_ticket> ticket);
+    awaitable<void> ask_holder(forwarded const& f, response& a) const;
     static std::unique_ptr<feed> forwarded_feed(sharding::address const& to, target& t, earlier_changes const& earlier);
     static awaitable<void> stream_feed(space here, std::string arguments, sharding::sink send);
 };

@@ -51,8 +51,8 @@ public:
     void add(served_index index) { objects_.add(index); }
     void add(served_reference one) { references_.push_back(std::move(one)); }
     void add(served_view one) { views_.push_back(std::move(one)); }
-    /// From now on this node answers the requests for its shards that other gateways pass on. `owner` owns the router.
-    void serve_shards(std::weak_ptr<void> owner) { offers_ = objects_.offer_to_gateways(std::move(owner)); }
+    /// From now on this node serves the watches and the texts of its shards to other gateways.
+    void serve_shards() { offers_ = objects_.offer_to_gateways(); }
 
 private:
     std::shared_ptr<node_body> node_;

@@ -1,5 +1,6 @@
-// Text requests: the reads and watches of a text with its version (shown_text.hpp).
+// Text requests: the reads, watches and edits of a text with its version (shown_text.hpp).
 #pragma once
+#include "../service/write_request.hpp"
 #include "feed.hpp"
 #include "shown_text.hpp"
 #include "target.hpp"
@@ -19,8 +20,11 @@ struct text_query {
 std::unique_ptr<feed> feed_of_text(any_objects const& in, target const& t, text_query const& q,
                                    std::chrono::milliseconds deadline);
 
-/// Waits until this node has all that the version includes. Call it on the executor of the space.
-awaitable<void> until_arrived(space const& in, any_ref const& object, shown_text& version,
-                              std::chrono::milliseconds deadline);
+/// Gets the path at which the text is now, and throws if it must not be edited there.
+using move_check = std::function<awaitable<void>(std::vector<std::string> path)>;
+/// The change of `r` for the edit in `body`. A version follows its list element, so the text may have left `path`. Then
+/// `may_move` is asked, unless it is null. Use the result on the executor of the space.
+service::own_edit edit_of_text(space const& in, service::write_request const& r, std::string const& path,
+                               std::string_view body, move_check may_move);
 
 } // namespace dunlin::web

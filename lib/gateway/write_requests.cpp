@@ -71,6 +71,17 @@ service::write_request write_request_of(request const& q, target& t, earlier_cha
     return r;
 }
 
+std::optional<std::string> take_text_path(request const& q, target& t) {
+    auto path = t.take("text");
+    if (path && q.method == verb::delete_) t.refuse("DELETE erases an object, not a text: leave out 'text'.");
+    return path;
+}
+
+void set_edit(service::write_request& r, service::own_edit edit) {
+    r.shows_json = r.repeat.shows_current = false;
+    r.change = std::move(edit);
+}
+
 void hide_object(service::write_request& r) {
     r.shows_json = false;
     r.repeat.shows_current = true; // the kept reply may have been made for another user

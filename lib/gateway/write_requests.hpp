@@ -23,6 +23,10 @@ service::write_repeat repeat_of(request const& q, std::string const& scope, std:
 /// Sets t.why() if something is wrong. `is_authorized`: the program is asked for each request.
 service::write_request write_request_of(request const& q, target& t, earlier_changes const& earlier, bool is_authorized,
                                         std::size_t kept_max);
+/// Takes the parameter `text`, which makes the request an edit of the text at that path. Call it before the above.
+std::optional<std::string> take_text_path(request const& q, target& t);
+/// An edit has a reply of its own, which does not show the object.
+void set_edit(service::write_request& r, service::own_edit edit);
 /// For a client that may change the object, but not read it.
 void hide_object(service::write_request& r);
 

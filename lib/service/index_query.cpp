@@ -14,29 +14,20 @@ value_test read_test(bytes_view bytes) {
     return {std::move(one_of), std::move(least), std::move(below)};
 }
 
-/// What release 0.3 does not know.
-std::string additions_of(index_query const& q) {
-    std::vector<std::string> tests{test_bytes(q.range.bounds)};
-    std::ranges::transform(q.range.filters, std::back_inserter(tests), test_bytes);
-    return encoded(q.index.filters, q.index.is_counted, std::uint64_t(q.index.origin), q.range.groups,
-                   q.range.groups_overlap, tests, q.range.wants_total, std::uint64_t(q.range.result));
-}
+/// The parts of a query that travel in another form.
+struct flat_parts {
+    std::uint64_t origin = 0, result = 0, limit = 0, pin = 0;
+    std::optional<std::string> after_key{};
+    std::string after_value{}, examined{};
+    std::vector<std::string> tests{}; // the bounds, and then the filters
+    std::optional<std::int64_t> time_ms{};
+};
 
-void read_additions(bytes_view bytes, index_query& to) {
-    using texts = std::vector<std::string>;
-    std::uint64_t origin = 0, result = 0;
-    texts tests;
-    std::tie(to.index.filters, to.index.is_counted, origin, to.range.groups, to.range.groups_overlap, tests,
-             to.range.wants_total, result) =
-        decoded<texts, bool, std::uint64_t, maybe_texts, bool, texts, bool, std::uint64_t>(bytes);
-    if (origin > std::uint64_t(row_origin::scan) || result > std::uint64_t(index_result::estimate) ||
-        tests.size() != to.index.filters.size() + 1)
-        throw_other_types();
-    to.index.origin = row_origin(origin);
-    to.range.result = index_result(result);
-    if (to.range.groups) std::ranges::sort(*to.range.groups);
-    to.range.bounds = read_test(tests[0]);
-    std::transform(tests.begin() + 1, tests.end(), std::back_inserter(to.range.filters), read_test);
+template <class Query> auto travelling(Query& q, flat_parts& f) {
+    auto& r = q.range;
+    return std::tie(q.index.type, q.index.fields, q.index.filters, q.index.is_counted, f.origin, f.examined, r.group,
+                    r.groups, r.groups_overlap, r.from, r.to, r.descending, f.after_key, f.after_value, f.limit,
+                    f.tests, r.wants_total, f.result, f.time_ms, f.pin);
 }
 } // namespace
 
@@ -57,40 +48,32 @@ index_shape index_name::shape_in(struct_ops const& declared) const {
 }
 
 std::string index_query::bytes() const {
-    if (moment) return encoded(moment->time_ms, moment->pin, index_query{index, range}.bytes());
-    auto const after_key = range.after ? std::optional(range.after->key) : std::nullopt;
-    auto first = encoded(index.type, index.fields, range.group, range.from, range.to, range.descending, after_key,
-                         range.after ? range.after->value : std::string(), std::uint64_t(range.limit));
-    static auto const& no_additions = *new auto(additions_of({}));
-    auto const additions = additions_of(*this);
-    auto const examined = index.examined ? index.examined->bytes() : index.examined_bytes;
-    if (!examined.empty()) return encoded(std::uint64_t(0), first, additions, examined);
-    return additions == no_additions ? std::move(first) : encoded(true, first, additions);
+    flat_parts f{std::uint64_t(index.origin), std::uint64_t(range.result), range.limit};
+    f.examined = index.examined ? index.examined->bytes() : index.examined_bytes;
+    if (range.after) std::tie(f.after_key, f.after_value) = std::tie(range.after->key, range.after->value);
+    if (moment) std::tie(f.time_ms, f.pin) = std::tie(moment->time_ms, moment->pin);
+    f.tests.push_back(test_bytes(range.bounds));
+    std::ranges::transform(range.filters, std::back_inserter(f.tests), test_bytes);
+    return encoded_parts(travelling(*this, f));
 }
 
 index_query index_query::read(bytes_view bytes) {
-    using text = std::string;
-    using maybe_text = std::optional<text>;
-    text first, additions, examined, inner;
-    std::optional<query_moment> at;
-    if (bytes.starts_with(value_codec<std::int64_t>::kind)) {
-        at.emplace();
-        std::tie(at->time_ms, at->pin, inner) = decoded<std::int64_t, std::uint64_t, text>(bytes);
-        bytes = inner;
-    }
-    if (bytes.starts_with(value_codec<bool>::kind))
-        std::tie(std::ignore, first, additions) = decoded<bool, text, text>(bytes);
-    if (bytes.starts_with(value_codec<std::uint64_t>::kind))
-        std::tie(std::ignore, first, additions, examined) = decoded<std::uint64_t, text, text, text>(bytes);
-    if (!first.empty()) bytes = first;
-    auto const [type, fields, group, from, to, descending, after_key, after_value, limit] =
-        decoded<text, std::vector<text>, text, maybe_text, maybe_text, bool, maybe_text, text, std::uint64_t>(bytes);
-    index_query found{{type, fields}, {from, to, descending, 0, limit, {}, group}};
-    if (after_key) found.range.after = index_row{*after_key, after_value};
-    found.moment = at;
-    if (!first.empty()) read_additions(additions, found);
-    found.index.examined_bytes = std::move(examined);
-    return found;
+    index_query q;
+    flat_parts f;
+    decode_parts(bytes, travelling(q, f));
+    if (f.origin > std::uint64_t(row_origin::scan) || f.result > std::uint64_t(index_result::estimate) ||
+        f.tests.size() != q.index.filters.size() + 1)
+        throw_other_types();
+    q.index.origin = row_origin(f.origin);
+    q.index.examined_bytes = std::move(f.examined);
+    q.range.result = index_result(f.result);
+    q.range.limit = f.limit;
+    if (f.after_key) q.range.after = index_row{std::move(*f.after_key), std::move(f.after_value)};
+    if (f.time_ms) q.moment = query_moment{f.pin, *f.time_ms};
+    if (q.range.groups) std::ranges::sort(*q.range.groups);
+    q.range.bounds = read_test(f.tests[0]);
+    std::transform(f.tests.begin() + 1, f.tests.end(), std::back_inserter(q.range.filters), read_test);
+    return q;
 }
 
 } // namespace dunlin::sharding

@@ -28,7 +28,6 @@ struct index_query {
     index_range range; // `skip` is not sent
     std::optional<query_moment> moment{};
 
-    /// A holder of release 0.3 can read them, unless the query needs more than that release has.
     std::string bytes() const;
     static index_query read(bytes_view bytes);
 };

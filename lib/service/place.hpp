@@ -57,8 +57,6 @@ public:
     virtual void declare(query_scope const& in, struct_ops const& type) const = 0;
     /// The structs that the program has declared here.
     virtual std::vector<struct_ops const*> declared(query_scope const& in) const = 0;
-    /// True if a node of release 0.5 or older may have to answer a query.
-    virtual bool has_older_holders(query_scope const& /*in*/) const { return false; }
     /// Runs the step where the object with this key is. It may run twice.
     virtual awaitable<std::string> run(query_scope const& in, step const& what, std::string_view key,
                                        std::string arguments) const = 0;

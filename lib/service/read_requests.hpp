@@ -51,27 +51,27 @@ struct object_request { // the object, or null
     auto sent() { return std::tie(type, key); }
 };
 struct selected_request { // null also if it fails the conditions
-    static constexpr auto name = "dunlin.object#2";
+    static constexpr auto name = "dunlin.selected";
     std::string key, query; // index_query::bytes()
     auto sent() { return std::tie(key, query); }
 };
-struct reached_request { // the object after storage::reach(); empty from release 0.4
-    static constexpr auto name = "dunlin.reached#2";
+struct reached_request { // the object after storage::reach()
+    static constexpr auto name = "dunlin.reached";
     std::string type, key;
     std::vector<std::string> tokens;
     std::int64_t deadline_ms = 0;
     auto sent() { return std::tie(type, key, tokens, deadline_ms); }
 };
 struct import_request { // see in_space/import.cpp
-    static constexpr auto name = "import";
-    std::string type, how, rows;
+    static constexpr auto name = "dunlin.import";
+    std::string type, how, source, rows;
     arrival arrived{};
-    bool is_verbatim() const { return rows.starts_with(' '); }
+    bool is_verbatim() const { return source == "stored"; }
     bool writes() const { return how == "write" || how == "replace" || how == "release"; }
-    auto sent() { return std::tie(type, how, rows); }
+    auto sent() { return std::tie(type, how, source, rows); }
 };
 struct watch_request { // the object when it differs; empty: ask again
-    static constexpr auto name = "watch";
+    static constexpr auto name = "dunlin.watch";
     std::string type, key, seen; // seen: hash64() of the JSON that the caller has, in decimal
     auto sent() { return std::tie(type, key, seen); }
 };

@@ -61,10 +61,11 @@ struct json_operations {
     std::string text;
     std::string words{}; // a JSON list with the text of each value, for a field that takes only a string
 };
-/// A change with a reply of its own. It does not travel.
+/// A change with a reply of its own. Only `arguments` travels, from which the holder makes the rest (offer_edits()).
 struct own_edit {
-    std::function<awaitable<void>(any_ref)> prepare; // the last wait
-    std::function<std::string(any_ref const&)> make;
+    std::function<awaitable<void>(any_ref)> prepare{}; // the last wait
+    std::function<std::string(any_ref const&)> make{};
+    std::string arguments{};
 };
 struct method_request {
     std::string name{}, arguments{};
@@ -94,13 +95,13 @@ struct write_request {
     bool is_of_program = false;                    // see rules::write_options
     std::chrono::milliseconds patience{30'000};    // for a holder; a unique value may take ten seconds
     bool has_new_key = false;                      // dunlin has chosen it
-    bool translates = true;                        // for a holder of an older release
     bool may_share_entry = false;                  // a single operation may stay in the running turn, unconfirmed
     std::function<bool()> may_begin{};             // asked after the waits
     selection_test is_selected{};                  // asked by the transaction that makes the change
     std::shared_ptr<rules::first_run> first_run{}; // of its function, if a batch has tried it and left it out
 
     template <class Form> Form const* as() const { return std::get_if<Form>(&change); }
+    std::chrono::milliseconds wait_limit() const { return deadline.value_or(std::chrono::seconds(10)); }
     /// For get_or_create() with a key: concurrent creations merge (crdt/erase_wins.hpp).
     bool shares_life() const { return action == write_action::create && condition.if_none_match; }
     /// By name, only a request that expects no object creates one whose erase wins.
@@ -119,8 +120,7 @@ enum class verdict : std::uint8_t {
     key_reused,      // another request had this repeat key
     too_many_kept,   // see kept_max
     too_many_copies, // `value` says why
-    too_late,        // see may_begin
-    older_holder     // see `translates`
+    too_late         // see may_begin
 };
 
 struct write_result {

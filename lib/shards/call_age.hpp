@@ -7,7 +7,7 @@
 //   caller           ╰─▶ ─────┴──────── d ───────╯
 //
 // A caller also gives a call up if the holder falls silent. So after a pause or a broken path, the holder doubts all
-// calls until a new probe is answered. That also works for callers of 0.3, which do not say `d`.
+// calls until a new probe is answered.
 // Threads  It uses no clock, and needs no executor.
 #pragma once
 #include <algorithm>
@@ -27,10 +27,9 @@ public:
     void probe_was_answered(instant asked, instant now) { probe_ = {std::min(asked, now), now}; }
 
     /// When a call was sent that arrives now. Nothing if its caller may have given it up.
-    std::optional<bounds> sent(std::optional<instant> since_probe, instant now) const {
+    std::optional<bounds> sent(instant since_probe, instant now) const {
         if (!probe_ || probe_->earliest < doubted_) return std::nullopt;
-        if (!since_probe) return bounds{now, now};
-        return bounds{std::min(probe_->earliest + *since_probe, now), std::min(probe_->latest + *since_probe, now)};
+        return bounds{std::min(probe_->earliest + since_probe, now), std::min(probe_->latest + since_probe, now)};
     }
 
 private:

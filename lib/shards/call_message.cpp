@@ -43,9 +43,10 @@ std::string call_message::bytes() const {
     if (kind == report) out.bytes(sharded);
     if (kind == failed) write_error(out, error);
     if (has_payload()) out.bytes(payload);
-    if (since_probe) out.u(std::uint64_t(since_probe->count()));
-    if (since_probe && accepted) out.u8(std::uint8_t(*accepted));
-    if (sends_reports) out.u8(1);
+    if (kind == call) {
+        out.u(std::uint64_t(since_probe.count()));
+        out.u8(std::uint8_t(accepted));
+    }
     return out.take();
 }
 
@@ -55,7 +56,7 @@ std::optional<call_message> call_message::read(bytes_view bytes) {
     decoder in(bytes);
     auto const small = [&] { return std::uint32_t(std::min<std::uint64_t>(in.u(), UINT32_MAX)); };
     auto const code = in.u8();
-    if (code > report) return std::nullopt;
+    if (code > probe_back) return std::nullopt;
     call_message m{kind_type(code)};
     if (m.kind >= call) m.id = in.u();
     if (m.kind == call) {
@@ -67,10 +68,11 @@ std::optional<call_message> call_message::read(bytes_view bytes) {
     if (m.kind == report) m.sharded = in.bytes(name_max);
     if (m.kind == failed) m.error = read_error(in);
     if (m.has_payload()) m.payload = in.bytes(payload_max);
-    if (m.kind == call && !in.done()) m.since_probe = std::chrono::microseconds(std::min(in.u(), since_max));
-    if (m.kind == call && !in.done()) m.accepted = std::min(fitness(in.u8()), fitness::absent);
-    if (m.kind < call && !in.done()) m.sends_reports = in.u8() != 0;
-    return in.ok() ? std::optional(std::move(m)) : std::nullopt;
+    if (m.kind == call) {
+        m.since_probe = std::chrono::microseconds(std::min(in.u(), since_max));
+        m.accepted = std::min(fitness(in.u8()), fitness::absent);
+    }
+    return in.finished() ? std::optional(std::move(m)) : std::nullopt;
 }
 
 } // namespace dunlin::sharding

@@ -2,10 +2,9 @@
 // notation of crdt/bytes/codec.hpp:
 //
 //   message := u8 kind, and then by kind:
-//     0 hello, 1 hello_back   [u8 1: I send reports]: "I answer calls on this link." A hello gets a hello_back
+//     0 hello, 1 hello_back   "I answer calls on this link." A hello gets a hello_back
 //     2 call                  u id, bytes sharded, u shard, bytes function, u deadline in ms, bytes arguments,
-//                             [u microseconds since the caller has answered a probe,
-//                             [u8 the worst fitness that it takes]]
+//                             u microseconds since the caller has answered a probe, u8 the worst fitness that it takes
 //     3 cancel                u id
 //     4 done                  u id, bytes result
 //     5 failed                u id, u category, i code, bytes text
@@ -16,9 +15,8 @@
 //     10 piece                u id, bytes: they belong in front of the next `done` or `part` (result_queue.hpp)
 //     11 piece_taken          u id
 //     12 report               u 0, bytes sharded, bytes report (fitness.hpp)
+//     13 probe, 14 probe_back u the time at which the probe was sent, on the clock of its sender (call_age.hpp)
 //
-// A probe (call_age.hpp) is a call whose id has the highest bit, and whose names are empty. So every release answers it
-// with not_here. Release 0.3 leaves out what is in brackets. It gets no pieces, ignores reports, and counts as fit.
 // Threads  These functions only compute.
 #pragma once
 #include "../../crdt/causal/writer.hpp"
@@ -43,11 +41,12 @@ struct call_message {
         more,
         piece,
         piece_taken,
-        report
+        report,
+        probe,
+        probe_back
     };
     static constexpr std::size_t payload_max = (1 << 20) - 2048; // the rest of a frame's text is for the names
     static constexpr std::size_t result_max = 1 << 30;
-    static constexpr std::uint64_t probe_bit = std::uint64_t(1) << 63;
 
     kind_type kind = hello;
     std::uint64_t id = 0;
@@ -55,16 +54,15 @@ struct call_message {
     std::string sharded{}, function{};
     std::uint32_t shard = 0, deadline_ms = 0;
     boost::system::error_code error{}; // a category that cannot travel becomes node_errc::call_failed
-    std::optional<std::chrono::microseconds> since_probe{};
-    std::optional<fitness> accepted{};
-    bool sends_reports = false;
+    std::chrono::microseconds since_probe{};
+    fitness accepted = fitness::absent;
     std::optional<node_id> only_at{}; // it is not sent. If that node does not take the call, it fails with no_holder
 
     bool has_payload() const {
-        return kind >= call && kind != cancel && kind != busy && kind != more && kind != piece_taken;
+        return kind >= call && kind <= report && kind != cancel && kind != busy && kind != more && kind != piece_taken;
     }
     std::string bytes() const;
-    /// Nothing if the bytes are damaged, or of a later release.
+    /// Nothing if the bytes are damaged.
     static std::optional<call_message> read(bytes_view bytes);
 };
 

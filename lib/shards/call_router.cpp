@@ -19,9 +19,8 @@ std::size_t result_max_of(call_message const& call) {
 }
 
 std::string result_is_too_large(call_ticket const& ticket) {
-    if (ticket.result_max() == call_message::result_max) return "its result has more than 1 GiB";
-    if (ticket.result_max() > call_message::payload_max) return "its result has more than 1 MiB";
-    return "its result has more than 1,022 KiB, which a node of 0.3 cannot take; upgrade the caller";
+    return ticket.result_max() == call_message::result_max ? "its result has more than 1 GiB"
+                                                           : "its result has more than 1 MiB";
 }
 
 call_message outcome_of(call_ticket const& ticket, std::exception_ptr const& thrown, std::string result) {
@@ -89,7 +88,7 @@ void call_router::peer_up(peer p, node_id const& n) {
     peers_[n] = p;
     probe(p);
     beat();
-    send(p, {.kind = call_message::hello, .sends_reports = true});
+    send(p, {call_message::hello});
 }
 
 void call_router::peer_down(peer p) {
@@ -157,25 +156,24 @@ void call_router::drop_queued(peer p) {
 /// The id is the time, which comes back with the answer.
 void call_router::probe(peer p) {
     auto const at = links_.at(p).probe_sent = now();
-    send(p, {call_message::call, call_message::probe_bit | std::uint64_t(at.count())});
+    send(p, {call_message::probe, std::uint64_t(at.count())});
 }
 
 void call_router::take_probe(peer from, call_message const& m) {
     auto& l = links_.at(from);
-    if (m.kind != call_message::call)
-        return l.age.probe_was_answered(std::chrono::nanoseconds(m.id & ~call_message::probe_bit), now());
+    if (m.kind == call_message::probe_back)
+        return l.age.probe_was_answered(std::chrono::nanoseconds(m.id & INT64_MAX), now());
     l.probe_answered = now();
-    send(from, {call_message::not_here, m.id});
+    send(from, {call_message::probe_back, m.id});
 }
 
 peer_reports call_router::reports_about(std::string const& sharded) const {
-    static auto const& of_older = *new auto(std::make_shared<fitness_report const>(fitness_report{fitness::fit}));
     peer_reports all;
     for (auto const& [n, p] : peers_) {
         auto const& l = links_.at(p);
         auto const told = l.reports.find(sharded);
-        auto const& report = !l.sends_reports ? of_older : told == l.reports.end() ? nullptr : told->second;
-        if (l.answers && !l.is_suspected && report && report->usual != fitness::absent) all.emplace(n, report);
+        if (l.answers && !l.is_suspected && told != l.reports.end() && told->second->usual != fitness::absent)
+            all.emplace(n, told->second);
     }
     return all;
 }
@@ -186,11 +184,7 @@ void call_router::tell(std::string const& sharded, fitness_report report) {
     told = std::move(report);
     call_message const m{call_message::report, 0, told.bytes(), sharded};
     for (auto const& [p, l] : links_)
-        if (l.sends_reports) send(p, m);
-}
-
-bool call_router::takes_group_calls(node_id const& n) const {
-    return n == node_.file.id() || (peers_.contains(n) && links_.at(peers_.at(n)).sends_reports);
+        if (l.answers) send(p, m);
 }
 
 void call_router::send(peer to, call_message m) {
@@ -206,11 +200,13 @@ void call_router::receive(peer from, bytes_view bytes) {
 }
 
 void call_router::take(peer from, call_message m) {
-    if (m.id & call_message::probe_bit) return take_probe(from, m);
     switch (m.kind) {
     case call_message::hello:
     case call_message::hello_back:
         return take_hello(from, m);
+    case call_message::probe:
+    case call_message::probe_back:
+        return take_probe(from, m);
     case call_message::report:
         return take_report(from, m);
     case call_message::call:
@@ -229,13 +225,10 @@ void call_router::take(peer from, call_message m) {
 void call_router::take_hello(peer from, call_message const& m) {
     if (m.kind == call_message::hello) {
         probe(from); // the peer may not have listened for the first one
-        send(from, {.kind = call_message::hello_back, .sends_reports = true});
+        send(from, {call_message::hello_back});
     }
-    auto& l = links_.at(from);
-    l.answers = true;
-    l.sends_reports = m.sends_reports;
-    for (auto const& [name, report] : told_)
-        if (l.sends_reports) send(from, {call_message::report, 0, report.bytes(), name});
+    links_.at(from).answers = true;
+    for (auto const& [name, report] : told_) send(from, {call_message::report, 0, report.bytes(), name});
     host_.reports_have_changed();
 }
 
@@ -272,7 +265,6 @@ void call_router::take_answer(peer from, call_message m) {
         return;
     }
     if (!pieces.empty() && !m.error) m.payload = std::exchange(pieces, {}) + m.payload;
-    if (says_not_run(m.error)) wrap_error(m); // a holder of 0.3 passes on what its function has thrown
     if (m.kind == call_message::part) {
         auto& c = it->second;
         if (from != here) links_.at(from).bytes -= std::exchange(c.request.payload, {}).size();
@@ -282,9 +274,6 @@ void call_router::take_answer(peer from, call_message m) {
     }
     if (m.kind == call_message::busy) return finish(m.id, node_errc::shard_busy, {});
     if (m.kind != call_message::not_here) return finish(m.id, m.error, std::move(m.payload));
-    // Release 0.4 refuses a function that it lacks with these words. The caller can then use the earlier function.
-    if (m.payload.starts_with("a holder has no function") && it->second.request.function.ends_with("#2"))
-        return finish(m.id, node_errc::older_member, {});
     take_back(it->second);
     it->second.refused.insert(from);
     it->second.reason = std::move(m.payload);
@@ -457,10 +446,7 @@ void call_router::run(peer from, call_message m) {
     if (!deadline) return refuse("the call has reached a holder too late");
     auto const executor = keeper->executor_of(m.shard);
     auto code = code_for(*keeper, m.function, name, executor);
-    if (!code && m.function.ends_with("#2")) // not with the words that take_answer() looks for
-        return refuse("the program of a holder has no function '" +
-                      printable(m.function.substr(0, m.function.size() - 2)) + "'");
-    if (!code) return refuse("a holder has no function '" + printable(m.function) + "'");
+    if (!code) return refuse("the program of a holder has no function '" + printable(m.function) + "'");
     if (running_.size() - streams_ >= calls_max || streams_ >= streams_max)
         return send(from, {call_message::busy, m.id});
     auto const shard = keeper->begin_call(m.shard, m.accepted);
@@ -474,8 +460,7 @@ void call_router::run(peer from, call_message m) {
     }
 
     auto const signal = std::make_shared<stop_signal>(shard->executor());
-    auto const result_max = from == here || m.since_probe ? result_max_of(m) : call_message::payload_max;
-    auto const ticket = std::make_shared<call_ticket>(deadline->earliest, result_max);
+    auto const ticket = std::make_shared<call_ticket>(deadline->earliest, result_max_of(m));
     auto& c = running_[name] = {signal, shard->executor(), node_.context.make_timer(), keeper, m.shard, ticket};
     c.deadline->expires_after(std::max(deadline->latest - now(), std::chrono::nanoseconds(0)), [&c] { interrupt(c); });
     // The functions of dunlin itself report their changes in their results.
@@ -506,15 +491,12 @@ void call_router::end(call_name name, call_message outcome) {
                    .id = name.second,
                    .payload = "the holder has stopped during the call",
                    .error = node_errc::unknown_outcome};
-    name.first == here ? take(here, std::move(outcome))
-                       : send_result(name.first, *was.mapped().ticket, std::move(outcome));
+    name.first == here ? take(here, std::move(outcome)) : send_result(name.first, std::move(outcome));
 }
 
-void call_router::send_result(peer to, call_ticket const& ticket, call_message m) {
+void call_router::send_result(peer to, call_message m) {
     auto const l = links_.find(to);
     if (l == links_.end()) return to == here ? send(to, std::move(m)) : void();
-    bool const takes_pieces = ticket.result_max() > call_message::payload_max;
-    if (!takes_pieces) return send(to, std::move(m));
     auto const id = m.id;
     if (l->second.results.add(std::move(m))) return send_pieces(to);
     send(to, {.kind = call_message::failed,
@@ -555,7 +537,7 @@ void call_router::send_part(call_name name, std::string bytes, resumer resume) {
         keeper->end_call(c.shard);
     }
     if (name.first != here && !links_.contains(name.first)) return interrupt(c);
-    send_result(name.first, *c.ticket, {call_message::part, name.second, std::move(bytes)});
+    send_result(name.first, {call_message::part, name.second, std::move(bytes)});
 }
 
 void call_router::interrupt(running_call& c) {

@@ -54,8 +54,6 @@ public:
     peer_reports reports_about(std::string const& sharded) const;
     /// Sends the report of this node to all peers, if it has changed.
     void tell(std::string const& sharded, fitness_report report);
-    /// False for a node of 0.3.
-    bool takes_group_calls(node_id const& n) const;
 
     /// True if only streams are open.
     bool is_idle() const;
@@ -71,7 +69,6 @@ private:
         call_age age{};                                          // of the peer's calls
         std::chrono::nanoseconds probe_sent{}, probe_answered{}; // when this node last did that
         result_queue results{};
-        bool sends_reports = false;
         std::map<std::string, std::shared_ptr<fitness_report const>> reports{};
     };
     struct open_call {
@@ -124,7 +121,7 @@ private:
     void take_answer(peer from, call_message m);
     void take_wish(peer from, call_message const& m);
     std::optional<call_age::bounds> deadline_of(peer from, call_message const& m);
-    void send_result(peer to, call_ticket const& ticket, call_message m);
+    void send_result(peer to, call_message m);
     void send_pieces(peer to);
     void route(std::uint64_t id);
     void hand_over(open_call& c, peer to);

@@ -47,9 +47,6 @@ void offer_with_ticket(address const& in, std::string const& name, ticket_code c
 awaitable<std::string> call_at(std::optional<node_id> holder, address in, std::uint32_t shard, std::string function,
                                std::string arguments, std::chrono::nanoseconds deadline);
 
-/// For the call of a function whose name ends with "#2". Nothing if it has not run, because its holder has release 0.4.
-awaitable<std::optional<std::string>> unless_older(awaitable<std::string> calling);
-
 /// A function, which may take the ticket of its call.
 struct offered_function {
     ticket_code code;

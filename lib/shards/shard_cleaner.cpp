@@ -37,7 +37,7 @@ void shard_cleaner::look() {
     }
 }
 
-/// One node erases for all. Those of 0.3 tell no health, and may name no sharded space.
+/// One node erases for all.
 bool shard_cleaner::is_first_node() const {
     auto const peers = node_.members.links()->mesh.health_of_peers();
     return peers.empty() || node_.file.id() < peers.begin()->first;
@@ -53,6 +53,7 @@ void shard_cleaner::erase_records(std::string const& name, shard_records const& 
         bool const is_gone = !is_own && !view.members.contains(n) && !view.others.contains(n) &&
                              !node_.members.links()->roster.linked().contains(n);
         if (!(is_gone && is_first) && !(is_own && r.count != count)) continue;
+        // A record that 0.3 has stored does not say whether anything was written.
         if (count && misplaces_keys(r.count, count) && (r.is_written || r.is_of_older_release()))
             catalog.change(name, {}, [](shards_entry& e) { e.misplaced = true; });
         catalog.change(name, n, nullptr);

@@ -4,7 +4,8 @@
 //   - the records of nodes that are gone, and its own if the cluster has another count;
 //   - strays that never had an object.
 // A stray is a shard beyond the count, or an ordinary space with the name of a sharded one. It comes from a node that
-// began apart from its cluster, or from release 0.3. One with objects stays until `dunlin shards adopt` has moved them.
+// began apart from its cluster, or from a file that 0.3 has written. One with objects stays until
+// `dunlin shards adopt` has moved them.
 // Threads  Used only on the executor of the node.
 #pragma once
 #include "../node/membership/node_parts.hpp"

@@ -90,22 +90,17 @@ std::vector<candidate> shard_keeper::candidates(bool with_self) const {
     shard_record const own{.count = options_.shards(),
                            .zone = node_.context.settings.zone(),
                            .is_draining = !with_self,
-                           .copies = 1,
                            .stands_in = stands_in_};
     std::map<node_id, shard_record const*> all{{self(), &own}};
     for (auto const& [n, r] : records_.of_nodes)
         if (r.count == options_.shards()) all.emplace(n, &r);
     bool const has_files =
         std::ranges::any_of(all, [&](auto const& one) { return facts_.members.contains(one.first); });
-    // Release 0.3 ignores disks. If nodes disagree, each may leave a shard to the other.
-    bool const knows_disks =
-        std::ranges::none_of(all, [](auto const& one) { return one.second->is_of_older_release(); });
     std::vector<candidate> found;
     for (auto const& [n, r] : all) {
         bool const can = has_files ? facts_.members.contains(n) && !is_silent(n) : is_reached(n);
         if (can && !r->is_draining)
-            found.push_back(
-                {n, r->zone, knows_disks && facts_.disks.contains(n) ? facts_.disks.at(n) : "", r->stands_in});
+            found.push_back({n, r->zone, facts_.disks.contains(n) ? facts_.disks.at(n) : "", r->stands_in});
     }
     return found;
 }

@@ -116,7 +116,7 @@ void shard_keeper::declare(struct_ops const& type) {
     wake_();
 }
 
-/// The common record keeps the definition when no node has a record. Release 0.3 goes by its count alone.
+/// The common record keeps the definition when no node has a record.
 void shard_keeper::publish_definition() {
     auto& catalog = node_.members.catalog();
     auto const& common = catalog.of(name_).common;

@@ -179,19 +179,19 @@ class _RemoteMethod:
         sharded._part.life.set_up_shards(setup)
 
     def _runner(self, cls: type[Object], code: Callable[..., Any]) -> Callable[..., Any]:
-        def plain(shard: _native.Space, field: _native.Field, sent: bytes, for_older: bool) -> bytes:
+        def plain(shard: _native.Space, field: _native.Field, sent: bytes) -> bytes:
             try:
                 with Space(shard)._as_shard_of_method():
                     return self._success(code(object_of(cls, shard, field), **self._values(sent)))
             except Exception as failure:  # noqa: BLE001
-                return _failure(failure, for_older=for_older)
+                return _failure(failure)
 
-        async def coroutine(shard: _native.Space, field: _native.Field, sent: bytes, for_older: bool) -> bytes:
+        async def coroutine(shard: _native.Space, field: _native.Field, sent: bytes) -> bytes:
             try:
                 with Space(shard)._as_shard_of_method():
                     return self._success(await code(object_of(cls, shard, field), **self._values(sent)))
             except Exception as failure:  # noqa: BLE001
-                return _failure(failure, for_older=for_older)
+                return _failure(failure)
 
         runner: Callable[..., Any] = coroutine if inspect.iscoroutinefunction(code) else plain
         runner.__name__ = f"{cls._name}.{code.__name__}"
@@ -224,14 +224,12 @@ class _RemoteMethod:
         return dict(zip(self._arguments, _decoded(list(self._arguments.values()), data), strict=True))
 
 
-def _failure(raised: Exception, *, for_older: bool) -> bytes:
+def _failure(raised: Exception) -> bytes:
     if isinstance(raised, Error) and raised.code and not isinstance(raised, CallFailed):
         return _encoded(_FAILURE, [raised.code, str(raised)])
     log.debug("a method has failed", exc_info=raised)
     named = f"{type(raised).__name__}: {raised}"[:1000].encode(errors="replace").decode()
     reason = str(raised) if isinstance(raised, Error) else f"{named}: the method has failed at the holder of its shard"
-    if for_older:
-        return _encoded(_FAILURE, ["call_failed", reason])
     return _encoded(_RAISED, [_raised.describe(raised), "call_failed", reason])
 
 
@@ -372,7 +370,6 @@ class Sharded:
         self.declare(cls)
         if cls._dunlin_transactional:
             return
-        self._part.life.set_up_shards(lambda node, _: _native.offer_older_writes(self._part.of(node), type_of(cls)))
         for _, member in inspect.getmembers_static(cls, inspect.isfunction):
             if (remotes := getattr(member, "dunlin_remotes", None)) is not None:
                 remotes[cls] = _RemoteMethod(self, cls, inspect.unwrap(member))

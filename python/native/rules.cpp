@@ -8,7 +8,7 @@
 #include <dunlin/crdt/type/description.hpp>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/node/node_body.hpp>
-#include <dunlin/lib/service/in_shards/translators.hpp>
+#include <dunlin/lib/service/in_shards/shards_place.hpp>
 #include <dunlin/lib/service/in_space/space_place.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
 
@@ -215,15 +215,11 @@ void offer_method(sharded_handle const& s, dynamic_type type, std::string const&
         space_handle const in(e, node.lock(), dynamic_objects(std::move(c.here)));
         return request::ask(e, box, handler,
                             [in, may_begin, object = as_object(in, type)(std::move(c.object)),
-                             arguments = later_bytes(std::move(c.arguments)), is_older = c.is_from_older] {
-                                return nb::make_tuple(nb::cpp_function(may_begin), later(in)(), object(), arguments(),
-                                                      is_older);
+                             arguments = later_bytes(std::move(c.arguments))] {
+                                return nb::make_tuple(nb::cpp_function(may_begin), later(in)(), object(), arguments());
                             });
     };
-    s.read([&](sharded const& all) {
-        service::offer_method(all.address(), type.name(), name, code);
-        service::offer_older_method(all.address(), type.name(), name, code);
-    });
+    s.read([&](sharded const& all) { service::offer_method(all.address(), type.name(), name, code); });
 }
 
 /// Python gets their number, or None if it must write them itself.
@@ -245,9 +241,6 @@ template <class T> void bind_writes(nb::module_& m) {
 void bind_methods(nb::module_& m) {
     m.def("call_method", call_method, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
     m.def("offer_method", offer_method);
-    m.def("offer_older_writes", [](sharded_handle const& s, dynamic_type type) {
-        s.read([&](sharded const& all) { service::offer_older_writes(all.address(), type); });
-    });
 }
 
 type_list types_in(std::vector<dynamic_type> const& all) {

@@ -32,6 +32,6 @@ std::vector<std::string> fuzz_samples() {
             .bytes(),
         call_message{call_message::report, 0, fitness_report{fitness::fit, {{7, fitness::alone}}}.bytes(), "devices"}
             .bytes(),
-        call_message{.kind = call_message::hello, .sends_reports = true}.bytes(),
+        call_message{call_message::probe, 1'000'000}.bytes(),
         call_message().bytes()};
 }

@@ -54,7 +54,8 @@ std::vector<std::string> fuzz_samples() {
                                {{"bag:MsC", "bolt"}, "add", 1},
                                {{"name:Rs"}, "set", {}, false, true, "Ada"}}};
     r.condition.if_match.emplace(1, "*");
-    return {request_bytes(r), outcome_bytes(write_result{.json = "{}", .token = "t"}),
+    write_request const edit{.type = "page", .key = "home", .change = own_edit{.arguments = "body"}};
+    return {request_bytes(r), request_bytes(edit), outcome_bytes(write_result{.json = "{}", .token = "t"}),
             "key date, variant<duration min PT1S> required\n\"-1 day, 23:00:00.5\"",
             "vector<duration> max_length 2\n[\"P1DT2H\"]",
             // NOLINTNEXTLINE(bugprone-suspicious-missing-comma)

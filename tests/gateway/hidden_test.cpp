@@ -52,7 +52,7 @@ struct bank {
         auto const team = dunlin::indexed_field_of(&account::team), sum = dunlin::indexed_field_of(&account::balance);
         for (auto* const all : {&of_client, &of_owner}) {
             auto const one = all->emplace_back(std::make_shared<web::router>(n.body(), options));
-            one->serve_shards(one);
+            one->serve_shards();
             one->add(web::served_index{&dunlin::struct_of<account>(), {sum}});
             one->add(web::served_index{&dunlin::struct_of<account>(), {team}});
             one->add(web::served_index{&dunlin::struct_of<account>(), {team, sum}});

@@ -1,7 +1,6 @@
 // Create, get and erase, unique fields and cascades (docs/guides/rules.md), and fields that had another type
 // (docs/guides/changes.md).
 #include "decision_fixture.hpp"
-#include "enemy.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/decide/names.hpp>

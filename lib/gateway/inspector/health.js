@@ -20,6 +20,7 @@ const states = {
     catching_up: "is catching up with its peers",
     no_decisions: "gets no decisions, although a peer does",
     wrong_shards: "has other options for a sharded space than the cluster",
+    other_protocol: "runs another protocol than its cluster",
     stopping: "stops when its running jobs have ended",
     stopped: "has stopped",
 }

@@ -149,7 +149,7 @@ bool can_test_in_order(query_body const& query) {
         return one->is == query_expression::form::target || one->field.is_indexed;
     };
     return query.plan().origin == row_origin::index && all_in_order(what, query.range()) &&
-           std::ranges::all_of(joins, has_index) && !query.scope().storage().has_older_holders(query.scope());
+           std::ranges::all_of(joins, has_index);
 }
 
 /// Roughly how many keys the lists would have. Nothing if that is too many to count.

@@ -30,13 +30,6 @@ template <class Result> auto travelling(Result& r, std::string& json) {
                     r.is_spread);
 }
 
-template <class... T> std::string parts_as_bytes(std::tuple<T&...> parts) {
-    return std::apply([](auto const&... part) { return sharding::encoded(part...); }, parts);
-}
-template <class... T> void read_parts(bytes_view bytes, std::tuple<T&...> parts) {
-    parts = sharding::decoded<T...>(bytes);
-}
-
 std::string operations_bytes(std::vector<operation> const& all) {
     encoder out;
     operation const none;
@@ -84,17 +77,20 @@ std::string request_bytes(write_request const& r) {
     if (auto const* const list = r.as<operation_list>()) f.checked = operations_bytes(list->all);
     if (auto const* const values = r.as<draft>()) f.checked = operations_bytes(values->operations());
     if (auto const* const method = r.as<method_request>()) f.arguments = method->arguments;
+    if (auto const* const edit = r.as<own_edit>()) f.arguments = edit->arguments;
     if (r.deadline) f.deadline_ms = r.deadline->count();
-    return parts_as_bytes(travelling(r, f));
+    return sharding::encoded_parts(travelling(r, f));
 }
 
 write_request read_write_request(bytes_view bytes) {
     write_request r;
     flat_parts f;
-    read_parts(bytes, travelling(r, f));
+    sharding::decode_parts(bytes, travelling(r, f));
     if (r.action > write_action::call || r.confirm > confirmation::readable) sharding::throw_other_types();
     if (r.action == write_action::call)
         r.change = method_request{{}, std::move(f.arguments)};
+    else if (!f.arguments.empty())
+        r.change = own_edit{.arguments = std::move(f.arguments)};
     else if (!f.operations.empty())
         r.change = json_operations{std::move(f.operations), std::move(f.words)};
     else
@@ -105,7 +101,7 @@ write_request read_write_request(bytes_view bytes) {
 
 std::string outcome_bytes(write_result const& done) {
     auto json = done.json.value_or("");
-    return '=' + parts_as_bytes(travelling(done, json));
+    return '=' + sharding::encoded_parts(travelling(done, json));
 }
 
 std::string outcome_bytes(boost::system::system_error const& failure) {
@@ -120,7 +116,7 @@ write_result read_write_outcome(bytes_view bytes) {
     if (bytes[0] == '=') {
         write_result done;
         std::string json;
-        read_parts(bytes.substr(1), travelling(done, json));
+        sharding::decode_parts(bytes.substr(1), travelling(done, json));
         if (!json.empty()) done.json = std::move(json);
         return done;
     }

@@ -19,7 +19,6 @@ public:
     shared_page(address const& in, index_query of_shard) : range_(of_shard.range), pages_(in.shards) {
         of_shard.range.skip = std::min(range_.skip, skip_max);
         of_shard.range.limit = rows_needed(of_shard.range);
-        of_shard.range.wants_total = true; // a holder of release 0.3 knows no other way
         from_ = subscription::begin(in, std::nullopt, "dunlin.pages", of_shard.bytes(), query_time);
     }
 

@@ -1,11 +1,9 @@
 // How each read crosses shards: first the side of the caller, then the place, then the side of the holder.
 //
 // A read is the shard function of its name. Its request and its result are values of sharding::encoded(), or a batch.
-// The others travel as the words of the tool, in the function `dunlin.tool`. That returns: b failed, s text.
 #include "../../../crdt/json/json_text.hpp"
 #include "../../../crdt/json/parse_json.hpp"
 #include "../../../net/explain.hpp"
-#include "../../../net/mesh/tool.hpp"
 #include "../../call/awaited.hpp"
 #include "../../node/node_body.hpp"
 #include "../../shards/placement.hpp"
@@ -27,44 +25,23 @@ using texts = std::vector<std::string>;
 
 template <class T> T value_in(bytes_view bytes) { return std::get<0>(decoded<T>(bytes)); }
 
-template <class Request> std::string as_bytes(Request& r) {
-    return std::apply([](auto const&... part) { return encoded(part...); }, r.sent());
-}
+template <class Request> std::string as_bytes(Request& r) { return sharding::encoded_parts(r.sent()); }
 
-template <class Request> std::string as_words(address const& in, char const* name, Request& r) {
-    return std::apply([&](auto const&... part) { return encoded(texts{name, in.name, part...}); }, r.sent());
-}
-
-std::string answer_to_words(bytes_view bytes) {
-    auto [failed, text] = decoded<bool, std::string>(bytes);
-    if (failed) throw std::runtime_error(text);
-    return std::move(text);
-}
-
-awaitable<std::string> by_key(address in, object_request r) {
+template <class Request> awaitable<std::string> by_key(address in, Request r) {
     auto const bytes = co_await read_shard(in, shard_of(in, r.key), r.name, as_bytes(r));
     co_return value_in<std::string>(bytes);
 }
 
-awaitable<std::string> by_key_if_selected(address in, selected_request r) {
-    auto const bytes = co_await sharding::unless_older(read_shard(in, shard_of(in, r.key), r.name, as_bytes(r)));
-    if (bytes) co_return value_in<std::string>(*bytes);
-    object_request const plain{index_query::read(r.query).index.type, r.key};
-    co_return co_await by_key(in, plain);
-}
-
 awaitable<std::string> by_key_when_reached(address in, reached_request r) {
     auto const patience = std::chrono::milliseconds(r.deadline_ms) + sharding::query_time;
-    auto const bytes =
-        co_await sharding::unless_older(sharding::call(in, shard_of(in, r.key), r.name, as_bytes(r), patience));
-    co_return bytes ? value_in<std::string>(*bytes) : "";
+    auto const bytes = co_await sharding::call(in, shard_of(in, r.key), r.name, as_bytes(r), patience);
+    co_return value_in<std::string>(bytes);
 }
 
 awaitable<std::string> by_key_while_held(address in, watch_request r) {
     try {
-        auto asking = sharding::call(in, shard_of(in, r.key), "dunlin.tool", as_words(in, r.name, r), change_patience);
-        auto const bytes = co_await std::move(asking);
-        co_return answer_to_words(bytes);
+        auto const bytes = co_await sharding::call(in, shard_of(in, r.key), r.name, as_bytes(r), change_patience);
+        co_return value_in<std::string>(bytes);
     } catch (system_error const& e) {
         if (e.code() != node_errc::unknown_outcome) throw;
     }
@@ -87,11 +64,11 @@ awaitable<std::string> each_row_by_key(address in, import_request r) {
     }
     sharding::shard_texts questions, answers;
     for (auto const& [shard, one] : shares) {
-        r.rows = (r.is_verbatim() ? " " : "") + json_text(one.rows);
-        questions[shard] = as_words(in, r.name, r);
+        r.rows = json_text(one.rows);
+        questions[shard] = as_bytes(r);
     }
     try {
-        answers = co_await ask_each(in, "dunlin.tool", std::move(questions), !r.writes());
+        answers = co_await ask_each(in, r.name, std::move(questions), !r.writes());
     } catch (system_error const& e) {
         if (!r.writes()) throw;
         throw std::runtime_error("other shards may have taken their rows, but at one: " + text_of(e));
@@ -100,7 +77,7 @@ awaitable<std::string> each_row_by_key(address in, import_request r) {
     json::array names;
     std::optional<std::size_t> stranger;
     for (auto const& [shard, one] : shares) {
-        auto found = parse_json(answer_to_words(answers.at(shard)), no_json).as_object();
+        auto found = parse_json(value_in<std::string>(answers.at(shard)), no_json).as_object();
         if (!found.contains("row")) {
             for (auto& sum : sums) sum.value().as_int64() += found.at(sum.key()).to_number<std::int64_t>();
             if (found.contains("stranger")) stranger = one.places.at(found["stranger"].to_number<std::size_t>());
@@ -162,9 +139,9 @@ awaitable<key_page> merged_by_key(address in, keys_request r) {
 awaitable<index_page> merged_by_value(address in, index_query r) {
     if (r.range.result == index_result::most_frequent) co_return co_await merge_counts(in, r.name, r);
     if (r.range.result == index_result::sums) co_return co_await merge_sums(in, r.name, r);
-    auto const ask = [part = r, in](index_row const* after, std::size_t rows) mutable {
+    auto const ask = [part = r](index_row const* after, std::size_t rows) mutable {
         if (after) part.range.after = *after;
-        if (after || !part.range.wants_total) part.range.wants_total = !has_only_new_holders(in);
+        if (after) part.range.wants_total = false;
         part.range.limit = rows;
         return part.bytes();
     };
@@ -250,10 +227,6 @@ class shards_place final : public storage {
     std::vector<struct_ops const*> declared(query_scope const& in) const override {
         return declared_types(*in.shards());
     }
-    bool has_older_holders(query_scope const& in) const override {
-        auto const node = in.shards()->node.lock();
-        return node && !node->members.view().keeps_nothing.empty();
-    }
     text run(query_scope const& in, step const& what, std::string_view key, std::string arguments) const override {
         return read_shard(*in.shards(), shard_of(*in.shards(), key), what.name, std::move(arguments));
     }
@@ -268,7 +241,7 @@ class shards_place final : public storage {
     text ask(query_scope in, fields_request r) override { return longest_of_all(*in.shards(), r); }
     text ask(query_scope in, usage_request r) override { return shard_after_shard(*in.shards(), r); }
     text ask(query_scope in, object_request r) override { return by_key(*in.shards(), r); }
-    text ask(query_scope in, selected_request r) override { return by_key_if_selected(*in.shards(), r); }
+    text ask(query_scope in, selected_request r) override { return by_key(*in.shards(), r); }
     text ask(query_scope in, reached_request r) override { return by_key_when_reached(*in.shards(), r); }
     text ask(query_scope in, import_request r) override { return each_row_by_key(*in.shards(), std::move(r)); }
     text ask(query_scope in, watch_request r) override { return by_key_while_held(*in.shards(), r); }
@@ -294,9 +267,7 @@ pinned in_shards::holders_snapshot::read(struct_ops const& type, std::string_vie
 // ---- at the holder
 
 namespace {
-template <class Request> void read_request(bytes_view bytes, Request& r) {
-    r.sent() = std::apply([&]<class... Part>(Part&...) { return decoded<Part...>(bytes); }, r.sent());
-}
+template <class Request> void read_request(bytes_view bytes, Request& r) { sharding::decode_parts(bytes, r.sent()); }
 void read_request(bytes_view bytes, index_query& r) { r = index_query::read(bytes); }
 
 template <class Result> std::string result_bytes(Result const& value) { return encoded(value); }
@@ -329,26 +300,15 @@ template <class Request> awaitable<std::string> answer_read(space here, std::str
     co_return result_bytes(std::move(result));
 }
 
-awaitable<std::string> run_words(words_writer write, space const& here, texts const& words) {
-    if (words.at(0) == "set" || words[0] == "erase") return write(here, words);
-    if (words[0] == import_request::name) return ask(here, from_words<import_request>(words));
-    if (words[0] == watch_request::name) return ask(here, from_words<watch_request>(words));
-    throw_bad_call(unknown_question);
-}
-
-awaitable<std::string> answer_words(words_writer write, space here, std::string arguments) {
-    auto const words = value_in<texts>(arguments);
-    auto running = run_words(write, here, words);
+/// If the shard leaves this node, the caller asks again.
+awaitable<std::string> answer_watch(space here, std::string arguments) {
     try {
-        auto const text = co_await std::move(running);
-        co_return encoded(false, text);
-    } catch (std::runtime_error const& e) {
-        auto const* const coded = dynamic_cast<system_error const*>(&e);
-        if (coded && coded->code() == boost::asio::error::operation_aborted) throw;
-        if (words[0] == watch_request::name && here.body()->stopped())
-            co_return encoded(false, std::string()); // ask again
-        co_return encoded(true, text_of(e));
+        auto bytes = co_await answer_read<watch_request>(here, std::move(arguments));
+        co_return bytes;
+    } catch (std::runtime_error const&) {
+        if (!here.body()->stopped()) throw;
     }
+    co_return encoded(std::string());
 }
 
 awaitable<std::string> answer_reach(space here, std::string arguments) {
@@ -384,13 +344,13 @@ awaitable<void> stream_changes(space here, std::string arguments, sharding::sink
 }
 } // namespace
 
-void offer_reads(sharding::offers& to, words_writer write) {
+void offer_reads(sharding::offers& to) {
     auto const offer = [&]<class... Request>(Request const&...) {
         (to.functions.emplace(Request::name, answer_read<Request>), ...);
     };
     offer(types_request(), fields_request(), usage_request(), keys_request(), count_request(), index_query(),
-          object_request(), selected_request(), reached_request());
-    to.functions.insert({{"dunlin.tool", std::bind_front(answer_words, write)},
+          object_request(), selected_request(), reached_request(), import_request());
+    to.functions.insert({{watch_request::name, answer_watch},
                          {"dunlin.reach", answer_reach},
                          {snapshot_step.name, snapshot_step.run},
                          {sharding::copies_function, sharding::answer_copies}});

@@ -18,6 +18,11 @@ struct merge_source {
     std::size_t asked, taken = 0;
 };
 
+template <class Batch> auto travelling(Batch& b, std::string& rows) {
+    auto& p = b.page;
+    return std::tie(rows, p.first, p.total, p.exact, p.examined, p.indexes, p.since_ms, p.until_ms, b.has_more);
+}
+
 void require_all_shards(address const& in, shard_texts const& found) {
     if (found.size() < in.shards)
         throw boost::system::system_error(node_errc::unknown_type, "call declare() of the sharded space on every node");
@@ -35,30 +40,21 @@ std::string batch::bytes() const {
         rows.bytes(row.key);
         rows.bytes(row.value);
     }
-    auto plain = encoded(rows.take(), std::uint64_t(page.first), std::uint64_t(page.total), page.exact, has_more);
-    if (!page.indexes.empty()) plain = encoded(std::uint64_t(page.examined), page.indexes, plain);
-    return page.since_ms ? encoded(page.since_ms, page.until_ms, plain) : std::move(plain);
+    auto all = rows.take();
+    return encoded_parts(travelling(*this, all));
 }
 
 batch batch::read(bytes_view bytes) {
-    std::tuple<std::int64_t, std::int64_t, std::string> timed{0, INT64_MAX, ""};
-    if (bytes.starts_with(value_codec<std::int64_t>::kind))
-        bytes = std::get<2>(timed = decoded<std::int64_t, std::int64_t, std::string>(bytes));
-    std::tuple<std::uint64_t, std::vector<std::string>, std::string> explained;
-    if (bytes.starts_with(value_codec<std::uint64_t>::kind))
-        bytes = std::get<2>(explained = decoded<std::uint64_t, std::vector<std::string>, std::string>(bytes));
-    auto const [rows, first, total, exact, more] =
-        decoded<std::string, std::uint64_t, std::uint64_t, bool, bool>(bytes);
-    batch found{{{}, first, total, exact}, more};
-    std::tie(found.page.examined, found.page.indexes, std::ignore) = std::move(explained);
-    std::tie(found.page.since_ms, found.page.until_ms, std::ignore) = timed;
+    batch found;
+    std::string rows;
+    decode_parts(bytes, travelling(found, rows));
     decoder in(rows);
     while (in.ok() && !in.done()) {
         auto& row = found.page.rows.emplace_back();
         row.key = in.bytes();
         row.value = in.bytes();
     }
-    if (!in.ok() || (more && rows.empty())) throw_other_types();
+    if (!in.ok() || (found.has_more && rows.empty())) throw_other_types();
     return found;
 }
 

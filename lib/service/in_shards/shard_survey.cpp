@@ -17,6 +17,7 @@ struct survey {
     std::string function;
     bool reads = true;
     shard_texts unasked{}, found{};
+    bool needs_all = true; // otherwise a shard may lack the type
     bool has_failed = false;
     std::exception_ptr unknown_type{};
 };
@@ -35,8 +36,10 @@ awaitable<void> keep_asking(std::shared_ptr<survey> s) {
             q.mapped() = co_await std::move(asking);
             s->found.insert(std::move(q));
         } catch (boost::system::system_error const& e) {
-            s->has_failed = s->has_failed || e.code() != node_errc::unknown_type;
-            if (e.code() != node_errc::unknown_type) throw;
+            if (s->needs_all || e.code() != node_errc::unknown_type) {
+                s->has_failed = true;
+                throw;
+            }
             s->unknown_type = std::current_exception();
         }
     }
@@ -80,7 +83,6 @@ std::map<node_id, shard_numbers> shards_by_holder(address const& in) {
     spaces.calls().notice_pause();
     for (std::uint32_t k = 0; k < in.shards; ++k)
         if (auto const holders = keeper.answering(k); !holders.empty()) all[holders.front().node].push_back(k);
-    std::erase_if(all, [&](auto const& one) { return !spaces.calls().takes_group_calls(one.first); });
     return all;
 }
 } // namespace
@@ -97,12 +99,6 @@ awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string f
         }
 }
 
-bool has_only_new_holders(address const& in) {
-    std::size_t shards = 0;
-    for (auto const& [holder, some] : shards_by_holder(in)) shards += some.size();
-    return shards == in.shards;
-}
-
 awaitable<shard_texts> ask_each(address in, std::string function, shard_texts arguments, bool reads) {
     return ask_unasked(
         std::make_shared<survey>(survey{std::move(in), std::move(function), reads, std::move(arguments)}));
@@ -110,7 +106,7 @@ awaitable<shard_texts> ask_each(address in, std::string function, shard_texts ar
 
 awaitable<shard_texts> ask_all(address in, std::string function, std::string arguments) {
     add_terms(in, function, arguments);
-    auto const s = std::make_shared<survey>(survey{in, std::move(function)});
+    auto const s = std::make_shared<survey>(survey{.in = in, .function = std::move(function), .needs_all = false});
     std::vector<awaitable<void>> askers;
     for (auto& [holder, shards] : shards_by_holder(in))
         askers.push_back(ask_node(s, holder, std::move(shards), arguments));

@@ -11,19 +11,16 @@ namespace dunlin::sharding {
 constexpr std::chrono::seconds query_time{10}; // so long a query waits for a shard without a holder
 
 /// A read whose address has `terms` goes through this function: terms, function, arguments -> its result.
-constexpr char const* terms_function = "dunlin.terms#2";
+constexpr char const* terms_function = "dunlin.terms";
 
 /// Calls a function that changes nothing.
 awaitable<std::string> read_shard(address in, std::uint32_t shard, std::string function, std::string arguments);
 
-/// False if a shard may be answered by a node of release 0.3.
-bool has_only_new_holders(address const& in);
-
 using shard_texts = std::map<std::uint32_t, std::string>;
-/// Calls the function in these shards. A shard that does not know the type has no answer. Throws unknown_type if that
-/// holds for all. `reads`: the function changes nothing, so it may run twice.
+/// Calls the function in these shards. `reads`: the function changes nothing, so it may run twice.
 awaitable<shard_texts> ask_each(address in, std::string function, shard_texts arguments, bool reads);
-/// The same in all shards, for a function of dunlin that changes nothing.
+/// The same in all shards, for a function of dunlin that changes nothing. A shard that does not know the type has no
+/// answer. Throws unknown_type if that holds for all.
 awaitable<shard_texts> ask_all(address in, std::string function, std::string arguments);
 
 } // namespace dunlin::sharding

@@ -71,7 +71,8 @@ awaitable<bool> await_copies(address in, std::string key, std::string token, std
     std::optional<node_id> writer = change->writer.node;
     if (!std::ranges::count(serving_holders(in, shard), *writer)) writer.reset();
     if (!writer && !is_the_callers) co_return false;
-    if (count == receipt::second_machine) count = replicated_copies(in); // a holder of release 0.5 needs a number
+    // A shard counts only the holders that it has now, which may be too few while it moves.
+    if (count == receipt::second_machine) count = replicated_copies(in);
     auto const arguments = encoded(token, count, deadline.count(), is_the_callers);
     co_await call_at(writer, in, shard, copies_function, arguments, deadline + std::chrono::seconds(1));
     co_return true;

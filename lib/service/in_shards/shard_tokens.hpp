@@ -16,7 +16,7 @@ awaitable<void> reach_in_shards(address in, std::vector<std::string> tokens, std
 awaitable<bool> await_copies(address in, std::string key, std::string token, std::size_t count,
                              std::chrono::milliseconds deadline, bool is_the_callers);
 /// The function at the holder.
-inline constexpr char const* copies_function = "dunlin.copies#2";
+inline constexpr char const* copies_function = "dunlin.copies";
 awaitable<std::string> answer_copies(space here, std::string arguments);
 
 /// Returns a long list without the older tokens that have become needless. The oldest token comes first. Throws

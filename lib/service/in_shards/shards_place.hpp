@@ -1,6 +1,6 @@
 // Shards place: the place (../place.hpp) of the objects of a sharded space. It carries each call to a holder, which
 // answers with in_space/. Every node offers one function for all write requests. Each method has a function of its own,
-// so that its calls go to the holders whose programs have it.
+// and so have the gateway's edits of texts, so that these calls go to the holders whose programs can make them.
 //
 // Folder lib/service/in_shards/: calls across shards. Read next: write.cpp and reads.cpp.
 #pragma once
@@ -32,20 +32,18 @@ struct method_call {
     pinned object;
     std::string arguments;
     std::shared_ptr<sharding::call_ticket> ticket;
-    bool is_from_older = false; // the caller has release 0.4
 };
 /// Its result is the value or the exception of the method, as its language encodes them.
 using method_code = std::function<awaitable<std::string>(method_call)>;
 
-/// These two let other nodes make their calls in the shards of this node. Older releases send their changes as the
-/// words of the tool, and `write` makes these.
-using words_writer = awaitable<std::string> (*)(query_scope, std::vector<std::string>);
-void offer_reads(sharding::offers& to, words_writer write);
+/// Makes the functions of an edit from the `arguments` in the request.
+using edit_code = std::function<own_edit(space const& here, write_request const& r)>;
+
+/// These let other nodes make their calls in the shards of this node.
+void offer_reads(sharding::offers& to);
 void offer_writes(sharding::offers& to);
+void offer_edits(sharding::offers& to, edit_code const& code);
 void offer_method(sharding::address const& in, std::string const& type, std::string const& name,
                   method_code const& code);
-
-/// Sends the request in the form of an older release (translators.cpp).
-awaitable<write_result> write_at_older_holder(sharding::address in, write_request const& r);
 
 } // namespace dunlin::service

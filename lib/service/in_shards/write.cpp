@@ -15,21 +15,25 @@
 namespace dunlin::service {
 
 namespace {
-constexpr char const* write_function = "dunlin.write#2";
+constexpr char const* write_function = "dunlin.write";
+constexpr char const* edit_function = "dunlin.edit_text";
 
-std::string method_function(std::string const& type, std::string const& name) { return type + "." + name + "#2"; }
+std::string method_function(std::string const& type, std::string const& name) { return type + "." + name; }
 
 // ---- at the holder
 
-awaitable<std::string> answer_write(method_code method, space here, std::string bytes,
+awaitable<std::string> answer_write(method_code method, edit_code edit, space here, std::string bytes,
                                     std::shared_ptr<sharding::call_ticket> ticket) {
     auto r = read_write_request(bytes);
     auto* const call = std::get_if<method_request>(&r.change);
     if (bool(method) != bool(call) || (call && !r.lines)) sharding::throw_other_types();
+    if (bool(edit) != bool(r.as<own_edit>()) || (edit && (r.lines || r.action != write_action::change)))
+        sharding::throw_other_types();
     r.may_begin = [&] { return ticket->may_begin(here.body()->context().now()); };
     auto const arguments = call ? std::move(call->arguments) : std::string();
     if (call) call->run = [&](pinned object) { return method({here, std::move(object), arguments, ticket}); };
     try {
+        if (edit) r.change = edit(here, r);
         auto const done = co_await in_space::write(here, std::move(r));
         co_return outcome_bytes(done);
     } catch (boost::system::system_error const& e) {
@@ -45,12 +49,11 @@ awaitable<std::string> answer_write(method_code method, space here, std::string 
 
 awaitable<write_result> send_write(sharding::address const& in, write_request const& r) {
     auto const* const call = r.as<method_request>();
-    auto const function = call ? method_function(r.type, call->name) : write_function;
-    auto calling = sharding::call(in, sharding::shard_of(in, r.key), function, request_bytes(r), r.patience);
-    auto const bytes = co_await sharding::unless_older(std::move(calling));
-    if (bytes) co_return read_write_outcome(*bytes);
-    if (!r.translates) co_return write_result{verdict::older_holder};
-    co_return co_await write_at_older_holder(in, r);
+    std::string function = r.as<own_edit>() ? edit_function : write_function;
+    if (call) function = method_function(r.type, call->name);
+    auto const bytes =
+        co_await sharding::call(in, sharding::shard_of(in, r.key), function, request_bytes(r), r.patience);
+    co_return read_write_outcome(bytes);
 }
 
 /// The change is made only if the object is still as the function has seen it.
@@ -175,12 +178,16 @@ awaitable<write_result> in_shards::write(query_scope scope, write_request r) {
 }
 
 void offer_writes(sharding::offers& to) {
-    to.functions.emplace(write_function, std::bind_front(answer_write, method_code()));
+    to.functions.emplace(write_function, std::bind_front(answer_write, method_code(), edit_code()));
+}
+
+void offer_edits(sharding::offers& to, edit_code const& code) {
+    to.functions.emplace(edit_function, std::bind_front(answer_write, method_code(), code));
 }
 
 void offer_method(sharding::address const& in, std::string const& type, std::string const& name,
                   method_code const& code) {
-    sharding::offer_with_ticket(in, method_function(type, name), std::bind_front(answer_write, code));
+    sharding::offer_with_ticket(in, method_function(type, name), std::bind_front(answer_write, code, edit_code()));
 }
 
 } // namespace dunlin::service

@@ -1,17 +1,16 @@
 // Import: creates objects from their JSON, for `dunlin import`. The rows are a list of [key, object].
 //
-// A check tries each row on an object that belongs to no space. A write creates each object that does not exist, in an
-// atomic of its own, and answers when all are saved. So an import that was interrupted can be repeated. `dunlin copy`
-// has three more ways, which release 0.4 takes for a check:
+// `how` says what happens to them. Each object is written in an atomic of its own, and the answer comes when all are
+// saved. So an import that was interrupted can be repeated.
 //
+//   check     tries each row on an object that belongs to no space
 //   try       checks, but not whether unique values are free
+//   write     creates each object that does not exist
 //   release   empties the unique fields that will get another value, so that objects can swap theirs
 //   replace   writes, and gives an object that exists the values of its row. It keeps its life, and so its children
+//   reserve   only raises the type's sequence above the keys of the rows
 //
-// With `reserve`, it only raises the type's sequence above the keys of the rows. Release 0.5 takes that for a check.
-//
-// If the rows begin with a space, they are copies of stored objects. Then the descriptions of their fields are not
-// checked. Releases up to 0.4 ignore the space, and check nothing.
+// `source` is "new", or "stored" for copies of stored objects. Then the descriptions of their fields are not checked.
 //
 // The answers:
 //   {"created":8,"skipped":1,"empty":1}                `empty`: the row has expired, so it makes no object
@@ -57,7 +56,6 @@ public:
     std::int64_t now_ms() const override { return space_.now_ms(); }
     std::int64_t lease_ms(std::uint32_t, std::uint64_t) const override { return 0; }
     void announced() override {}
-    void changes_sequence() const override { space_.changes_sequence(); }
     writers& table() override { return space_.table(); }
     void show_undeclared_ephemerals(object const&, boost::json::object&) const override {}
 };
@@ -349,6 +347,9 @@ boost::json::array read_rows(std::string const& text) {
 } // namespace
 
 awaitable<std::string> import_rows(space in, import_request r) {
+    bool const writes = r.writes(), reserves = r.how == "reserve";
+    if (!writes && !reserves && r.how != "check" && r.how != "try")
+        throw_bad_call("an import can check, try, write, release, replace or reserve, not '" + printable(r.how) + "'");
     co_await ready(in);
     refuse_if_late(in, r.arrived);
     importer to{in, type_named(in, r.type), r.how, r.is_verbatim()};
@@ -357,9 +358,7 @@ awaitable<std::string> import_rows(space in, import_request r) {
     if (!in.synced())
         throw std::runtime_error(
             "this node has not caught up with the cluster, so it does not know which objects exist");
-    bool const writes = r.writes();
     auto rows = read_rows(r.rows);
-    bool const reserves = r.how == "reserve";
     if ((writes || reserves) && to.has_sequence()) {
         std::uint64_t greatest = 0;
         for (auto const& row : rows) greatest = std::max(greatest, rules::number_in_key(row.at(0).get_string()));

@@ -33,7 +33,7 @@ void reply_keeper::count(write_result const& done) const {
 /// Increments `repeats` to get a new entry, and a receipt for it. That entry depends on the original change, so when
 /// the receipt confirms it on a node, that node has the original change too.
 void reply_keeper::repeat(write_result& to) const {
-    std::string const& request = kept_->request.value(); // release 0.2 writes and compares only this
+    std::string const& request = kept_->request.value(); // a reply that 0.2 has stored has no `change`
     if (request != of_.request && request != of_.change && kept_->change.value() != of_.change) {
         to.is = verdict::key_reused;
         return;

@@ -1,5 +1,5 @@
 // Kept reply: stores the first result of a write request with a repeat key, so that a repeated request gets the same.
-// It has the form of an HTTP answer, because the gateways of older releases read it too.
+// It is stored in the form of an HTTP answer.
 //
 // The reply is an object in the space of the request, and is written in the same atomic as the change. So every node
 // that has the change also has the reply. A node that has not received them yet accepts the request again, and the

@@ -364,7 +364,6 @@ index_page scanning::finish() {
     page.total = total_.value_or(page.total);
     answer_->take_changed(type_);
     if (at_) page.since_ms = at_->time_ms ? at_->time_ms : body_.now_ms();
-    if (!plan_.shape.examined) page.indexes.clear(); // a caller of an older release could not read them
     return answer_->finish();
 }
 

@@ -37,7 +37,6 @@ private:
 
     object& found() const { return *body_.find(*body_.find_type(r_.type), r_.key); }
     std::uint64_t last_entry() const { return body_.known()[body_.self()].number; }
-    std::chrono::milliseconds deadline() const { return r_.deadline.value_or(std::chrono::seconds(10)); }
     bool is_repeat() const { return kept_ && kept_->has_answer(); }
     bool is_other_life() const {
         return r_.condition.life && !found().made_by()->find_life(found().value(), *r_.condition.life);
@@ -255,7 +254,7 @@ bool space_writer::attempt(rights_wait const* waiting) {
 }
 
 awaitable<void> space_writer::change_with_rights() {
-    rights_wait const waiting(in_.body(), deadline());
+    rights_wait const waiting(in_.body(), r_.wait_limit());
     while (!attempt(&waiting)) co_await waiting.next();
 }
 
@@ -272,7 +271,7 @@ void space_writer::take_snapshot() {
 
 awaitable<void> space_writer::confirm() {
     std::chrono::nanoseconds limit = std::chrono::nanoseconds::max();
-    if (r_.copies || r_.deadline) limit = deadline();
+    if (r_.copies || r_.deadline) limit = r_.wait_limit();
     co_await confirm_change(result_.made, r_.copies, limit);
     if (r_.confirm != confirmation::readable) co_return;
     co_await rules::save_all(in_);
@@ -307,7 +306,7 @@ awaitable<write_result> space_writer::transact() {
 awaitable<write_result> space_writer::write() {
     if (auto const why = r_.copies ? body_.waits().refusal_of_copies(r_.copies) : boost::system::error_code())
         co_return write_result{.is = verdict::too_many_copies, .value = why.message()};
-    if (!r_.tokens.empty()) co_await in_space::the_place().reach(in_, r_.tokens, deadline());
+    if (!r_.tokens.empty()) co_await in_space::the_place().reach(in_, r_.tokens, r_.wait_limit());
     if (r_.lines) take_callers_type();
     if (r_.declared)
         co_await open_declared();

@@ -160,7 +160,7 @@ struct value_audit {
             auto const answer = co_await run_step(decisions, *in, holder_step, one.key, arguments);
             co_return standing(std::get<0>(sharding::decoded<std::uint8_t>(answer)));
         } catch (boost::system::system_error const& e) {
-            if (e.code() != node_errc::no_holder && e.code() != node_errc::older_member) throw;
+            if (e.code() != node_errc::no_holder) throw;
         }
         co_return standing::unfinished;
     }
@@ -186,7 +186,7 @@ struct value_audit {
 };
 } // namespace
 
-step const holder_step{"dunlin.holder#2", tell_holder};
+step const holder_step{"dunlin.holder", tell_holder};
 
 awaitable<std::string> guarded_fields(space main, std::vector<query_scope> scopes) {
     boost::json::array fields, undeclared;

@@ -18,7 +18,7 @@ struct guard {
     bool takes_name() const { return member->rules->is_unique && !hash_of_name(*member, name).empty(); }
     bool is_reference() const { return !member->rules->cascade_from.empty(); }
     std::string parent_key() const { return target_key(*member, value); }
-    /// Only a struct may write an empty key for "none" into a reference that is not optional, as release 0.4 has said.
+    /// Only a struct may write an empty key for "none" into a reference that is not optional, as in stored data of 0.4.
     bool needs_parent(struct_ops const& type) const {
         return is_reference() && (!parent_key().empty() || (member->type->kind() == "Rs" && !type.is_struct()));
     }

@@ -84,9 +84,6 @@ awaitable<void> raise_key_sequence(query_scope in, std::string type, std::uint64
         decoder record(answer.value);
         auto const epoch = record.u();
         if (record.u() >= key) co_return;
-        if (answer.outcome == deciding::outcome::invalid)
-            throw boost::system::system_error(
-                reworded(node_errc::older_member, "the leader of the voters runs an older release; update it"));
         encoder raised;
         raised.u(epoch);
         raised.u(key);

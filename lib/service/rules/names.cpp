@@ -236,9 +236,6 @@ awaitable<bool> name_claim::ask(group all, std::function<deciding::request(name_
         all[k]->is_early_ = answers[k].is_early;
         all[k]->record_ = std::move(answers[k].value);
     }
-    if (std::ranges::count(answers, deciding::outcome::invalid, &deciding::result::outcome))
-        throw boost::system::system_error(
-            reworded(node_errc::older_member, "the leader of the voters runs an older release; update it"));
     co_return std::ranges::all_of(answers, &deciding::result::is_yes);
 }
 

@@ -105,15 +105,6 @@ awaitable<std::string> erase_at_holder(space here, std::string arguments) {
     co_return sharding::encoded(left.has_lagged, std::vector(left.lives.begin(), left.lives.end()));
 }
 
-/// The same for release 0.4, which sends no `away`, and reads no result.
-awaitable<std::string> erase_for_older(space here, std::string arguments) {
-    auto const answer =
-        co_await erase_at_holder(here, arguments + sharding::encoded(here.body()->features().cleanups.away()));
-    if (std::get<0>(sharding::decoded<bool, std::vector<std::uint64_t>>(answer)))
-        throw boost::system::system_error(node_errc::timed_out, "a holder has not caught up");
-    co_return std::string();
-}
-
 /// The children are read from the file together.
 awaitable<remaining_children> erase_orphans(scoped_field children, std::vector<std::string> keys, ended_target of) {
     auto const& here = children.in.in();
@@ -133,14 +124,10 @@ awaitable<remaining_children> erase_orphans(scoped_field children, std::vector<s
 
 awaitable<void> erase_child(space in, query_scope there, child_name child, ended_target of,
                             std::shared_ptr<remaining_children> left) {
-    auto const arguments = sharding::encoded(child.type, child.key, child.field, of.key, of.lives, of.exists, of.space);
-    auto const answer = co_await sharding::unless_older(
-        run_step(in, there, orphan_erase_step, child.key, arguments + sharding::encoded(of.away)));
-    if (!answer) {
-        co_await run_step(in, there, older_orphan_erase_step, child.key, arguments);
-        co_return;
-    }
-    auto const [has_lagged, lives] = sharding::decoded<bool, std::vector<std::uint64_t>>(*answer);
+    auto const arguments =
+        sharding::encoded(child.type, child.key, child.field, of.key, of.lives, of.exists, of.space, of.away);
+    auto const answer = co_await run_step(in, there, orphan_erase_step, child.key, arguments);
+    auto const [has_lagged, lives] = sharding::decoded<bool, std::vector<std::uint64_t>>(answer);
     left->has_lagged = left->has_lagged || has_lagged;
     left->lives.insert(lives.begin(), lives.end());
 }
@@ -156,8 +143,7 @@ awaitable<bool> catch_up_with_children(space in, query_scope there, ended_target
 }
 } // namespace
 
-step const life_step{"dunlin.life", tell_life}, orphan_erase_step{"dunlin.cascade#2", erase_at_holder},
-    older_orphan_erase_step{"dunlin.cascade", erase_for_older};
+step const life_step{"dunlin.life", tell_life}, orphan_erase_step{"dunlin.erase_orphan", erase_at_holder};
 
 std::string target_key(struct_ops::member const& m, bytes_view value) {
     if (m.type->kind() == "Rs") return std::string(value);

@@ -13,8 +13,7 @@ awaitable<std::string> run_step(space in, query_scope there, step const& what, s
 }
 
 void offer_steps(sharding::offers& to) {
-    for (auto const* const one :
-         {&standing_step, &voiding_step, &life_step, &orphan_erase_step, &older_orphan_erase_step, &holder_step})
+    for (auto const* const one : {&standing_step, &voiding_step, &life_step, &orphan_erase_step, &holder_step})
         to.functions.emplace(one->name, one->run);
 }
 

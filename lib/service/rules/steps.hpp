@@ -9,9 +9,9 @@ namespace dunlin::rules {
 using service::step;
 
 // Each is described where it is defined.
-extern step const standing_step, voiding_step;                           // names.cpp
-extern step const life_step, orphan_erase_step, older_orphan_erase_step; // references.cpp
-extern step const holder_step;                                           // audit.cpp
+extern step const standing_step, voiding_step;  // names.cpp
+extern step const life_step, orphan_erase_step; // references.cpp
+extern step const holder_step;                  // audit.cpp
 
 /// Runs the step for the object with this key. Every step may run twice.
 awaitable<std::string> run_step(space in, query_scope there, step const& what, std::string key, std::string arguments);

@@ -21,11 +21,9 @@ namespace {
 
 std::uint64_t new_life(space_body& in) { return in.context().setup.chance->next() | 1; }
 
-/// A node of an older release would not converge in a numbered life.
-std::uint64_t shared_life(space_body& in, object const& o) {
+std::uint64_t shared_life(object const& o) {
     auto const* const lives = o.made_by()->life_in(o.value());
-    auto const next = lives ? lives->next_shared() : 0;
-    return next && in.context().cluster.shares_no_lives ? new_life(in) : next;
+    return lives ? lives->next_shared() : 0;
 }
 
 void record_origin(space_body& in, object& o, bool is_whole_entry) {
@@ -260,7 +258,7 @@ awaitable<receipt> writing::try_change(bool may_stay) {
     one_moment const moment(&body_);
     bool const is_replaced = what_.life && !o_->made_by()->find_life(o_->value(), *what_.life);
     if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
-    life_ = !what_.creates ? o_->life() : what_.shares_life ? shared_life(body_, *o_) : new_life(body_);
+    life_ = !what_.creates ? o_->life() : what_.shares_life ? shared_life(*o_) : new_life(body_);
     key_.reset();
     choose_paired_version();
     targets_.clear();
@@ -272,7 +270,6 @@ awaitable<receipt> writing::try_change(bool may_stay) {
         return stays;
     });
     if (!made && what_.first) (*what_.first)->undone();
-    if (!wanted_.empty()) body_.turns().require_lives_known();
     co_return made;
 }
 
@@ -584,7 +581,7 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
     if (!body.turns().in_atomic()) body.seal();
     make_room_for_life(body, o);
     auto const make = [&] {
-        begin(body, o, !o.has_lives() ? 0 : how.shares_life ? shared_life(body, o) : new_life(body));
+        begin(body, o, !o.has_lives() ? 0 : how.shares_life ? shared_life(o) : new_life(body));
         auto const end = [before = std::exchange(body.turns().new_with_targets, &o)](space_turns* turns) {
             turns->new_with_targets = before;
         };
