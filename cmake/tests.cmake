@@ -15,7 +15,7 @@
 #   examples/shop/, tests/shop/                  shop: see cmake/shop.cmake
 #   examples/fleet/                              fleet: see cmake/fleet.cmake
 #   README.md, docs/*.md                         snippets/NAME; the site and tutorial_service: see cmake/manual.cmake
-#   tests/released/                              released_tests, upgrade_tests: see cmake/released.cmake
+#   tests/released/                              released_tests: see cmake/released.cmake
 #   tests/gateway/                               gateway_tests: see cmake/gateway.cmake
 #   tests/web/, js/test/                         js_service, and tests in Node.js: see cmake/web.cmake
 #   tests/python/                                python_peer: see cmake/python.cmake
@@ -30,7 +30,6 @@
 #   quick      in the quick build, before each commit
 #   extended   in the quick build, in .ci/run: what takes much longer to compile than to run, like the programs of the manual
 #   long_PART  in the quick build, as that part of the long tests (tests/run.sh): suites named heavy_*, and slow programs
-#   upgrades   in the quick build, in .ci/run: clusters with nodes of the last release
 #   packaging  installations, which make their own builds
 #   sanitized  only under ASan: tests that look for invalid memory accesses
 # Each label has a target of the same name, which builds its tests. The GoogleTest programs of quick, extended and long_points
@@ -39,8 +38,8 @@ enable_testing()
 include(GoogleTest)
 find_package(GTest REQUIRED)
 find_package(benchmark REQUIRED)
-foreach(label quick extended upgrades packaging sanitized test_programs
-    long_simulator long_suites long_points long_processes long_old_releases long_benchmarks long_tidy long_includes)
+foreach(label quick extended packaging sanitized test_programs
+    long_simulator long_suites long_points long_processes long_benchmarks long_tidy long_includes)
   add_custom_target(${label})
 endforeach()
 

@@ -24,7 +24,6 @@ tested() {
     built "${@:2}"
     # Many quick tests wait for the system, and none depends on timing.
     if [[ $1 = quick || $1 = extended || $1 = asan_layers ]]; then at_once=$((jobs + jobs / 2)); fi
-    if [ "$1" = upgrades ]; then at_once=4; fi # see cmake/released.cmake
     run_ctest "$1" "$2" --preset "$1" -j "$at_once"
 }
 
@@ -57,16 +56,18 @@ run_pytest() { # LOG ARGUMENTS...
     passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + left_out))
 }
 
-# tests/released/build.sh uses the Python environment and clang if they are there.
-install_for_upgrades() {
+upgrade_tests() {
     . tests/python/environment.sh
-    if [ -z "${DUNLIN_NO_INSTALL:-}" ]; then install_test_packages; fi
-    (ensure_clang clang++-19 clang-19) || true
+    (ensure_clang clang++-19 clang-19) || true # it builds the last release sooner than g++
+    built quick dunlin
+    install_test_packages
+    check 'pip install' install_package quick
+    run_pytest upgrades tests/python/test_upgrades.py --numprocesses $((jobs * 2)) # these tests mostly wait
 }
 
 # ---- the long tests. A part takes at most 20 minutes on two cores, after those before it; split one that takes longer.
 
-long_parts=(simulator orders seeds histories suites points processes old_releases benchmarks hosts tidy includes fuzz_inputs asan_layers tsan)
+long_parts=(simulator orders seeds histories suites points processes benchmarks hosts tidy includes fuzz_inputs asan_layers tsan)
 
 # These parts take some tests of the label long_simulator, and `simulator` takes all others.
 orders_tests='/heavy_(exhaustive|[a-z]+_model)\.'
@@ -101,14 +102,6 @@ long_part() { # PART
         if [ "$1" != simulator ]; then which=(-R "${!own}"); fi
         built quick long_simulator
         run_ctest "$1" quick --preset long -L '^long_simulator$' "${which[@]}" -j "$jobs"
-        ;;
-    old_releases)
-        install_for_upgrades
-        built quick long_old_releases
-        run_ctest "$1" quick --preset long -L '^long_old_releases$' -j 16 # see cmake/released.cmake
-        install_test_packages
-        check 'pip install' install_package quick
-        DUNLIN_OLD_RELEASES=1 run_pytest old_workers tests/python/test_upgrades.py
         ;;
     tsan) tested tsan tsan net_tests lib_tests dunlin ;;
     *)

@@ -25,7 +25,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # the earlier releases are built from the history
+          fetch-depth: 0 # the last release is built from the history
           persist-credentials: false
       - uses: actions/setup-go@v6 # for actionlint
         with:

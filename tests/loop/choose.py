@@ -12,7 +12,7 @@ from pathlib import Path
 
 # With more files than this, their batches compile sooner than the files alone.
 ALONE_MAX = 6
-SLOW_PROGRAMS = ("upgrade_tests", "gateway_points_tests")
+SLOW_PROGRAMS = ("gateway_points_tests",)
 HELPER_PROGRAMS = {"dunlin": ["dunlin"], "demo": ["demo", "lobby"], "note": ["note"], "chat": ["chat"]}
 
 
@@ -48,7 +48,7 @@ def all_tests(build):
                 yield Test(kind, f"{suite}.{case}", file, (name,), suite.startswith("heavy_") or name in SLOW_PROGRAMS)
     for file in sorted(Path("tests/python").rglob("test_*.py")):
         for name in re.findall(r"^(?:(?:async )?def (?=test)|(?:class )?(?=Test))(\w+)", read(file), re.MULTILINE):
-            yield Test("python", name, str(file), is_slow="hosts" in file.parts)
+            yield Test("python", name, str(file), is_slow="hosts" in file.parts or file.name == "test_upgrades.py")
 
 
 def without_parameters(pattern):

@@ -16,7 +16,7 @@ built quick dunlin python_peer
 install_test_packages "$python"
 check 'pip install' install_package quick
 chosen=(tests/python/test_{threads,pages,warm_calls,lifetimes,reruns,late_calls,fields}.py)
-if [ "${2:-}" = whole ]; then # the earlier releases need the GIL, and mypy runs in `./run tests python`
+if [ "${2:-}" = whole ]; then # the last release is built only for a Python with the GIL, and mypy runs in `./run tests python`
     chosen=(tests/python --ignore tests/python/hosts --ignore tests/python/test_upgrades.py -k 'not test_mypy_finds')
     export PYTHON_CONTEXT_AWARE_WARNINGS=0 # otherwise pytest misses the warnings of a pool's thread
 fi

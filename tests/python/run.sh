@@ -15,4 +15,5 @@ if [ "$1" = hosts ]; then
 fi
 check 'SeaweedFS is installed' install_s3_server
 check 'mypy --strict' "$environment/bin/mypy" --strict --cache-dir "$environment/cache" python/dunlin python/_dunlin_command examples/python/pages.py examples/python/conduit/*.py
-run_pytest python tests/python --ignore tests/python/hosts --numprocesses $((jobs + jobs / 2)) --dist loadfile # many tests wait
+run_pytest python tests/python --ignore tests/python/hosts --ignore tests/python/test_upgrades.py \
+    --numprocesses $((jobs + jobs / 2)) --dist loadfile # many tests wait
