@@ -112,9 +112,8 @@ std::string query_builder::value_kinds() const {
 }
 
 query_plan query_builder::plan() const {
-    bool const compares = compares_references(*type_, wish);
-    if (!compares && !has_integer_keys(*type_)) return plan_query(*type_, wish);
-    return plan_with_numbers(*type_, wish, compares);
+    bool const has_numbers = has_integer_keys(*type_) || compares_references(*type_, wish);
+    return has_numbers ? plan_with_numbers(*type_, wish) : plan_query(*type_, wish);
 }
 
 query_body query_builder::body() const {

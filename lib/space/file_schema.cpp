@@ -138,6 +138,7 @@ std::string schema_of_file(std::string const& path) {
     store_options o;
     o.path = path;
     o.only_existing = true;
+    o.read_only = true;
     store_file file;
     if (auto ec = file.open(o)) refuse(ec);
     schema_reader all;

@@ -54,12 +54,12 @@ std::string tuple_of(std::span<indexed_field const> orders, object const& o) {
 }
 
 /// All that decides its terms, besides its name and its kind.
-std::string reading_in(struct_ops const& type, indexed_field const& field, bool has_older_words = false) {
+std::string reading_in(struct_ops const& type, indexed_field const& field) {
     if (field.is_key()) return {};
     auto reading = reading_of(*field.type);
     if (field.term != term_kind::value && field.term != term_kind::number)
         reading.append(" unicode ") += unicode_version();
-    if (field.term == term_kind::words && !has_older_words) reading += " WB4";
+    if (field.term == term_kind::words) reading += " WB4";
     auto const* const rules = type.at_offset(field.offset).rules;
     if (!rules) return reading;
     for (auto const& was : rules->earlier) reading += std::string(" was ") + was.kind;
@@ -115,7 +115,7 @@ bool is_same_index(index_shape const& a, index_shape const& b) {
            a.is_counted == b.is_counted;
 }
 
-static std::string definition_with(index_shape const& shape, struct_ops const& type, bool has_older_words) {
+std::string definition_of(index_shape const& shape, struct_ops const& type) {
     encoder out;
     out.u8(shape.is_counted);
     for (auto const* fields : {&shape.fields, &shape.filters}) {
@@ -124,31 +124,19 @@ static std::string definition_with(index_shape const& shape, struct_ops const& t
             if (!one.is_storable) return {};
             out.bytes(std::string(order_marks.at(std::size_t(one.further_order))) + name_of_field(type, one));
             out.bytes(one.type->kind());
-            out.bytes(reading_in(type, one, has_older_words));
+            out.bytes(reading_in(type, one));
         }
     }
     return out.take();
 }
 
-static std::optional<index_shape> shape_with(bytes_view definition, struct_ops const& type, bool has_older_words) {
+std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type) {
     index_shape found;
     found.is_counted = each_defined_field(definition, [&](bool is_filter, bytes_view name, bytes_view) {
         if (auto const field = find_marked_field(type, name))
             (is_filter ? found.filters : found.fields).push_back(*field);
     });
-    return definition_with(found, type, has_older_words) == definition ? std::optional(std::move(found)) : std::nullopt;
-}
-
-std::string definition_of(index_shape const& shape, struct_ops const& type) {
-    return definition_with(shape, type, false);
-}
-
-std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type) {
-    return shape_with(definition, type, false);
-}
-
-std::optional<index_shape> shape_with_older_words(bytes_view definition, struct_ops const& type) {
-    return shape_with(definition, type, true);
+    return definition_of(found, type) == definition ? std::optional(std::move(found)) : std::nullopt;
 }
 
 std::string index_title(bytes_view definition) {

@@ -16,8 +16,6 @@ bool is_same_index(index_shape const& a, index_shape const& b);
 std::string definition_of(index_shape const& shape, struct_ops const& type);
 /// Nothing if this struct lacks a field, or shows other values for it.
 std::optional<index_shape> shape_of(bytes_view definition, struct_ops const& type);
-/// The same for an index of release 0.5, whose words could begin with a mark.
-std::optional<index_shape> shape_with_older_words(bytes_view definition, struct_ops const& type);
 /// The name for operators, such as "city,score", "author,created+price", "priority/-created" or "count:tags".
 std::string index_title(bytes_view definition);
 

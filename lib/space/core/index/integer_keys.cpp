@@ -14,8 +14,6 @@ bool is_integer_reference(struct_ops const& type, indexed_field const& field) {
     return value.name == "digits" && !value.target.empty();
 }
 
-term_kind term_of_references(bool as_numbers) { return as_numbers ? term_kind::number : term_kind::value; }
-
 /// A bound with an empty text only asks whether the reference has a key.
 bool is_bound_of_reference(struct_ops const& type, query_expression const& e) {
     return e.is_bound() && is_integer_reference(type, e.field) &&
@@ -28,16 +26,16 @@ bool bounds_a_reference(struct_ops const& type, query_expression const& e) {
     return is_bound_of_reference(type, e) || std::ranges::any_of(e.parts, in_part);
 }
 
-void number_bounds(struct_ops const& type, query_expression& e, bool with_references) {
-    if (is_bound_of_reference(type, e) && e.field.term != term_of_references(with_references)) {
-        e.field.term = term_of_references(with_references);
-        e.values[0] = (with_references ? numbered_term : unnumbered_term)(kind_of_terms(e.field), e.values[0]);
+void number_bounds(struct_ops const& type, query_expression& e) {
+    if (is_bound_of_reference(type, e) && e.field.term != term_kind::number) {
+        e.field.term = term_kind::number;
+        e.values[0] = numbered_term(kind_of_terms(e.field), e.values[0]);
     }
     for (auto& part : e.parts) {
         auto const& of = e.other ? *e.other : type;
         if (part.is_bound() && part.field.term == term_kind::key && has_integer_keys(of) && integer_in(part.values[0]))
             part = {part.is, key_for_query(term_kind::key_number), {number_in_key(part.values[0])}};
-        number_bounds(of, part, with_references);
+        number_bounds(of, part);
     }
 }
 
@@ -108,23 +106,22 @@ bool compares_references(struct_ops const& type, query_wish const& wish) {
            std::ranges::any_of(wish.where, std::bind_front(bounds_a_reference, std::cref(type)));
 }
 
-query_plan plan_with_numbers(struct_ops const& type, query_wish const& wish, bool with_references) {
+query_plan plan_with_numbers(struct_ops const& type, query_wish const& wish) {
     auto numbered = wish;
     bool const is_by_keys = has_integer_keys(type) && is_ordered_by_keys(type, wish);
     if (is_by_keys || compares_references(type, wish)) numbered.settle_bounds();
-    for (auto& e : numbered.where) number_bounds(type, e, with_references);
+    for (auto& e : numbered.where) number_bounds(type, e);
     if (is_by_keys) return plan_by_key_numbers(type, std::move(numbered));
     if (wish.measured && is_integer_reference(type, *wish.measured)) {
-        numbered.measured->term = term_of_references(with_references);
+        numbered.measured->term = term_kind::number;
         auto made = plan_query(type, numbered);
-        if (with_references)
-            made.numbered = std::make_shared<numbered_rows>(numbered_rows{{}, {}, kind_of_terms(*wish.measured)});
+        made.numbered = std::make_shared<numbered_rows>(numbered_rows{{}, {}, kind_of_terms(*wish.measured)});
         return made;
     }
     if (wish.page.result != index_result::rows) return plan_query(type, numbered);
 
     for (auto& by : numbered.orders)
-        if (is_integer_reference(type, by.field)) by.field.term = term_of_references(with_references);
+        if (is_integer_reference(type, by.field)) by.field.term = term_kind::number;
     auto made = plan_query(type, numbered);
     auto orders = numbered.orders;
     if (orders.empty() && numbered.value_field()) orders.push_back({*numbered.value_field()});

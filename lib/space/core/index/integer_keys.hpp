@@ -23,7 +23,7 @@ struct numbered_rows {
 
 /// True if it orders, bounds or measures a reference to integer keys.
 bool compares_references(struct_ops const& type, query_wish const& wish);
-/// Like plan_query(). Without `with_references`, these are compared as text.
-query_plan plan_with_numbers(struct_ops const& type, query_wish const& wish, bool with_references);
+/// Like plan_query(), but compares these and integer keys as numbers.
+query_plan plan_with_numbers(struct_ops const& type, query_wish const& wish);
 
 } // namespace dunlin
