@@ -79,7 +79,6 @@ list      list_move_has_two_winners              crdt_tests  list.*
 list      list_move_heard_last_wins_a_tie        crdt_tests  list.*
 list      list_change_does_not_keep_its_element  crdt_tests  list.*
 list      list_walk_does_not_look_below_its_elements  crdt_tests  list_ends.*
-list      list_walk_erases_what_an_older_member_refuses  sim_tests  list_elements.that_expire_wait*
 list      list_erase_leaves_ephemerals           crdt_tests  list_ephemeral.*
 list      list_names_elements_by_their_positions crdt_tests  list_ephemeral.*
 list      list_forgets_ephemerals_that_came_early crdt_tests list_ephemeral.*
@@ -398,6 +397,9 @@ rollouts  just_begun_space_holds_up_a_removal    sim_tests   a_lost_machine.*
 rollouts  old_space_goes_with_its_only_holder    sim_tests   a_lost_machine.*
 rollouts  first_sync_holds_up_a_removal          sim_tests   rollout_histories.remove*
 rollouts  rollback_relies_on_dead_members        sim_tests   a_rollback.*
+rollouts  old_cluster_is_forgotten_at_a_restart  sim_tests   a_rollout_to_another_protocol.founds*
+rollouts  archive_is_restored_beside_old_nodes   sim_tests   a_rollout_to_another_protocol.restores*
+rollouts  member_is_removed_before_its_upgrade   sim_tests   another_protocol.is_no_reason*
 rollouts  needed_voter_is_removed                sim_tests   disposable_machines.are_not*
 spaces    kept_copies_share_a_disk               sim_tests   kept_plan.counts_disks*
 spaces    kept_copies_share_a_zone               sim_tests   kept_plan.counts_disks*
@@ -448,6 +450,7 @@ transact  route_of_unique_values_is_unchecked    sim_tests   serial_histories.*
 transact  route_through_a_reference_is_unchecked sim_tests   serial_histories.*
 transact  route_through_a_shard_has_its_own_name sim_tests   serial_histories.*
 transact  route_to_an_object_that_expires_is_unchecked sim_tests   heavy_serial_histories.*
+transact  commit_is_checked_against_unswitched_names sim_tests an_unswitched_commit.makes*
 transact  commit_is_safe_at_its_only_holder      sim_tests   a_commit.in_a_new_space*
 transact  commit_overtakes_its_causes            sim_tests   a_commit.never_overtakes*
 LIST
