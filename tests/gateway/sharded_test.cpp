@@ -10,8 +10,9 @@ struct lamp {
     dunlin::indexed<dunlin::counter> uses;
     dunlin::text log;
     dunlin::map<std::string, dunlin::latest<std::string>> notes;
+    dunlin::list<dunlin::text> labels;
 };
-DUNLIN_OBJECT(lamp, uses, log, notes)
+DUNLIN_OBJECT(lamp, uses, log, notes, labels)
 
 constexpr char add_one[] = R"({"op":"add","path":"/uses","value":1})";
 
@@ -148,6 +149,46 @@ TEST(gateway_sharded, asks_the_program_of_the_node_that_has_the_client) {
     auto const edit = R"({"version":)" + version + R"(,"at":0,"erase":0,"insert":"on"})";
     EXPECT_EQ(g.patch("/v1/home/lamp/a?text=/log", edit).status(), 200);
     EXPECT_EQ(c.part("/v1/home/lamp/a", "log"), R"("on")");
+}
+
+std::string insertion(answer const& shown) {
+    return R"({"at":0,"erase":0,"insert":"on","version":)" + serialize(shown.json().at("version")) + "}";
+}
+
+TEST(gateway_sharded, reads_and_edits_a_text_by_its_version) {
+    two_nodes c;
+    auto& g = c.front;
+    std::string const log = "/v1/home/lamp/a?text=/log";
+    auto const empty = g.get(log);
+    auto const first = g.patch(log, insertion(empty), "Idempotency-Key: 1\r\n");
+    EXPECT_TRUE(first.json().at("version").is_string());
+    EXPECT_EQ(g.patch(log, insertion(empty), "Idempotency-Key: 1\r\n").body(), first.body());
+    EXPECT_EQ(g.get(log, "Dunlin-Token: " + field_of(first, "Dunlin-Token") + "\r\n").json().at("text"), "on");
+    EXPECT_EQ(c.part(log + "&since=" + std::string(empty.json().at("version").as_string()), "edits"),
+              R"([{"at":0,"erase":0,"insert":"on"}])");
+    EXPECT_EQ(c.part("/v1/home/lamp/missing?text=/log", "text"), R"("")");
+
+    EXPECT_EQ(g.patch(log, insertion(empty), "If-Match: \"other\"\r\n").status(), 412);
+    EXPECT_EQ(g.patch(log, "{").status(), 400);
+    EXPECT_EQ(g.patch("/v1/home/lamp/a?text=/uses", insertion(empty)).status(), 400);
+    EXPECT_EQ(g.ask("DELETE", log).status(), 400);
+    for (std::string const more : {"&since=nonsense", "&unit=byte", "&holds=/log", "/deeper"})
+        EXPECT_EQ(g.get(log + more).status(), 400) << more;
+    EXPECT_EQ(g.get("/v1/home/nothing/a?text=/log").status(), 404);
+    EXPECT_EQ(c.part("/v1/home/lamp/a", "log"), R"("on")");
+}
+
+TEST(gateway_sharded, refuses_an_edit_whose_text_has_left_the_place_that_the_program_has_allowed) {
+    two_nodes c;
+    auto& g = c.front;
+    std::string const object = "/v1/home/lamp/a", label = object + "?text=labels/0";
+    g.patch(object, R"([{"op":"push_back","path":"/labels"},{"op":"push_back","path":"/labels"}])");
+    auto const edit = insertion(g.get(label));
+    g.patch(object, R"({"op":"move","path":"/labels","value":{"from":0,"to":1}})");
+    EXPECT_EQ(g.patch(label, edit).status(), 200);
+    g.run(c.restrict_front());
+    EXPECT_EQ(g.patch(label, edit).status(), 403);
+    EXPECT_EQ(c.part(object, "labels"), R"(["","on"])");
 }
 
 TEST(gateway_sharded, watches_objects_types_and_orders_and_an_object_also_while_it_moves) {
