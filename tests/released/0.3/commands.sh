@@ -1,45 +1,6 @@
 #!/usr/bin/env bash
 # The commands that 0.3 has added, on its files, backup and exports: commands.sh DUNLIN NODE FOLDER.
-set -euo pipefail
-dunlin=$1 node=$2 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-cd "$3"
-trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
-declare -A questions answers address
-
-# Each takes TEXT COMMAND...: the command must succeed, and its output must contain the text. `soon` repeats it until then.
-says() { said=$("${@:2}" 2>&1) && [[ $said = *"$1"* ]]; }
-expect() { says "$@" || { echo "${*:2}: it has failed, or no '$1' in: $said" >&2 && exit 1; }; }
-soon() {
-    for ((end = SECONDS + 90; SECONDS < end; )); do
-        if says "$@"; then return 0; fi
-        sleep 0.1
-    done
-    expect "$@"
-}
-
-start() { # FILE...: the others join the first, which the commands then ask
-    local file to from
-    export DUNLIN_ADDRESS=
-    for file; do
-        mkfifo "$file.in" "$file.out"
-        DUNLIN_DATA=$file DUNLIN_NAME=$file DUNLIN_LISTEN=127.0.0.1:0 DUNLIN_JOIN=$DUNLIN_ADDRESS "$node" services <"$file.in" >"$file.out" &
-        exec {to}>"$file.in" {from}<"$file.out"
-        questions[$file]=$to answers[$file]=$from
-        read -r _ "address[$file]" <&"$from"
-        DUNLIN_ADDRESS=${address[$1]}
-    done
-}
-ask() { # FILE WORDS...: prints the answer in brackets
-    local line
-    echo "${*:2}" >&"${questions[$1]}"
-    read -r line <&"${answers[$1]}"
-    echo "[$line]"
-}
-stop() {
-    for to in "${questions[@]}"; do echo quit >&"$to"; done
-    wait
-    questions=()
-}
+. "$(dirname "${BASH_SOURCE[0]}")/../functions.sh"
 
 has_the_notes() {
     expect '"text":"007"' "$dunlin" get note 007

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # The commands that 0.5 has added, on its files, backup and export: commands.sh DUNLIN NODE FOLDER.
-# From the script of 0.3 it takes the set-up, and the functions expect, soon, start, ask and stop.
-eval "$(sed '/^has_the_notes/,$d' "$(dirname "${BASH_SOURCE[0]}")/../0.3/commands.sh")"
+. "$(dirname "${BASH_SOURCE[0]}")/../functions.sh"
 
 has_the_hotel() { # FILE
     soon '[165 35]' ask "$1" money
