@@ -6,7 +6,8 @@ A running worker names its protocol in its slot (_slots.py). The file `folder` r
 
 The name of the disk comes first, and each upgrade appends a mark. So a crash can damage only the new mark, which the
 next worker appends again. Releases up to 0.6 look for no mark. But they read the file as text when they start, and the
-byte ff, which is no UTF-8, makes them fail there.
+byte ff, which is no UTF-8, makes them fail there. In a locale that decodes each byte, they cannot parse the slots of
+running workers, and wait in vain; after a stop, they refuse the format of the data files.
 
 Each function needs the lock of that file.
 """
