@@ -132,8 +132,8 @@ bool has_no_entries(space_directory const& directory, std::string const& space) 
 /// One member tidies up for all.
 bool space_keeper::has_stale_terms(std::string const& space) const {
     if (!directory().has_terms(space)) return false;
-    auto const first = std::ranges::find_if(
-        members_, [](auto const& one) { return one.second.is == keeping::presence::running && one.second.takes; });
+    auto const first =
+        std::ranges::find_if(members_, [](auto const& one) { return one.second.is == keeping::presence::running; });
     return first != members_.end() && first->first == self() &&
            (has_no_entries(directory(), space) || !unused_marks(directory(), space).empty());
 }
