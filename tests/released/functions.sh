@@ -53,3 +53,11 @@ fields() { # prints an export with a line for each field, because their order is
 exports() { # EXPECTED SOURCE [OPTION...]: the source has exactly the objects of the export EXPECTED
     diff <(fields <"$1") <("$dunlin" export "$2" - "${@:3}" | fields)
 }
+goes_on() { # FILE GUEST CREDIT: the restored nodes of 0.5/node.cpp commit a payment of that guest, in two runs
+    local left
+    for left in $(($3 - 10)) $(($3 - 20)); do
+        start "$1"*([.0-9])
+        soon "[$left]" ask "$1" pay "$2" bar 10 "down-to-$left"
+        stop
+    done
+}

@@ -26,12 +26,16 @@ inline std::string text_of(fs::path const& file) {
     return {std::istreambuf_iterator<char>(in), {}};
 }
 
+/// A node refuses an identity that others can read, and git does not keep the mode.
+inline void copy_privately(fs::path const& from, fs::path const& to) {
+    fs::copy(from, to);
+    fs::permissions(to, fs::perms::owner_read | fs::perms::owner_write);
+}
+
 /// Copies the data file of a release, with its WAL and its identity, to `to`.
 inline void copy_data(std::string const& release, std::string const& to) {
-    for (std::string ending : {"", "-wal", ".identity"}) {
-        fs::copy(sources() / release / ("data.db" + ending), to + ending);
-        fs::permissions(to + ending, fs::perms::owner_read | fs::perms::owner_write);
-    }
+    for (std::string ending : {"", "-wal", ".identity"})
+        copy_privately(sources() / release / ("data.db" + ending), to + ending);
 }
 
 /// JSON in which sets, which have no order, are sorted, and a whole number is the same with and without a point.
@@ -61,10 +65,13 @@ public:
         if (!said) ADD_FAILURE() << "it has ended or does not answer; it said on standard error:\n" << text_of(log_);
         return said.value_or("");
     }
+    std::string ask(std::string const& question) {
+        process_.say(question);
+        return line();
+    }
     boost::json::value report() {
-        process_.say("report");
         boost::system::error_code failed;
-        auto all = boost::json::parse(line(), failed);
+        auto all = boost::json::parse(ask("report"), failed);
         return in_order(std::move(all));
     }
     void quit() {

@@ -22,17 +22,9 @@ stop
 unpack unswitched
 expect '' exports shown/archive.jsonl "file://$PWD/archive"
 expect '' "$dunlin" restore "file://$PWD/archive" from-archive.db
-for credit in 970 960; do
-    start from-archive.db*([.0-9])
-    soon "[$credit]" ask from-archive.db pay eve bar 10 "pay-$credit"
-    stop
-done
+goes_on from-archive.db eve 980
 
 expect '' exports shown/backup.jsonl backup
 expect '' "$dunlin" restore backup from-backup.db --new-cluster
-for credit in 986 976; do
-    start from-backup.db*([.0-9])
-    soon "[$credit]" ask from-backup.db pay eve bar 10 "pay-$credit"
-    stop
-done
+goes_on from-backup.db eve 996
 echo ok
