@@ -47,6 +47,12 @@ TEST_P(files_of_releases, open_without_loss) {
 }
 INSTANTIATE_TEST_SUITE_P(all, files_of_releases, testing::ValuesIn(releases()));
 
+/// Digests change when the nodes close runs.
+boost::json::value without_digests(boost::json::value report) {
+    if (auto all = report.if_object()) all->erase("main digest"), all->erase("second digest");
+    return report;
+}
+
 /// Each of the three files has changes that another lacks. The scripts start the clusters of later releases.
 class early_clusters : public testing::TestWithParam<std::string> {};
 
@@ -54,7 +60,7 @@ TEST_P(early_clusters, merge_without_loss) {
     dunlin::test::temporary_folder folder;
     for (auto& file : fs::directory_iterator(sources() / GetParam() / "cluster"))
         copy_privately(file, folder.path / file.path().filename());
-    auto const expected = shown_by(GetParam(), "cluster.json");
+    auto const expected = without_digests(shown_by(GetParam(), "cluster.json"));
 
     for (int start : {1, 2}) {
         std::list<program> nodes;
@@ -70,8 +76,8 @@ TEST_P(early_clusters, merge_without_loss) {
         }
         auto const end = crash::now() + std::chrono::minutes(2);
         for (auto& node : nodes) {
-            auto found = node.report();
-            while (found.is_object() && found != expected && crash::now() < end) found = node.report();
+            auto found = without_digests(node.report());
+            while (found.is_object() && found != expected && crash::now() < end) found = without_digests(node.report());
             expect_same(found, expected, start);
         }
         if (start == 2) { EXPECT_EQ(nodes.back().ask("change later 1 3"), "changed later"); }
