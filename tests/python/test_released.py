@@ -121,7 +121,7 @@ def opens_twice_and_goes_on(folders: str, expected: dict, *words: str, **setting
 
 @pytest.mark.parametrize(
     ("sample", "folders"),
-    [("transfer", "abcd"), ("join", "abc"), ("repair", "abcde"), ("restore", "a"), ("notes", "abbc")],
+    [("transfer", "abcd"), ("join", "abc"), ("repair", "abcde"), ("restore", "a"), ("notes", "abb")],
 )
 def test_interrupted_work_goes_on(unpack, sample: str, folders: str) -> None:
     unpack(sample)
@@ -174,7 +174,7 @@ def test_an_interrupted_purge_ends(unpack) -> None:
 def test_a_damaged_row_is_fetched_and_a_removed_member_begins_again(unpack) -> None:
     unpack("damage")
     opens_twice_and_goes_on("abcd", shown())
-    assert "of dan" in tool("export", "d/0.db.removed-1", "-")
+    assert "of dan" in tool("export", "d/0.db.removed-1", "-", "--space", "main")
 
 
 def test_an_outdated_file_is_moved_aside(unpack) -> None:

@@ -13,6 +13,7 @@ import json
 import subprocess
 import sys
 import time
+import traceback
 from pathlib import Path
 
 import dunlin
@@ -208,7 +209,9 @@ def change():
     if not is_plain:
         assert order("later") > max(one[0] for one in before["orders"].values())
         assert refuses(dunlin.Taken, lambda: node.create(Order, by="ada"))
-        assert not log_in("logged-out") and not log_in("never-seen")
+        assert not log_in("never-seen")
+        if Path(sys.argv[2], "logged-out").exists():  # only the machine of a log-out has its tombstone
+            assert not log_in("logged-out")
         push("later")
         work()
         soon(lambda: node.open(Memo, "mail to later").text)
@@ -227,8 +230,8 @@ def soon(is_done):
 def answer(expression):
     try:
         return json.dumps(eval(expression), default=str)
-    except dunlin.Error as error:
-        return json.dumps(f"{type(error).__name__}: {error}")
+    except (dunlin.Error, AssertionError):
+        return json.dumps(traceback.format_exc())
 
 
 def check():
