@@ -212,8 +212,9 @@ boost::system::error_code store_file::give_up_opening(boost::system::error_code 
     bool read_only = connection_->db && sqlite3_db_readonly(connection_->db, "main") == 1;
     if (read_only && (error == store_errc::no_locks || error == store_errc::reopen_needed))
         error = store_errc::unwritable;
-    // A file that belongs to another program, or is damaged, must stay exactly as it was.
-    if (connection_->db) sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
+    // A file that belongs to another program or release, or is damaged, must stay exactly as it was.
+    if (connection_->db && (error != store_errc::newer_file || has_wal(connection_->db)))
+        sqlite3_db_config(connection_->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
     indexes_.reset();
     places_.reset();
     connection_.reset();
@@ -244,6 +245,9 @@ boost::system::error_code store_file::check_file() {
 
 boost::system::error_code store_file::set_up() {
     auto& c = *connection_;
+    // SQLite reads the definitions of all tables for its first statement.
+    if (checked(store_statement().prepare(c.db, "SELECT name FROM sqlite_master")) == SQLITE_ERROR)
+        return store_errc::damaged_file;
     auto number = [](char const* name, std::int64_t n) {
         return "PRAGMA " + std::string(name) + " = " + std::to_string(n);
     };

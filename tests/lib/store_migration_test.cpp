@@ -211,6 +211,20 @@ TEST(store_migration, gives_each_sample_the_layout_of_a_new_file_and_keeps_its_r
     }
 }
 
+TEST(store_migration, has_a_sample_of_each_older_format) {
+    std::set<int> formats;
+    for (auto const& path : different_samples()) formats.insert(format_of(sample(path)));
+    EXPECT_EQ(std::ssize(formats), file_format - 1);
+}
+
+TEST(store_migration, leaves_a_file_of_a_newer_format_as_it_is) {
+    auto const newer = changed(sample("golden/node-1.db"), "PRAGMA user_version = " + std::to_string(file_format + 1));
+    sim::disk disk("newer", 1);
+    disk.load(newer);
+    EXPECT_EQ(store_file().open(on(disk)), store_errc::newer_file);
+    EXPECT_TRUE(disk.contents() == newer);
+}
+
 TEST(store_migration, survives_a_kill_and_a_power_cut_at_each_change) {
     for (auto const& path : different_samples()) {
         SCOPED_TRACE(path);
@@ -335,6 +349,11 @@ TEST(store_migration, keeps_the_definitions_of_older_indexes_with_the_present_ru
         EXPECT_EQ(one.definition.find("words(") != std::string::npos,
                   one.definition.find(" unicode 14.0.0 WB4") != std::string::npos);
     }
+}
+
+TEST(store_migration, keeps_the_terms_that_are_in_a_sorted_table) {
+    auto const all = indexes_in(sample("released/0.6/data.db"));
+    EXPECT_TRUE(std::ranges::any_of(all, [](index_info const& one) { return one.is_built() && one.terms > 4000; }));
 }
 
 TEST(store_migration, keeps_no_index_if_a_release_without_indexes_has_written_last) {

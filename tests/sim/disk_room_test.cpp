@@ -215,6 +215,31 @@ TEST(full_disk, leaves_half_of_the_room_to_a_file_that_had_no_reserve) {
     EXPECT_EQ(change_file(c, 0, "UPDATE meta SET v = v WHERE k = 3"), 1);
 }
 
+TEST(full_disk, lets_a_node_start_from_an_older_format_and_migrate_when_there_is_room) {
+    cluster c(1, seed(12), make_lone);
+    auto const add_one = [](player& p) { p.score += 1; };
+    change(c, 0, "alice", add_one, true);
+    make_cold(c, 0);
+    c.stop(0);
+    change_file(c, 0, "DROP INDEX object_ends; ALTER TABLE object DROP COLUMN ends; PRAGMA user_version = 1");
+    auto const before = c.disk(0).contents().files.at("node.db");
+    c.disk(0).set_room(c.disk(0).used_bytes());
+    c.restart(0);
+    c.advance(5s);
+    EXPECT_TRUE(is_full(c, 0));
+    EXPECT_EQ(score(c, 0, "alice"), 1);
+    change(c, 0, "alice", add_one);
+    c.advance(5s);
+    EXPECT_TRUE(c.disk(0).contents().files.at("node.db") == before);
+    c.disk(0).set_room(6 * mebibyte);
+    c.advance(5s);
+    EXPECT_FALSE(is_full(c, 0));
+    c.crash(0);
+    EXPECT_GT(change_file(c, 0, "UPDATE meta SET k = k WHERE (SELECT user_version FROM pragma_user_version) > 1"), 0);
+    c.restart(0);
+    EXPECT_EQ(score(c, 0, "alice"), 2);
+}
+
 TEST(full_disk, does_not_halve_its_reserve_at_each_start) {
     dunlin::disk_reserve first, second;
     first.measured(dunlin::disk_usage{200 * mebibyte, 1848 * mebibyte, 0, 1848 * mebibyte, 1848 * mebibyte}, 0);
