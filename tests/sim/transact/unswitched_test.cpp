@@ -103,7 +103,8 @@ struct old_cluster : voting_cluster {
             is_confirmed = moved == 11;
         });
         auto const space = node(leader).body()->spaces.at(deciding::space_name);
-        auto* const group = space->find(space->type_of(dunlin::struct_of<deciding::group_entry>(), true), "group");
+        auto* const group =
+            space->objects().local(space->type_of(dunlin::struct_of<deciding::group_entry>(), true), "group");
         deciding::space_values values(space, dunlin::ref<deciding::group_entry>(space, group));
         auto const has_batch = [&] {
             values.changed();
