@@ -349,6 +349,7 @@ public:
         if (in(v) && child_) at(v).elements_->sweep(w);
     }
 
+    bool holds_sequence(void const* v) const override { return !static_cast<list_body const*>(v)->empty(); }
     bool may_forget() const override { return true; }
 
     void freeze(void const* from, void* to, owner& refusing) const override {

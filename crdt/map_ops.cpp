@@ -92,6 +92,13 @@ void map_ops::copy_ephemerals(void const* from, void* to) const {
     }
 }
 
+bool map_ops::holds_sequence(void const* v) const {
+    auto r = at(v).rows_.get();
+    for (std::uint32_t p = 0; r && p < r->table_.size(); ++p)
+        if (child_.holds_sequence(r->value(p))) return true;
+    return false;
+}
+
 void map_ops::to_json(void const* v, boost::json::value& out) const {
     auto& o = out.emplace_object();
     auto r = at(v).rows_.get();

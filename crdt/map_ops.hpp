@@ -77,6 +77,7 @@ public:
     void fold(void* v, folded_runs const& d) const override;
     void sweep(void* v, tombstone_walk& w) const override;
 
+    bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return child_.may_forget(); }
 
     void freeze(void const* from, void* to, owner& refusing) const override;

@@ -266,6 +266,7 @@ public:
             body_of(v).join(text::body(), j);
         free_if_vacant(v);
     }
+    bool holds_sequence(void const* v) const override { return !at(v).empty(); }
     bool may_forget() const override { return true; }
 
     void freeze(void const* from, void* to, owner&) const override {

@@ -450,6 +450,12 @@ bool struct_ops::may_erase(void const* v) const {
     return all;
 }
 
+bool struct_ops::holds_sequence(void const* v) const {
+    bool any = false;
+    each(v, [&](type_ops const& p, void* x) { any = any || p.holds_sequence(x); });
+    return any;
+}
+
 void struct_ops::collect(void const* v, removal& r) const {
     each(v, [&](type_ops const& p, void* x) { p.collect(x, r); });
 }

@@ -97,6 +97,7 @@ public:
     void join(void* v, void const* other, join_context const& j) const override;
     void fold(void* v, folded_runs const& d) const override;
     void sweep(void* v, tombstone_walk& w) const override;
+    bool holds_sequence(void const* v) const override;
     bool may_forget() const override { return may_forget_; }
     /// It leaves out undeclared fields.
     void freeze(void const* from, void* to, owner& refusing) const override;

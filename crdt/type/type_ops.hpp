@@ -176,6 +176,9 @@ public:
     /// Marks or frees the tombstones of counters, between two turns. Afterwards the value may be vacant.
     virtual void sweep(void*, tombstone_walk&) const {}
 
+    /// True if a text or a list in the value has elements.
+    virtual bool holds_sequence(void const*) const { return false; }
+
     /// True if this type, or a type below it, is a text or a list. Undeclared fields do not count.
     virtual bool may_forget() const { return false; }
 

@@ -62,9 +62,9 @@ bool store_file::scan_small_tables(store_sink& sink, store_summary& summary) {
 }
 
 /// Returns true if a log row at or below the checkpoint row is newer than the stored heads of one of its spaces.
-/// Normally the stored heads include all these rows. But release 0.1 raised the checkpoint row even if the heads were too
-/// long to be written. In such a file, only the log rows record the latest entries. No migration can mend that, because
-/// only an open space can compute heads.
+/// Normally the stored heads include all these rows. But release 0.1 raised the checkpoint row even if the heads were
+/// too long to be written. In such a file, only the log rows record the latest entries. No migration can mend that,
+/// because only an open space can compute heads.
 bool store_file::is_newer_than_its_heads(std::uint64_t row, std::vector<entry_span> const& spans) const {
     return std::any_of(spans.begin(), spans.end(), [&](entry_span const& r) {
         auto it = heads_at_.find(r.space);

@@ -179,7 +179,7 @@ std::vector<attempt::copy const*> attempt::write_to(deciding::commit& to, flight
     // Nearly each change of a text or a list names the entry before.
     for (auto& [name, version] : sent.objects)
         if (auto const& one = copies_.at(name);
-            !one->type.ops->may_forget() && one->type.ops != &struct_of<kept_result>())
+            !one->type.ops->holds_sequence(one->get().value()) && one->type.ops != &struct_of<kept_result>())
             version.copy = one.object;
     std::vector<copy const*> written;
     written.reserve(examples.size());

@@ -5,7 +5,7 @@
 //   caller <- answerer   u16 length | noise message 2, which contains the answerer's introduction
 //   caller -> answerer   u16 length | noise message 3, which contains the caller's introduction
 //   caller <- answerer   a frame of kind `ready`, which shows the caller that the answerer has the key
-// In its introduction, a node names its protocol, and sends its hello. All releases read this form, so it may only grow:
+// In its introduction, a node names its protocol, and sends its hello. All releases read it, so it may only grow:
 //   introduction := u least protocol | u greatest protocol | secure 1 | node id 16 if not secure | bytes hello
 //                   | cluster | bytes release
 //   cluster      := 0, for none yet | 1, u64 id

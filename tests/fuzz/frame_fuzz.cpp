@@ -109,7 +109,7 @@ int acted_upon(bytes_view bytes) {
 still_clock clock_here;
 std::string introduction(bool secure) {
     encoder e;
-    e.u(1), e.u(1), e.u8(secure);
+    e.u(protocol_number), e.u(protocol_number), e.u8(secure);
     if (!secure) e.raw(std::string(16, 'n'));
     e.bytes("");
     return e.take();

@@ -1,4 +1,4 @@
-// The file of each release opens with its whole content, whatever happens while it is migrated (docs/internals/disk.md).
+// The file of each release opens whole, whatever happens while it is migrated (docs/internals/disk.md).
 #include "../source_dir.hpp"
 #include "store_folder.hpp"
 #include <dunlin/lib/sim/disk.hpp>

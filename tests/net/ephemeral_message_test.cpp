@@ -18,7 +18,7 @@ refusal::fault read_fault(std::string const& payload) {
     write_writer(who, some_writer(1));
     frame.bytes(who.view());
     encoder word;
-    word.u8(0x9B);
+    word.u8(27);
     word.u(0);
     word.raw(payload);
     frame.bytes(word.view());

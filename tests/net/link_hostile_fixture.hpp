@@ -35,8 +35,8 @@ struct raw {
     }
     static std::string introduction() {
         encoder e;
-        e.u(1);
-        e.u(1);
+        e.u(protocol_number);
+        e.u(protocol_number);
         e.u8(1);
         e.bytes("raw");
         return e.take();

@@ -47,7 +47,7 @@ void cluster_identity::note_seeds() {
         if (!file_.has_used_seed(seeds[k]) && leads_to_member(seeds[k])) file_.note_seed(seeds[k]);
 }
 
-/// A file that release 0.4 or older has written has none until the node has met its peers. These know it by their rosters.
+/// A file of release 0.4 or older has none until the node has met its peers. These know it by their rosters.
 std::uint64_t cluster_identity::own_identity() const {
     if (roster_.identity() || file_.began_empty() || !roster_.was_read() || !roster_.founding().is_founded())
         return roster_.identity();

@@ -84,7 +84,7 @@ int drop_unsorted_terms(store_connection& file) {
 }
 
 /// In release 0.5 a word could begin with a mark, and no program asks for such an index any more. With the present
-/// definition it is built before the first query. It has no terms here: the last step, or release 0.6, has dropped them.
+/// definition it is built before the first query. It has no terms: the last step, or release 0.6, has dropped them.
 int redefine_word_indexes(store_connection& file) {
     std::vector<defined_index> all;
     if (int const rc = read_sound_definitions(file, all)) return rc;

@@ -1,4 +1,4 @@
-// Nodes with different protocol numbers get no link, and a careless upgrade loses nothing (docs/operating/upgrading.md).
+// Nodes with different protocols get no link, and a careless upgrade loses nothing (docs/operating/upgrading.md).
 #include "../archive/fixture.hpp"
 
 namespace protocols {
