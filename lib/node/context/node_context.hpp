@@ -37,6 +37,8 @@ struct node_context {
         std::function<bool()> is_restoring = [] { return false; };
         std::function<std::string()> obstacle = [] { return std::string(); };
     } archive_gate;
+    /// Before it had a cluster, this node has learned of one with another protocol (lib/node/membership/founding.hpp).
+    bool has_met_other_protocol = false;
 
     node_context(any_io_executor on, options o, std::optional<surroundings> simulated);
 
@@ -53,7 +55,8 @@ struct node_context {
     }
     /// True if a node without data serves nothing until it has found or founded its cluster.
     bool waits_for_cluster() const {
-        return settings.expect() || (has_file() && !settings.archive().empty() && !settings.join().empty());
+        return settings.expect() || has_met_other_protocol ||
+               (has_file() && !settings.archive().empty() && !settings.join().empty());
     }
     bool is_unlinked() const { return settings.listen().empty() && settings.join().empty(); }
 

@@ -44,6 +44,8 @@ awaitable<void> founding::read(records& found) {
 void founding::note_foreign_nodes() {
     if (is_founded_) return;
     if (auto const met = mesh_.foreign_nodes(); !met.empty() && foreign_.empty()) foreign_ = met.front().text();
+    if (!foreign_.empty() && !std::exchange(node_.has_met_other_protocol, true))
+        spaces_.tell([](space_body& s) { s.context().setup.expects_cluster = true; });
     if (foreign_.empty() || has_foreign_entry_ || !has_read_) return;
     change_object<foreign_entry>(roster_space_, "cluster", [text = foreign_](ref<foreign_entry> const& e) {
         if (!e.exists()) e->node = text;

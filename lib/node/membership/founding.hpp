@@ -10,7 +10,8 @@
 //
 // A node with another protocol shows that a cluster exists, although it gives no link. A newcomer that meets one writes
 // a foreign_entry, which survives its restarts and reaches the other newcomers. None of them then founds an empty
-// cluster. They may restore the archive, once they meet no such node any more.
+// cluster, or answers calls as if there were no data. They may restore the archive,
+// once they meet no such node any more.
 #pragma once
 #include "../../space/own_objects.hpp"
 #include "departures.hpp"

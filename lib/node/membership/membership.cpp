@@ -1,4 +1,5 @@
 #include "membership.hpp"
+#include "../../../net/explain.hpp"
 #include "../../../net/system/address.hpp"
 #include "../../space/features/run_closer.hpp"
 #include "../../space/own_objects.hpp"
@@ -83,7 +84,10 @@ void membership::start_links() {
     net.guard_links(links_->identity);
     links_->identity.on_sought = [this] { links_->roster.founding().put_off(); };
     net.refuse([this](node_id const& n) { return links_->departures.is_removed(n); });
-    net.on_foreign_node([this] { links_->roster.founding().note_foreign_nodes(); });
+    net.on_foreign_node([this] {
+        links_->roster.founding().note_foreign_nodes();
+        give_way_to_foreign_majority();
+    });
     net.limit_nodes([this](node_id const& n) { return links_->roster.has_room_for(n); });
     net.on_peer([this](known_peer const& p, bool up) {
         links_->alarms.linked(p, up);
@@ -184,6 +188,22 @@ void membership::was_removed(node_id const& by) {
     if (node_.has_file()) node_.tasks.spawn(report_unsent());
     shut_out();
     node_.alarm({alarm_kind::membership, spaces_.removed_error().message(), severity::error});
+}
+
+/// Releases up to 0.6 take this node for dead. If their majority removes it, the changes that it has taken are lost.
+void membership::give_way_to_foreign_majority() {
+    if (!is_member(file_.id()) || !node_.state.is(node_health::sound)) return;
+    if (node_.settings.remove_after().count() == 0 && !node_.settings.disposable()) return;
+    std::set<node_id> foreign;
+    for (auto const& other : links_->mesh.foreign_nodes())
+        if (is_member(other.node)) foreign.insert(other.node);
+    if (2 * view().disks_of(foreign) <= view().disks_of(links_->roster.members())) return;
+    auto const why = reworded(net_error::wrong_version,
+                              "most members run a release with another protocol, and may remove this node, so it "
+                              "refuses all calls. Stop all nodes, and start all with one release; see "
+                              "docs/operating/upgrading.md");
+    spaces_.shut_out(why);
+    node_.needs_restart({alarm_kind::membership, why.message()});
 }
 
 awaitable<void> membership::report_unsent() {

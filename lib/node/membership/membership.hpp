@@ -92,6 +92,7 @@ private:
     std::optional<std::uint64_t> cluster_id() const;
     std::string with_addresses(std::string text) const;
     void was_removed(node_id const& by);
+    void give_way_to_foreign_majority();
     void shut_out();
     awaitable<void> report_unsent();
 };

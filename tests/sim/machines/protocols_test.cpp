@@ -17,10 +17,15 @@ void add_point(cluster& c, std::size_t i) {
         c, i, "p", [](player& p) { p.score += 1; }, true);
 }
 bool is_founded(cluster& c, std::size_t i) { return c.node(i).body()->members.is_founded(); }
+awaitable<error_code> try_to_open(dunlin::node& n) {
+    auto [failed, opened] = co_await n.open<player>("p", as_values);
+    co_return failed;
+}
 void expect_waiting(cluster& c, numbers const& some) {
     for (auto const i : some) {
         EXPECT_EQ(c.node(i).readiness(), readiness::other_protocol) << i;
         EXPECT_FALSE(is_founded(c, i)) << i;
+        EXPECT_EQ(c.run(i, try_to_open), dunlin::node_errc::timed_out) << "the object would seem absent at " << i;
     }
 }
 
@@ -77,6 +82,20 @@ TEST(another_protocol, is_no_reason_to_remove_a_member) {
     EXPECT_EQ(score(c, 0, "p"), 1);
 }
 
+TEST(another_protocol, of_a_majority_that_may_remove_this_node_keeps_it_from_taking_changes) {
+    cluster c(3, seed(9), [](std::size_t, dunlin::options& o) { o.remove_after(10min); });
+    c.advance(5s);
+    add_point(c, 0);
+    upgrade(c, 0);
+    EXPECT_EQ(c.run(0, try_to_open), dunlin::net_error::wrong_version);
+    EXPECT_EQ(c.node(0).readiness(), readiness::needs_restart);
+    for (std::size_t i = 0; i < 3; ++i) c.stop(i);
+    for (std::size_t i = 0; i < 3; ++i) c.restart(i);
+    add_point(c, 0);
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(score(c, 2, "p"), 2);
+}
+
 TEST(a_rollout_to_another_protocol, founds_no_empty_cluster_after_the_old_machines_are_gone) {
     platform c(seed(5), disposable);
     c.install(3);
@@ -88,10 +107,10 @@ TEST(a_rollout_to_another_protocol, founds_no_empty_cluster_after_the_old_machin
     c.crash(witness);
     c.restart(witness);
     c.boot(3);
-    c.advance(10min);
+    c.advance(3min);
     expect_waiting(c, c.live);
     c.lose(witness);
-    c.advance(10min);
+    c.advance(3min);
     expect_waiting(c, c.live);
 
     c.live.insert(c.live.begin(), old.begin(), old.end());
@@ -110,7 +129,7 @@ TEST(a_rollout_to_another_protocol, restores_the_archive_only_when_the_old_machi
     auto const fresh = c.boot(3);
     c.advance(1s);
     c.publish(fresh); // so the rule for a founding holds
-    c.advance(10min);
+    c.advance(3min);
     expect_waiting(c, fresh);
     EXPECT_FALSE(archive_points(c, old.front(), 0));
     c.live = old;
@@ -131,7 +150,7 @@ TEST(a_rollout_to_another_protocol, does_not_take_an_empty_archive_for_an_empty_
     auto const fresh = c.boot(3);
     c.advance(2s);
     for (auto const i : old) c.lose(i);
-    c.advance(10min);
+    c.advance(3min);
     expect_waiting(c, fresh);
     EXPECT_TRUE(c.bucket().files.empty());
 }
@@ -141,7 +160,7 @@ TEST(empty_nodes_with_join_addresses, found_no_cluster_beside_one_with_another_p
     add_point(c, 0);
     c.set_protocol(next_protocol);
     for (int k = 0; k < 2; ++k) c.restart(c.add([](std::size_t, dunlin::options& o) { o.join("n0:1,n1:1,n2:1"); }));
-    c.advance(10min);
+    c.advance(3min);
     expect_waiting(c, {1, 2});
     upgrade(c, 0);
     ASSERT_SETTLES(c);
