@@ -282,10 +282,12 @@ void replication::on(peer& p, word::range& w, instant now, actions& out) {
     again->fruitless = progress ? 0 : again->fruitless + 1;
     bool const was_unsure = !w.more && !space_.full() && std::exchange(again->unknown_more, false);
     check_synced(*again, out);
-    // A new holder has heard of unknown writers from all peers, and is level only when it has asked each of them.
-    if (!progress && !(was_unsure && bounds_.pull_quiet > bounds_.pull_every)) return;
-    if (w.more) return pull_from(*again, now, out);
-    room(now, out);
+    if (progress) return w.more ? pull_from(*again, now, out) : room(now, out);
+    if (w.more || bounds_.pull_quiet <= bounds_.pull_every) return;
+    // A new holder has heard of unknown writers from all peers, and is level only when it has asked each of them. It
+    // also goes on if another message has settled that for this peer while the pull was under way.
+    for (auto& next : peers_)
+        if (lacks(next) && (was_unsure || next.unknown_more)) return pull_from(next, now, out);
 }
 
 void replication::room(instant now, actions& out) {
