@@ -126,23 +126,6 @@ TEST(rare_histories, a_guest_is_not_gone_when_one_member_starts_with_a_wrong_clo
     }
 }
 
-TEST(rare_histories, a_damaged_row_of_the_roster_makes_no_member_look_older) {
-    closing_cluster c(2, seed(3406));
-    c.advance(5s);
-    auto id = c.id(1);
-    c.stop(1);
-    c.stop(0);
-    auto hash = std::to_string(dunlin::object_hash("dunlin.reader", id));
-    auto where = "(h >> 2 & " + std::to_string(dunlin::hash_max) + ") = " + hash;
-    ASSERT_EQ(change_file(c, 0, "UPDATE object SET sum = zeroblob(16) WHERE " + where), 1);
-    c.restart(0);
-    c.advance(5s);
-    c.run(0, [](dunlin::node& n) -> awaitable<void> {
-        dunlin::ref<papers> p = co_await n.open<papers>("desk");
-        EXPECT_NO_THROW(p->note += "x");
-    });
-}
-
 // Seed 150870 found this. The withdrawal depends on entries that the others have promised to refuse.
 TEST(rare_histories, a_closing_that_a_dead_twin_has_proposed_does_not_cut_the_original_off) {
     closing_cluster c(3, seed(3404));

@@ -200,13 +200,13 @@ TEST(stored_index, keeps_no_value_after_a_purge) {
     EXPECT_EQ(c.await(c.all().count_by(&essay::tags).read(use_awaitable)).size(), 3u);
 }
 
-TEST(stored_index, is_emptied_when_another_program_changes_a_row) {
+TEST(stored_index, is_built_again_if_a_check_finds_that_another_program_has_deleted_an_object) {
     library c(seed(7));
     c.top();
     c.stop(0);
     ASSERT_EQ(change_file(c, 0, "DELETE FROM object WHERE key = CAST('p3000' AS BLOB)"), 1);
-    EXPECT_EQ(change_file(c, 0, "UPDATE index_term SET sum = sum"), 0);
     c.restart(0);
+    EXPECT_EQ(c.check().damaged.size(), 1u);
     EXPECT_EQ(c.top(), (words{"p2999", "p2998"}));
 }
 
