@@ -4,6 +4,7 @@
 #include <dunlin/lib/backup/backup_gaps.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <dunlin/lib/space/own_objects.hpp>
+#include <dunlin/lib/store/store_format.hpp>
 #include <dunlin/lib/store/store_opener.hpp>
 #include <dunlin/net/explain.hpp>
 #include <dunlin/net/system.hpp>
@@ -40,6 +41,16 @@ void copy_bytes(std::string const& from, std::string const& to) {
         throw std::runtime_error("'" + to + "' cannot be written: " + std::generic_category().message(errno) +
                                  ". Set TMPDIR to a folder with room for two data files");
     });
+}
+
+/// Reads `user_version` from SQLite's header, because opening the file would migrate it.
+bool has_older_format(std::string const& file) {
+    constexpr std::streamoff position = 60;
+    std::ifstream in(file, std::ios::binary);
+    in.seekg(position);
+    std::int64_t format = 0;
+    for (int k = 0; k < 4; ++k) format = format * 256 + in.get();
+    return in && format > 0 && format < dunlin::file_format;
 }
 
 void require_stopped(std::string const& file, bool has_changed = false) {
@@ -305,6 +316,11 @@ public:
             else
                 begin_with(std::move(copy));
         }
+        if (purpose_ == file_purpose::backup && std::ranges::any_of(all, has_older_format))
+            warnings_.push_back(
+                "'" + path_ +
+                "' has data of an earlier release, which cannot restore this backup. "
+                "For a rollback, make one with the program `dunlin` of that release before the upgrade");
         dunlin::backup_head head{0, std::min(written_, dunlin::machine_clock().wall_now()),
                                  provided_shards(roster_.value())};
         note_other_members(roster_.value(), head, node_.value());

@@ -315,6 +315,17 @@ def test_files_of_release_0_3_are_read():
     assert "different clusters" in refusal("backup", "state", "backup")
 
 
+def test_a_backup_of_older_files_warns_that_it_serves_no_rollback():
+    shutil.copytree(RELEASED / "folder-1", "old")
+    for source in ("old", "old/0.db"):
+        [warning] = answer("backup", source, "backup")["warnings"]
+        assert f"'{source}' has data of an earlier release, which cannot restore this backup" in warning
+    assert b"earlier release" not in run("export", "old", "-").stderr
+
+    run("restore", "backup", "new/", "--new-cluster")
+    assert answer("backup", "new", "again")["warnings"] == []
+
+
 def test_a_damaged_file_gives_no_backup(worker):
     one = worker()
     one.do("node.open(Page, 'home').body = 'a text to find'")
