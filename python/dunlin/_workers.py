@@ -88,6 +88,7 @@ class Folder:
         self._last: IO[str] | None = None
         self._wanted: int | None = None
         self._has_warned_of_copy = False
+        self._has_warned_of_protocol = False
         self._copy_seen = -math.inf
         self._no_room, self._no_room_at = "", -math.inf  # why and when a copy has failed
         self._passed_over: set[int] = set()  # free slots that did not suit
@@ -108,10 +109,8 @@ class Folder:
             refuse_upgraded_folder(self._starting, self._path)
             free, held = self.survey()
             if foreign := [one for one in held.values() if one.address and one.protocol != _native.protocol_number]:
-                self.leave()
-                if _is_reload(foreign) and waited < _WAIT_FOR_OTHER_PROTOCOL:
-                    return None
-                raise refusal_of(foreign[0], self._path)
+                self._give_way_to(foreign, waited)
+                return None
             self._disk = disk_name(self._starting)
             if not held and not self._is_private():
                 self._refuse_copy(free)
@@ -311,6 +310,20 @@ class Folder:
         is_one_of_many = self._workers is not None or multiprocessing.parent_process()
         hosts = {one for one in workers if one.process not in (os.getpid(), os.getppid()) and one.start < process_start() - _SAME_START}
         self._visit = None if is_one_of_many else _Visit(steady_time(), hosts, not slot.has_data())
+
+    def _give_way_to(self, foreign: list[Holder], waited: float) -> None:
+        """For running workers of another protocol. Raises unless a reload may still end them."""
+        self.leave()
+        refusal = refusal_of(foreign[0], self._path)
+        if not _is_reload(foreign):
+            raise refusal
+        if waited < _WAIT_FOR_OTHER_PROTOCOL:
+            return
+        if not gunicorn_times_this_wait():  # the error of a worker that boots would end the whole server
+            raise refusal
+        if not self._has_warned_of_protocol:
+            log.warning("this worker waits: %s", refusal)
+        self._has_warned_of_protocol = True
 
     def _refuse_copy(self, slots: list[Slot]) -> None:
         """A copy whose original stands still may be meant to replace it. This one cannot be."""

@@ -145,6 +145,18 @@ def test_a_reload_fails_if_the_old_workers_stay(monkeypatch):
         assert "stop all workers" in refusal()
 
 
+def test_a_worker_of_gunicorn_outwaits_a_slow_request_instead_of_ending_the_server(monkeypatch, caplog):
+    monkeypatch.setattr("dunlin._workers.gunicorn_times_this_wait", lambda: True)
+    node = dunlin.Node(data=FOLDER)
+    with old_worker(parent=os.getppid()):
+        assert not any(node._life.try_start(waited) for waited in (20, 100))
+    assert caplog.text.count("stop all workers") == 1
+    with node:
+        assert node.get(Note, "a").text == "kept"
+    with old_worker():
+        assert "stop all workers" in refusal()
+
+
 def test_a_script_without_a_slot_does_not_upgrade_the_folder():
     remove_marks()
     with dunlin.Node(data="server", listen="127.0.0.1:0") as server, dunlin.Node(data=FOLDER, workers=0, join=server.address):
