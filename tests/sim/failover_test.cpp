@@ -271,13 +271,14 @@ TEST(a_bad_disk, costs_the_queues) {
 
 TEST(a_bad_disk, of_every_node_takes_none_out_of_service) {
     voting_cluster c(3, seed(16));
+    auto const leader = decider(c);
     for (std::size_t i = 0; i < 3; ++i) spoil(c, i, true);
     for (std::size_t k = 0; k < 200; ++k) {
         c.advance(100ms);
         ASSERT_EQ(c.node(k % 3).readiness(), readiness::ready);
     }
-    EXPECT_FALSE(c.node(0).stats().health.can_save);
-    EXPECT_FALSE(c.node(0).stats().health.gets_decisions);
+    EXPECT_FALSE(c.node(leader).stats().health.can_save);
+    EXPECT_FALSE(c.node(leader).stats().health.gets_decisions);
 }
 
 TEST(a_bad_disk, of_every_node_is_no_worse_than_a_new_node_without_data) {
