@@ -38,7 +38,7 @@ lint_cpp() {
     if command -v apt-get >/dev/null; then install_missing absent clang-format-14 clang-tidy-19 libhiredis-dev libnghttp2-dev; fi
     check clang-format clang-format-14 --dry-run --Werror $files
     # These do not compile by themselves: they are templates for the manual's blocks, wrong on purpose, or instrumented.
-    # The programs of a release can never be edited, so a finding in them could not be mended.
+    # The programs of a release are written as users write theirs, and include each other.
     whole=$(grep -vE '^tests/(released/[^/]+|snippets|crdt/compile_errors|points|gateway/points)/' <<<"$files") || return 0
     configure quick # this creates the include folder with dunlin/ in it
     install_python_linters
