@@ -3,7 +3,7 @@
 // A first byte of 255 marks a state that may be packed, or that is packed. A state has these forms on its way:
 //
 //   passed to the store     the plain state, or the byte 255 and the plain state (may_be_packed() adds the byte)
-//   in a row of the file    the plain state, or the byte 255 and a zstd frame (only in files of format 2)
+//   in a row of the file    the plain state, or the byte 255 and a zstd frame
 //   returned by the store   always the plain state
 //
 // A plain state begins with the number of its writers. So it never begins with 255, which would mean 2^56 writers or

@@ -27,40 +27,69 @@ seed_answers answers_in(newcomer_entry const& e) {
 } // namespace
 
 awaitable<void> founding::read(records& found) {
-    if (is_founded_ && is_declared_ && !saved_) co_return;
-    auto now = co_await read_by_node<newcomer_entry>(node_.tasks, roster_space_, &answers_in);
-    now.all.merge(found.all);
-    found = {now.error ? now.error : found.error, std::move(now.all)};
+    bool const is_settled = is_founded_ && is_declared_ && !saved_;
+    if (!is_settled) {
+        auto now = co_await read_by_node<newcomer_entry>(node_.tasks, roster_space_, &answers_in);
+        now.all.merge(found.all);
+        found = {now.error ? now.error : found.error, std::move(now.all)};
+    }
+    if (is_settled && !is_lone_ && !has_founded_too_early_) co_return;
     auto const read_foreign = [this](auto done) {
         read_all<foreign_entry>(
             roster_space_, [](foreign_entry const& e) { return e.node.value(); }, done);
     };
-    auto const met = co_await node_.tasks.call<error_and<std::map<std::string, std::string>>>(read_foreign);
+    auto met = co_await node_.tasks.call<error_and<std::map<std::string, std::string>>>(read_foreign);
     if (!found.error) found.error = met.first;
-    has_foreign_entry_ = !met.second.empty();
-    if (has_foreign_entry_) foreign_ = met.second.begin()->second;
+    has_foreign_entry_ = met.second.contains("cluster");
+    has_founded_too_early_ = met.second.contains("alone");
+    if (!met.second.empty()) foreign_ = met.second.begin()->second;
 }
 
-void founding::note_foreign_nodes() {
-    if (is_founded_) return;
-    if (auto const met = mesh_.foreign_nodes(); !met.empty() && foreign_.empty()) foreign_ = met.front().text();
-    if (!foreign_.empty() && !std::exchange(node_.has_met_other_protocol, true))
-        spaces_.tell([](space_body& s) { s.context().setup.expects_cluster = true; });
-    if (foreign_.empty() || has_foreign_entry_ || !has_read_) return;
-    change_object<foreign_entry>(roster_space_, "cluster", [text = foreign_](ref<foreign_entry> const& e) {
+void founding::record_foreign(char const* key, std::string const& text) {
+    change_object<foreign_entry>(roster_space_, key, [text](ref<foreign_entry> const& e) {
         if (!e.exists()) e->node = text;
     });
     roster_space_->log().hurry();
 }
 
+/// A program that does not listen may be a forgotten script, so it counts for nothing.
+void founding::note_foreign_nodes() {
+    auto const met = mesh_.foreign_nodes();
+    if (auto const it = std::ranges::find_if(met, &foreign_node::listens); it != met.end() && foreign_.empty()) {
+        bool const is_new = file_.began_empty() && node_.now() < node_.started_at + std::chrono::minutes(10);
+        if (!is_founded_) foreign_ = it->text();
+        if (file_.is_alone() && is_lone_ && (is_new || !spaces_.has_data())) record_foreign("alone", it->text());
+    }
+    if (is_founded_) return look_at_own_founding();
+    if (!foreign_.empty() && !std::exchange(node_.has_met_other_protocol, true))
+        spaces_.tell([](space_body& s) { s.context().setup.expects_cluster = true; });
+    if (foreign_.empty() || has_foreign_entry_ || !has_read_) return;
+    record_foreign("cluster", foreign_);
+}
+
+void founding::look_at_own_founding() {
+    if (!has_founded_too_early_) return;
+    if (!is_lone_) return change_object<foreign_entry>(roster_space_, "alone", [](auto const& e) { e.erase(); });
+    if (std::exchange(is_refusing_, true)) return;
+    auto const why = reworded(net_error::wrong_version,
+                              "this node began empty, and refuses all calls, because a cluster with another protocol "
+                              "was looking for it: " +
+                                  printable(foreign_) +
+                                  ". Start that cluster with this release, and then restart this node. For a new "
+                                  "cluster, delete this node's data. See docs/operating/upgrading.md");
+    spaces_.shut_out(why);
+    node_.needs_restart({alarm_kind::membership, why.message()});
+}
+
 /// Call it only if the rule allows a founding, because the archive then begins its restore.
 bool founding::may_begin_cluster() const {
-    if (awaits_upgrade() && (!mesh_.foreign_nodes().empty() || !node_.has_file() || node_.settings.archive().empty()))
-        return false;
+    bool const is_reached = std::ranges::any_of(mesh_.foreign_nodes(), &foreign_node::listens);
+    if (awaits_upgrade() && (is_reached || !node_.has_file() || node_.settings.archive().empty())) return false;
     return node_.archive_gate.may_found();
 }
 
-void founding::take(records found, std::set<node_id> const& declared, std::map<node_id, std::string> const& disks) {
+void founding::take(records found, std::set<node_id> const& declared, std::set<node_id> const& members,
+                    std::map<node_id, std::string> const& disks) {
     if (found.error) return; // a missing entry proves nothing then
     auto const own = found.all.find(file_.id());
     saved_ = own == found.all.end() ? std::nullopt : std::optional(own->second);
@@ -70,6 +99,10 @@ void founding::take(records found, std::set<node_id> const& declared, std::map<n
     is_founded_ = is_founded_ || found.all.size() < declared.size() || (is_restored_ && !saved_);
     facts_.newcomers = std::move(found.all);
     facts_.disks = disks;
+    auto const is_on_own_disk = [&](node_id const& n) {
+        return n == file_.id() || (disks.contains(n) && disks.at(n) == node_.settings.disk());
+    };
+    is_lone_ = std::ranges::all_of(members, is_on_own_disk);
     if (is_founded_) file_.forget_former_peers();
     note_foreign_nodes();
 }

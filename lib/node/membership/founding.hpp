@@ -12,6 +12,9 @@
 // a foreign_entry, which survives its restarts and reaches the other newcomers. None of them then founds an empty
 // cluster, or answers calls as if there were no data. They may restore the archive,
 // once they meet no such node any more.
+//
+// A node without `join` has founded a cluster before it can meet anybody. If it began empty, it may be the successor of
+// a member that has lost its disk. So it refuses all calls in each run, until a member on another disk has come.
 #pragma once
 #include "../../space/own_objects.hpp"
 #include "departures.hpp"
@@ -40,7 +43,8 @@ public:
     // ---- for the roster
     /// Adds the entries to `found`. Call it before and after reading the roster, because they come and go meanwhile.
     awaitable<void> read(records& found);
-    void take(records found, std::set<node_id> const& declared, std::map<node_id, std::string> const& disks);
+    void take(records found, std::set<node_id> const& declared, std::set<node_id> const& members,
+              std::map<node_id, std::string> const& disks);
     /// With options::expect, call it each second until the cluster is founded. `is_lone`: there is no roster yet.
     void look(bool is_lone);
     /// A member of some cluster is looking for this node, so the wait begins anew.
@@ -55,12 +59,16 @@ private:
     std::optional<seed_answers> saved_; // the entry of this node
     std::string foreign_;               // see foreign_entry
     bool has_foreign_entry_ = false;
+    bool is_lone_ = true, is_refusing_ = false; // lone: no member has another disk
+    bool has_founded_too_early_ = false;
     bool is_founded_ = file_.is_alone();
     bool const is_restored_ = file_.cluster().value_or(0) != 0;
     bool has_read_ = false, is_declared_ = false, is_founder_ = false;
     std::optional<std::chrono::nanoseconds> complete_since_; // since when the rule of options::expect holds
     std::chrono::nanoseconds looked_at_{}, next_lookup_{};
 
+    void record_foreign(char const* key, std::string const& text);
+    void look_at_own_founding();
     bool may_begin_cluster() const;
     void stop_waiting();
     seed_answers own_answers() const;

@@ -152,10 +152,12 @@ awaitable<void> node_roster::refresh() {
     if (guests.error) guests.all.merge(guests_);
     guests_ = std::move(guests.all);
     take_places(disks);
-    std::set<node_id> declared;
-    for (auto const& [n, row] : rows.all)
+    std::set<node_id> declared, members;
+    for (auto const& [n, row] : rows.all) {
         if (row.member || guests_.contains(n)) declared.insert(n);
-    founding_.take(std::move(newcomers), declared, disks_);
+        if (row.member) members.insert(n);
+    }
+    founding_.take(std::move(newcomers), declared, members, disks_);
     whole_ = file_.is_alone() || (was_synced && roster_space_->synced());
     read_roster(rows.all);
     if (node_.settings.expect() && !founding_.is_founded()) {

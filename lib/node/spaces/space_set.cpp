@@ -252,8 +252,8 @@ space space_set::named(std::string const& name, any_io_executor executor) {
     lock.unlock();
     // The thread check comes only here, because any thread may look up a space that already exists.
     thread_check::scope inside(*node_.threads);
-    if (node_.state.is(node_health::removed) && node_.state.opens_spaces())
-        return {stopped_space(name, executor, removed_error()), node_.body};
+    if (auto const why = shut_out_.code(); why && node_.state.opens_spaces())
+        return {stopped_space(name, executor, why), node_.body};
     // The list of the node's spaces is no part of an atomic of the program.
     auto const resume = [](auto* paused) { atomic_now = paused; };
     std::unique_ptr<space_context const, decltype(resume)> const pause(std::exchange(atomic_now, nullptr), resume);
@@ -534,6 +534,7 @@ boost::system::error_code space_set::removed_error() const {
 }
 
 void space_set::shut_out(error_code why) {
+    shut_out_ = why;
     tell([why](space_body& s) {
         if (s.name() != "dunlin") s.runs().shut_out(why);
     });

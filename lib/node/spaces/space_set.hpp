@@ -135,6 +135,7 @@ public:
 
 private:
     node_context& node_;
+    owned_error shut_out_; // why no further space opens
     data_file& file_;
     by_name<body> open_;
     std::mutex mutex_; // for these three sets and changes of open_, and for named() on other threads

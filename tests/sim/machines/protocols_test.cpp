@@ -17,10 +17,11 @@ void add_point(cluster& c, std::size_t i) {
         c, i, "p", [](player& p) { p.score += 1; }, true);
 }
 bool is_founded(cluster& c, std::size_t i) { return c.node(i).body()->members.is_founded(); }
-awaitable<error_code> try_to_open(dunlin::node& n) {
-    auto [failed, opened] = co_await n.open<player>("p", as_values);
+awaitable<error_code> try_to_open_in(dunlin::space in) {
+    auto [failed, opened] = co_await in.open<player>("p", as_values);
     co_return failed;
 }
+awaitable<error_code> try_to_open(dunlin::node& n) { return try_to_open_in(n.space("main")); }
 void expect_waiting(cluster& c, numbers const& some) {
     for (auto const i : some) {
         EXPECT_EQ(c.node(i).readiness(), readiness::other_protocol) << i;
@@ -88,6 +89,8 @@ TEST(another_protocol, of_a_majority_that_may_remove_this_node_keeps_it_from_tak
     add_point(c, 0);
     upgrade(c, 0);
     EXPECT_EQ(c.run(0, try_to_open), dunlin::net_error::wrong_version);
+    auto const in_new_space = [](dunlin::node& n) { return try_to_open_in(n.space("tenant")); };
+    EXPECT_EQ(c.run(0, in_new_space), dunlin::net_error::wrong_version);
     EXPECT_EQ(c.node(0).readiness(), readiness::needs_restart);
     for (std::size_t i = 0; i < 3; ++i) c.stop(i);
     for (std::size_t i = 0; i < 3; ++i) c.restart(i);
@@ -153,6 +156,43 @@ TEST(a_rollout_to_another_protocol, does_not_take_an_empty_archive_for_an_empty_
     c.advance(3min);
     expect_waiting(c, fresh);
     EXPECT_TRUE(c.bucket().files.empty());
+}
+
+TEST(a_rollout_to_another_protocol, is_not_held_up_by_a_forgotten_script) {
+    platform c(seed(10), disposable_with_archive);
+    c.install(3);
+    c.retire(numbers(c.live));
+    auto const script = c.add([](std::size_t, dunlin::options& o) { o.data("").listen("").join("peers:1"); });
+    c.restart(script);
+    c.set_protocol(next_protocol);
+    c.start(3);
+    c.expect_everything();
+}
+
+TEST(an_empty_node_without_join, serves_nothing_until_the_cluster_that_has_sought_it_is_upgraded) {
+    cluster c(3, seed(11));
+    add_point(c, 0);
+    ASSERT_SETTLES(c);
+    c.kill(0);
+    c.disk(0).load({});
+    c.skip_runs(0);
+    c.settings(0) = dunlin::options().data("node.db").listen("n0:1");
+    c.set_protocol(next_protocol);
+    c.restart(0);
+    c.advance(31s);
+    EXPECT_EQ(c.run(0, try_to_open), dunlin::net_error::wrong_version);
+    for (std::size_t i = 0; i < 3; ++i) c.stop(i);
+    c.restart(0);
+    c.advance(3min);
+    EXPECT_EQ(c.run(0, try_to_open), dunlin::net_error::wrong_version);
+    EXPECT_NE(c.node(0).readiness(), readiness::ready);
+
+    for (std::size_t const i : {1, 2}) c.restart(i);
+    c.advance(31s);
+    c.stop(0);
+    c.restart(0);
+    ASSERT_SETTLES(c);
+    EXPECT_EQ(score(c, 0, "p"), 1);
 }
 
 TEST(empty_nodes_with_join_addresses, found_no_cluster_beside_one_with_another_protocol) {

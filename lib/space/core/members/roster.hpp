@@ -49,8 +49,8 @@ struct newcomer_entry { // object key: the node id in hex
 };
 DUNLIN_OBJECT_AS("dunlin.newcomer", newcomer_entry, waits, answers)
 
-/// Says that a newcomer has met a node with another protocol, so a cluster exists (lib/node/membership/founding.hpp).
-struct foreign_entry {        // object key: "cluster"
+/// Says that an empty node has met one with another protocol, so a cluster exists (lib/node/membership/founding.hpp).
+struct foreign_entry {        // object key: "cluster" for a newcomer, "alone" for a node without `join`
     latest<std::string> node; // describes that node, for errors
 };
 DUNLIN_OBJECT_AS("dunlin.foreign", foreign_entry, node)
