@@ -62,7 +62,7 @@ upgrade_tests() {
     built quick dunlin
     install_test_packages
     check 'pip install' install_package quick
-    run_pytest upgrades tests/python/test_upgrades.py --numprocesses $((jobs * 2)) # these tests mostly wait
+    run_pytest upgrades tests/python/test_upgrades.py --numprocesses $((jobs * 2)) --dist worksteal # these tests mostly wait
 }
 
 # ---- the long tests. A part takes at most 20 minutes on two cores, after those before it; split one that takes longer.

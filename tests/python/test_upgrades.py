@@ -1,251 +1,497 @@
-"""Workers of an earlier release and of today share one folder, as during a reload of a server.
+"""Clusters of the last release are upgraded, with care and without (docs/operating/upgrading.md).
 
-The old workers are those of the last release. With DUNLIN_OLD_RELEASES=1, they are those of each release before it.
+All nodes are processes of ledger_service.py, and their ledger says what must have survived. `./run tests upgrades` runs this file.
 """
 
 import contextlib
+import json
 import os
 import re
+import reprlib
+import shlex
 import shutil
 import sqlite3
 import subprocess
 import sys
 import time
+from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAMS, TOP, eventually
+from conftest import PROGRAMS, TOP, eventually, first_of_three_free_ports
 
-SETTINGS = dict(os.environ)  # before a fixture removes DUNLIN_CACHE
-ROWS = re.findall(r"\| (\d+) \| `(\w+)` \| `([^`]+)` \|", (TOP / "CONTRIBUTING.md").read_text())
-RELEASES = [row for row in ROWS if (TOP / "tests/released" / row[2] / "folder-3").exists()]
-RELEASES = RELEASES[:-1] if SETTINGS.get("DUNLIN_OLD_RELEASES") else RELEASES[-1:]
+PATIENCE = 180
+ORDINARY_KINDS = ("object", "word", "erasure", "space", "job", "waiting job")
+ALL_KINDS = (*ORDINARY_KINDS, "shard", "unique", "transaction", "number")
+
+
+def soon(is_done):
+    """Asks less often than `eventually`, to leave the cores to the nodes."""
+    return eventually(lambda: is_done() or time.sleep(0.3), PATIENCE)
+
+
+def at_once(function, items):
+    with ThreadPoolExecutor(len(items)) as pool:
+        return list(pool.map(function, items))
+
+
+@dataclass(frozen=True)
+class Release:
+    program: Path
+    package: Path | None  # the present one is installed
+
+    def run(self, *words):
+        return subprocess.run([self.program, *words], input="", capture_output=True, text=True, timeout=PATIENCE, check=False)
+
+    def tool(self, *words):
+        done = self.run(*words)
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+
+NEW = Release(PROGRAMS / "dunlin", None)
+
+
+@pytest.fixture(scope="session")
+def old():
+    done = subprocess.run(["bash", TOP / "tests/released/build.sh", sys.executable], stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode == 77:
+        pytest.skip("the history lacks the last release. Run: git fetch --unshallow")
+    assert done.returncode == 0
+    folder = Path(done.stdout.strip())
+    return Release(folder / "dunlin", folder / "python")
+
+
+class Refused(Exception):
+    """A worker has ended, with this log."""
 
 
 class Worker:
-    def __init__(self, program, package, folder, variables):
-        settings = os.environ | variables | ({"PYTHONPATH": str(package)} if package else {})
-        command = [sys.executable, "-B", program, "serve", folder]
-        self.process = subprocess.Popen(command, env=settings, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        assert self.process.stdout.readline() == "started\n"
-        assert ("/released/" in self.ask("dunlin._native.__file__")) == bool(package)
+    def __init__(self, release, machine, variables):
+        self.release, self.machine = release, machine
+        self.log = Path(f"{machine}-{time.monotonic_ns()}-{'old' if release.package else 'new'}.log")
+        variables = os.environ | variables | ({"PYTHONPATH": str(release.package)} if release.package else {})
+        command = [sys.executable, "-B", Path(__file__).with_name("ledger_service.py")]
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(command, env=variables, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
+
+    def answer(self):
+        if not (line := self.process.stdout.readline()):
+            self.process.wait()
+            raise Refused(self.log.read_text())
+        return json.loads(line)
 
     def ask(self, expression):
         print(expression, file=self.process.stdin, flush=True)
-        return self.process.stdout.readline().strip()
+        return self.answer()
+
+    def is_ready(self):
+        return self.ask("node.is_ready")
 
     def stop(self):
-        self.process.communicate(timeout=120)
-        assert self.process.returncode == 0
+        self.process.communicate(timeout=PATIENCE)
+        assert self.process.returncode == 0, self.log.read_text()
 
 
-def since(release):
-    """For a test that runs the folder.py of this release. Later releases run that program too."""
-    first = [row[2] for row in ROWS].index(release)
-    rows = [row for row in RELEASES if row in ROWS[first:]]
-    if not rows:
-        return lambda _: None  # pytest would count a test without parameters as skipped
-    return pytest.mark.parametrize("start_worker", rows, ids=lambda row: row[2], indirect=True)
+class Ledger:
+    """What it says now. For each kind of write, `tried` has the keys, and `confirmed` the keys with their results."""
+
+    def __init__(self):
+        self.tried, self.confirmed = defaultdict(set), defaultdict(dict)
+        for line in Path("ledger").read_text().split("\n")[:-1]:
+            event, kind, key, result = json.loads(line)
+            if event == "tried":
+                self.tried[kind].add(key)
+            else:
+                self.confirmed[kind][key] = result
+
+    def count(self, kind, run):
+        return sum(key.startswith(run) for key in self.confirmed[kind])
+
+    def faults_of(self, contents):
+        if isinstance(contents, str):
+            return {"error": contents}
+        faults = {}
+        for kind in ALL_KINDS:
+            if kind in contents:
+                found = Counter(contents[kind])
+                faults[kind, "lost"] = self.confirmed[kind].keys() - found.keys()
+                faults[kind, "never written"] = found.keys() - self.tried[kind]
+                faults[kind, "twice"] = [key for key, count in found.items() if count > 1]
+        numbers = Counter(self.confirmed["number"].values())
+        faults["numbers given twice"] = [number for number, count in numbers.items() if count > 1]
+        faults["erased, but back"] = self.confirmed["erasure"].keys() & contents["draft"]
+        faults["counter beyond its words"] = contents["counter"] - len(contents["word"])
+        faults["coins beyond their payments"] = contents["coins"] - len(contents["transaction"])
+        return {name: reprlib.repr(fault) for name, fault in faults.items() if fault}
+
+
+class Cluster:
+    """The machines a, b and c. Each has a folder of its name, and keeps its address when it is replaced."""
+
+    def __init__(self):
+        self.address = {name: f"127.0.0.1:{eventually(first_of_three_free_ports)}" for name in "abc"}
+        self.variables = {"DUNLIN_JOIN": ",".join(self.address.values())}
+        self.safety = "saved"
+        self.started = []
+
+    def workers(self, machines="abc"):
+        return [one for one in self.started if one.machine in machines and one.process.returncode is None]
+
+    def launch(self, release, machines):
+        """Starts one worker for each letter."""
+        for name in machines:
+            own = {"DUNLIN_NAME": name, "DUNLIN_DATA": name, "DUNLIN_LISTEN": self.address[name]}
+            self.started.append(Worker(release, name, self.variables | own))
+        workers = self.started[-len(machines) :]
+        for worker in workers:
+            package = Path(worker.answer())
+            assert not release.package or package.is_relative_to(release.package)
+        return workers
+
+    def start(self, release, machines="abc"):
+        self.launch(release, machines)
+        self.wait_until_ready(machines)
+
+    def wait_until_ready(self, machines="abc"):
+        soon(lambda: all(map(Worker.is_ready, self.workers(machines))))
+
+    def stop(self, machines="abc"):
+        at_once(Worker.stop, self.workers(machines))
+
+    def kill(self, machines="abc"):
+        workers = self.workers(machines)
+        for worker in workers:
+            worker.process.kill()
+        for worker in workers:
+            worker.process.communicate()
+
+    def delete_disks(self, machines="abc"):
+        for name in machines:
+            shutil.rmtree(name)
+
+    def load(self, machines="abc", kinds=ALL_KINDS):
+        """Begins the traffic, and returns when each worker has confirmed some writes of these kinds."""
+        self.halt(machines)
+        runs = [worker.ask(f"load({self.safety!r})") for worker in self.workers(machines)]
+        soon(lambda: (ledger := Ledger()) and all(ledger.count(kind, run) >= 3 for kind in kinds for run in runs))
+
+    def halt(self, machines="abc"):
+        at_once(lambda worker: worker.ask("halt()"), self.workers(machines))
+
+    def write(self, machines="abc", kinds=ALL_KINDS):
+        self.load(machines, kinds)
+        self.halt(machines)
+
+    def expect_ledger(self):
+        ledger, until = Ledger(), time.monotonic() + PATIENCE
+        for worker in self.workers():
+            while faults := ledger.faults_of(worker.ask("contents(['a', 'b', 'c'])")):
+                assert time.monotonic() < until, f"at {worker.machine}: {faults}"
+                time.sleep(0.5)
+
+    def check(self):
+        """Nothing confirmed is lost, old promises still bind, and the cluster takes every kind of write."""
+        self.wait_until_ready()
+        for worker in self.workers():
+            worker.ask("bills.work()(run_job)")  # these jobs have waited for the upgrade
+        self.expect_ledger()
+        confirmed, worker = Ledger().confirmed, self.workers()[0]
+        for key in list(confirmed["unique"])[-6:]:
+            assert worker.ask(f"again(lambda: node.create(User, email={key!r}))") == "Taken"
+        for key, result in list(confirmed["transaction"].items())[-6:]:
+            assert worker.ask(f"again(lambda: pay({key!r}))") == result
+        self.write()
+        self.expect_ledger()
+        soon(lambda: worker.release.run("verify", self.address[worker.machine], "--cluster").returncode == 0)
 
 
 @pytest.fixture
-def start_worker(request):
-    number, commit, release = request.param
-    source, built = TOP / "tests/released" / release, PROGRAMS / "released" / f"format-{number}-{commit}"
-    status = subprocess.call(["bash", source.parent / "build.sh", commit, source / "node.cpp", built], env=SETTINGS)
-    if status == 77:
-        pytest.skip(f"no commit {commit}. Run: git fetch --unshallow")
-    assert status == 0
-    started = []
-
-    def start(program_of, *, is_old, folder="state", **variables):
-        program = source.parent / program_of / "folder.py"
-        started.append(Worker(program, built / "python" if is_old else None, folder, variables))
-        return started[-1]
-
-    yield start
-    for worker in started:
-        with worker.process:
-            worker.process.kill()
+def cluster(_alone, monkeypatch):
+    for name, variable in ("cluster.key", "DUNLIN_KEY_FILE"), ("archive.key", "DUNLIN_ARCHIVE_KEY_FILE"):
+        NEW.tool("key", "new", name)
+        monkeypatch.setenv(variable, str(Path(name).resolve()))
+    made = Cluster()
+    yield made
+    made.kill()
+    for worker in made.started:  # pytest shows it after a failure
+        print(worker.log, *worker.log.read_text().splitlines()[-30:], sep="\n    ")
 
 
-def all_show(workers, expression, value):
-    eventually(lambda: all(worker.ask(expression) == repr(value) for worker in workers))
+def formats():
+    found = set()
+    for path in Path().glob("[abc]/*.db"):
+        with contextlib.closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as file:
+            found.add(file.execute("PRAGMA user_version").fetchone()[0])
+    return found
 
 
-def work_together(workers, name):
-    """Each creates, calls and updates a sharded object that the others use too. One erase then takes all away."""
-    assert workers[0].ask(f"node.create(User, '{name}', email='{name}').email") == repr(name)
-    all_show(workers, f"node.get(User, email='{name}').language", "en")
-    for number, maker in enumerate(workers):
-        key = f"{name}-{number}"
-        device = f"node.get(Device, '{key}')"
-        assert maker.ask(f"node.create(Device, '{key}', serial='{key}', owner='{name}').serial") == repr(key)
-        for uses, worker in enumerate(workers):
-            all_show(workers, f"{device}.uses", uses)
-            assert worker.ask(f"{device}.use(1)") == str(uses + 1)
-            assert worker.ask(f"node.create(Device, serial='{key}', owner='{name}')") == "Taken"
-        assert workers[number - 1].ask(f"node.update({device}, serial='new {key}').serial") == repr(f"new {key}")
-    assert workers[-1].ask(f"node.erase(node.get(User, '{name}'))") == "None"
-    for worker in workers:
-        assert worker.ask("check()") == "None"
+def data_of(folder):
+    """Merely opening a file can leave an empty WAL."""
+    return {file.name: file.read_bytes() for file in Path(folder).glob("*.db*") if file.stat().st_size}
 
 
-@since("0.4")
-def test_three_workers_are_upgraded_one_by_one(start_worker):
-    workers = [start_worker("0.4", is_old=True) for _ in range(3)]
-    assert workers[0].ask("write()") == "None"
-    for number in range(3):
-        workers[number].stop()
-        workers[number] = start_worker("0.4", is_old=False)
-        work_together(workers, f"round{number}")
-    assert workers[0].ask("change()") == "None"
+def back_up(release, cluster):
+    cluster.halt()
+    assert not json.loads(release.tool("backup", cluster.address["a"], "before.backup"))["warnings"]
 
 
-def transact_together(workers, name):
-    """Each pays from one new guest, and meets the constraints. Afterwards, the folder has the same objects as before."""
-    guest = f"node.get(Guest, '{name}')"
-    assert workers[0].ask(f"node.create(Guest, '{name}', email='{name}', credit=9).credit") == "9"
-    assert workers[1].ask(f"node.create(Cabin, id=9, title='{name}').id") == "9"
-    assert workers[2].ask(f"node.create(Booking, cabin=9, night=1, guest='{name}').night") == "1"
-    for count, worker in enumerate(workers, 1):
-        pay = f"node.transact(lambda: {guest}.pay('{name}', 1), id='{name} {count}', timeout=60)"
-        assert [one.ask(pay) for one in (worker, *workers)] == [str(9 - count)] * 4
-        assert worker.ask(f"node.create(Guest, email='{name.upper()}')") == "Taken"
-        assert worker.ask("node.create(Booking, cabin=9, night=1, guest='ada')") == "Taken"
-        assert worker.ask("node.erase(node.get(Cabin, 9))") == "Protected"
-    all_show(workers, f"search('{name}')", [9, name])
-    for worker, erased in zip(workers, (guest, "node.get(Cabin, 9)", f"node.get(Till, '{name}')"), strict=True):
-        assert worker.ask(f"node.transact(lambda: node.erase({erased}), timeout=60)") == "None"
-    all_show(workers, f"search('{name}')", [])
-    for worker in workers:
-        assert worker.ask("check()") == "None"
+def start_jobs(release, address):
+    """A node refuses that until it has caught up with those that have just joined."""
+    soon(lambda: release.run("jobs", "start", address).returncode == 0)
 
 
-@since("0.5")
-def test_workers_with_transactions_are_upgraded_and_rolled_back(start_worker):
-    workers = [start_worker("0.5", is_old=True) for _ in range(3)]
-    assert workers[0].ask("write()") == "None"
-    for number in range(6):
-        workers[number % 3].stop()
-        workers[number % 3] = start_worker("0.5", is_old=number >= 3)
-        transact_together(workers, f"round{number}")
-    assert workers[0].ask("change()") == "None"
+def restore(release, cluster, backup):
+    """The steps of docs/operating/backups.md. The machines must have no data."""
+    release.tool("restore", backup, "restored/", "--new-cluster")
+    files = sorted(file for file in Path("restored").iterdir() if re.fullmatch(r"data\.db(\.\d+)?", file.name))
+    for file, name in zip(files, "abc"[: len(files)], strict=True):
+        Path(name).mkdir()
+        for ending in "", ".identity":
+            Path(f"{file}{ending}").rename(f"{name}/data.db{ending}")
+    cluster.start(release, "abc"[: len(files)])
+    if empty := "abc"[len(files) :]:
+        cluster.start(release, empty)
+    start_jobs(release, cluster.address["a"])
 
 
-BASKETS = """
-import time
-class Basket(dunlin.Object, erase_wins=True):
-    points: dunlin.Counter
-    items: dunlin.Set[str]
-    steps: dunlin.List[str]
-def shop(item, start):
-    for number in range(20):
-        time.sleep(max(start + number * 0.02 - time.time(), 0))
-        node.get_or_create(Basket, str(number), defaults={"points": 10, "steps": ["begun"]})[0].items.add(item)
-def baskets():
-    return [(int(one.points), sorted(one.items), list(one.steps)) for one in node.all(Basket).objects()]
+def add_archive(cluster):
+    Path("archive").mkdir()
+    cluster.variables["DUNLIN_ARCHIVE"] = Path("archive").resolve().as_uri()
+
+
+def start_disposable(release, cluster):
+    cluster.variables["DUNLIN_DISPOSABLE"] = "1"
+    cluster.safety = "replicated"
+    cluster.start(release)
+    cluster.variables["DUNLIN_EXPECT"] = "3"  # only now, because it delays the first start by a minute
+
+
+# ---- The steps of the manual
+
+
+def test_after_an_orderly_stop(old, cluster):
+    cluster.start(old)
+    cluster.start(old, "a")  # a second worker
+    cluster.load()
+    back_up(old, cluster)
+    cluster.stop()
+    cluster.start(NEW, "aabc")
+    cluster.check()
+
+
+def test_after_a_crash_of_all_nodes(old, cluster):
+    cluster.start(old)
+    cluster.load()
+    cluster.kill()
+    cluster.start(NEW)
+    cluster.check()
+
+
+def test_after_a_crash_of_a_cluster_whose_commits_have_not_switched(old, cluster):
+    """A cluster that 0.6 restores from a backup of 0.5 keeps the commits of 0.5 for ten minutes."""
+    restore(old, cluster, TOP / "tests/released/0.5/backup")
+    cluster.load()
+    cluster.kill()
+    assert formats() == {3}
+    cluster.start(NEW)
+    cluster.check()
+
+
+YESTERDAY = """
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t clock, struct timespec* now) {
+    int const status = syscall(SYS_clock_gettime, clock, now);
+    if (clock == CLOCK_REALTIME) now->tv_sec -= 25 * 3600;
+    return status;
+}
 """
 
 
-@since("0.5")
-def test_an_old_worker_agrees_on_objects_that_new_ones_create_at_once(start_worker):
-    workers = old, *new = [start_worker("0.5", is_old=is_old) for is_old in (True, False, False)]
-    for worker in workers:
-        assert worker.ask(f"exec({BASKETS!r}, globals())") == "None"
-    for is_first in True, False:  # after an erase, an old member keeps the new ones from sharing a life
-        start = time.time() + 0.2
-        with ThreadPoolExecutor() as pool:
-            assert list(pool.map(Worker.ask, new, [f"shop({item!r}, {start})" for item in "ab"])) == ["None"] * 2
-        if is_first:
-            all_show(workers, "baskets()", [(10, ["a", "b"], ["begun"])] * 20)
-        eventually(lambda: len({worker.ask("baskets()") for worker in workers}) == 1)
-        subprocess.run([PROGRAMS / "dunlin", "verify", "state"], check=True)
-        assert old.ask("node.all(Basket).erase()") == "20"
-        all_show(workers, "baskets()", [])
+def test_a_member_is_upgraded_a_day_late(old, cluster):
+    compiler = shlex.split(os.environ.get("CC", "cc"))
+    subprocess.run([*compiler, "-shared", "-fPIC", "-o", "yesterday.so", "-x", "c", "-"], input=YESTERDAY, text=True, check=True)
+    add_archive(cluster)
+    today = cluster.variables
+    cluster.variables = today | {"LD_PRELOAD": str(Path("yesterday.so").resolve())}
+    cluster.start(old)
+    assert cluster.workers()[0].ask("__import__('time').time()") < time.time() - 24 * 3600
+    cluster.write()
+    cluster.stop()
+    for variables in cluster.variables, today:
+        cluster.variables = variables
+        cluster.start(NEW, "ab")
+        cluster.launch(old, "c")
+        cluster.load("c", ORDINARY_KINDS)
+        cluster.write("ab")
+        cluster.stop()
+    cluster.start(NEW, "ab")
+    cluster.start(NEW, "c")
+    cluster.safety = "archived"
+    cluster.check()
+
+    cluster.kill()  # the archive has had two writers that knew nothing of each other
+    cluster.delete_disks()
+    cluster.start(NEW)
+    cluster.expect_ledger()
 
 
-@since("0.5")
-def test_an_index_of_words_is_built_anew_after_an_upgrade_and_a_rollback(start_worker):
-    for number, is_old in enumerate((True, False, True, False), 1):
-        worker = start_worker("0.5", is_old=is_old)
-        assert worker.ask(f"node.create(Cabin, id={number}, title='sea \\u2764\\ufe0fview').id") == str(number)
-        all_keys = list(range(1, number + 1))
-        assert (worker.ask("search('sea')"), worker.ask("search('view')")) == (str(all_keys), str([] if is_old else all_keys))
-        worker.stop()
-    with contextlib.closing(sqlite3.connect(next(Path("state").glob("*.db")))) as file:
-        words = [row[0] for row in file.execute("SELECT definition FROM index_def WHERE space > 0") if b"words(title)" in row[0]]
-    assert [b"WB4" in one for one in words] == [True]
+@pytest.mark.parametrize("end", ["stop", "crash"])
+def test_disposable_machines_go_through_their_archive(old, cluster, end):
+    add_archive(cluster)
+    start_disposable(old, cluster)
+    if end == "stop":
+        cluster.write()
+        cluster.stop()
+    else:
+        cluster.safety = "archived"
+        cluster.load()
+        cluster.kill()
+    cluster.delete_disks()
+    cluster.start(NEW)
+    cluster.check()
 
 
-PLAYERS = """
-@node.declare
-class Player(dunlin.Object):
-    score: dunlin.Indexed[int]
-def add(first, end):
-    return node.create_many(Player, ({"key": f"p{k}", "score": k} for k in range(first, end)))
-def best():
-    return [row.key for row in node.all(Player).order_by("-score").limit(1).rows()], node.all(Player).where(score__gte=0).count()
-"""
+def test_empty_machines_restore_the_backup(old, cluster):
+    cluster.start(old)
+    cluster.load()
+    back_up(old, cluster)
+    cluster.stop()
+    cluster.delete_disks()
+    restore(NEW, cluster, "before.backup")
+    cluster.check()
 
 
-def tables_and_format(folder):
-    with contextlib.closing(sqlite3.connect(next(Path(folder).glob("*.db")))) as file:
-        return [row[0] for row in file.execute("SELECT name FROM sqlite_master")], file.execute("PRAGMA user_version").fetchone()[0]
+def test_the_backup_is_the_only_rollback(old, cluster):
+    cluster.start(old)
+    cluster.load()
+    back_up(old, cluster)
+    backed_up = Path("ledger").read_text()
+    cluster.stop()
+    cluster.start(NEW)
+    cluster.write()
+    cluster.stop()
+
+    migrated = data_of("a")
+    with pytest.raises(Refused):
+        cluster.launch(old, "a")
+    Path("a/folder").unlink()  # this file has stopped the old worker, but a C++ program has none
+    with pytest.raises(Refused, match="dunlin.store.newer_file"):
+        cluster.launch(old, "a")
+    assert old.run("verify", "a/").returncode == 1
+    assert data_of("a") == migrated
+
+    cluster.delete_disks()
+    numbers = [line for line in Path("ledger").read_text().removeprefix(backed_up).splitlines(keepends=True) if '"number"' in line]
+    Path("ledger").write_text(backed_up + "".join(numbers))  # the later writes are lost, but no number is given again
+    restore(old, cluster, "before.backup")
+    cluster.check()
 
 
-@since("0.5")
-def test_a_large_file_can_be_rolled_back_until_it_has_appended_rows(start_worker):
-    for number, is_old in enumerate((True, False, True, False), 1):
-        worker = start_worker("0.5", is_old=is_old)
-        worker.ask(f"exec({PLAYERS!r}, globals())")
-        assert worker.ask(f"add({5000 * (number - 1)}, {5000 * number})") == "5000"
-        assert worker.ask("best()") == repr(([f"p{5000 * number - 1}"], 5000 * number))
-        worker.stop()
-        tables, file_format = tables_and_format("state")
-        assert ("index_object_doubtful" in tables, "place" in tables, file_format <= 3) == (is_old, False, True)
-    new = start_worker("0.5", is_old=False, folder="new")
-    new.ask(f"exec({PLAYERS!r}, globals())")
-    assert new.ask("add(0, 5000)") == "5000"
-    new.stop()
-    assert tables_and_format("new")[1] == 5
-    before = next(Path("new").glob("*.db")).read_bytes()
-    with pytest.raises(AssertionError):
-        start_worker("0.5", is_old=True, folder="new")
-    assert next(Path("new").glob("*.db")).read_bytes() == before
+# ---- Careless upgrades
 
 
-@since("0.5")
-def test_older_holders_answer_queries_with_integer_keys(start_worker):
-    workers = [start_worker("0.5", is_old=is_old) for is_old in (True, True, False)]
-    fields = "{'__annotations__': {'id': dunlin.Key[int], 'cabin': dunlin.Ref[Cabin], 'size': dunlin.Indexed[int]}}"
-    for worker in workers:
-        worker.ask(f"globals().update(Bed=node.declare(type(Cabin)('Bed', (dunlin.Object,), {fields}, sharded=tills)))")
-    assert workers[0].ask("node.create_many(Bed, [{'id': n, 'cabin': n} for n in range(20)])") == "20"
-    all_show(workers[2:], "[one.id for one in node.all(Bed).where(size=0).page()]", list(range(20)))
-    all_show(workers, "[one.id for one in node.all(Bed).order_by('cabin').page()]", sorted(range(20), key=str))
-    all_show(workers, "[one.id for one in node.all(Bed).where(cabin__gt=7).page()], int(node.all(Bed).max('cabin'))", ([8, 9], 9))
+def has_named(worker, machine, cluster):
+    wanted = ("dunlin.net.wrong_version", repr(machine), cluster.address[machine], "0.6", "docs/operating/upgrading.md")
+    return any(all(part in json.dumps(alarm) for part in wanted) for alarm in worker.ask("node.status()['alarms']"))
 
 
-@since("0.5")
-def test_disposable_machines_are_replaced_and_rolled_back(start_worker):
-    machines = []
+def test_a_rolling_upgrade_loses_nothing(old, cluster):
+    cluster.start(old)
+    cluster.load()
 
-    def add(folder, *, is_old):
-        join = ",".join(one.ask("node.address").strip("'") for one in machines)
-        variables = {"DUNLIN_DISPOSABLE": "1", "DUNLIN_LISTEN": "127.0.0.1:0", "DUNLIN_JOIN": join}
-        machines.append(start_worker("0.5", is_old=is_old, folder=folder, **variables))
-        all_show(machines, "node.is_ready", True)
+    cluster.stop("a")
+    [first] = cluster.launch(NEW, "a")
+    soon(lambda: has_named(first, "b", cluster) and has_named(first, "c", cluster))
+    refused = NEW.run("status", cluster.address["b"])
+    assert refused.returncode == 1 and "0.6" in refused.stderr
+    assert old.run("set", cluster.address["a"], "Note", "by the old tool", "title", "set", "wrong").returncode == 1
+    cluster.load("a", ORDINARY_KINDS)  # a careless operator does not look at the probe either
+    cluster.load("bc")
+    assert not first.is_ready()
 
-    for number in range(3):
-        add(f"machine{number}", is_old=True)
-    assert machines[0].ask("write()") == "None"
-    assert machines[0].ask("node.space('tenant').create(Memo, 'one', text='kept').text") == "'kept'"
-    for number in range(6):
-        add(f"machine{number + 3}", is_old=number >= 3)
-        machines.pop(0).stop()
-        shutil.rmtree(f"machine{number}")
-        transact_together(machines, f"round{number}")
-    all_show(machines, "node.space('tenant').get(Memo, 'one').text", "kept")
-    assert machines[0].ask("change()") == "None"
+    cluster.stop("b")
+    cluster.launch(NEW, "b")
+    cluster.wait_until_ready("ab")
+    cluster.load("ab")
+    cluster.load("c", ORDINARY_KINDS)
+
+    cluster.stop("c")
+    cluster.start(NEW, "c")
+    cluster.halt()
+    cluster.check()
+
+
+def replace_all_but_one(cluster):
+    """The platform does not wait for the probe, and has already stopped the last old machine, c."""
+    for name in "ab":
+        cluster.stop(name)
+        cluster.delete_disks(name)
+        [worker] = cluster.launch(NEW, name)
+        soon(lambda worker=worker: has_named(worker, "c", cluster))
+        cluster.write("c")
+        assert not any(map(Worker.is_ready, cluster.workers("a" + name)))
+    cluster.stop("c")
+
+
+def test_a_rollout_of_disposable_machines_restores_the_archive_at_its_end(old, cluster):
+    add_archive(cluster)
+    start_disposable(old, cluster)
+    cluster.write()
+    cluster.safety = "archived"  # this fails once another cluster has taken the archive
+    replace_all_but_one(cluster)
+    cluster.delete_disks("c")
+    cluster.start(NEW, "c")
+    cluster.check()
+
+
+def test_empty_machines_join_the_last_old_one_when_it_is_upgraded(old, cluster):
+    start_disposable(old, cluster)
+    cluster.write()
+    replace_all_but_one(cluster)
+    cluster.start(NEW, "c")
+    cluster.check()
+
+
+def test_a_rollout_of_disposable_machines_founds_no_empty_cluster(old, cluster):
+    start_disposable(old, cluster)
+    cluster.write()
+    replace_all_but_one(cluster)
+    old.tool("backup", "c/", "last.backup")
+    cluster.delete_disks("c")
+    cluster.kill()
+    workers = cluster.launch(NEW, "abc")  # c has never met an old node
+    until = time.monotonic() + 75  # other empty machines found a cluster after a minute
+    while time.monotonic() < until:
+        assert not any(map(Worker.is_ready, workers))
+        time.sleep(1)
+    for address in cluster.address.values():
+        assert "docs/operating/upgrading.md" in NEW.run("health", address).stdout
+
+    cluster.stop("c")
+    cluster.delete_disks("c")
+    NEW.tool("restore", "last.backup", "c/", "--new-cluster")
+    cluster.start(NEW, "c")
+    start_jobs(NEW, cluster.address["c"])
+    cluster.check()
+
+
+@pytest.mark.parametrize("is_old_first", [True, False])
+def test_old_and_new_workers_never_share_a_folder(old, cluster, is_old_first):
+    first, second = (old, NEW) if is_old_first else (NEW, old)
+    cluster.variables = {}
+    cluster.start(first, "a")
+    cluster.write("a")
+    names = sorted(Path("a").iterdir())
+    with pytest.raises(Refused, match=r"0\.6.*docs/operating/upgrading\.md" if is_old_first else None):
+        cluster.launch(second, "a")
+    assert sorted(Path("a").iterdir()) == names
+    assert len(cluster.workers()[0].ask("node.status()['roster']")) == 1
+    cluster.write("a")
+    cluster.stop()
+    cluster.start(NEW, "aa")
+    cluster.check()
