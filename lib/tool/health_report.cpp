@@ -39,10 +39,13 @@ void add_own_problems(problem_list& out, node_stats const& s, bool is_only_membe
 
 void add_peer_problems(problem_list& out, node_stats const& s, membership const& members) {
     auto const unable = members.links()->health.unable_to_save();
+    auto const foreign = members.links()->mesh.foreign_nodes();
     for (auto const& p : s.peers) {
         if (!members.is_member(p.node)) continue;
         auto const name = "member " + members.name_of(p.node);
-        if (!p.linked || p.suspected)
+        if (std::ranges::count(foreign, p.node, &foreign_node::node))
+            out.add("cluster", name + " gets no link", "run one release on all nodes: see docs/operating/upgrading.md");
+        else if (!p.linked || p.suspected)
             out.add("cluster", name + " does not answer",
                     members.links()->roster.disposable().contains(p.node)
                         ? "a majority removes it after some minutes, unless it is the last holder of some data"

@@ -20,6 +20,8 @@ std::string membership::name_of(node_id const& n) const {
         if (p.node == n)
             name += (p.name.empty() ? "" : " '" + printable(p.name) + "'") +
                     (p.addresses.empty() ? "" : " at " + printable(p.addresses.front()));
+    for (auto const& other : links_->mesh.foreign_nodes())
+        if (other.node == n) name += " (it runs dunlin " + other.release + ", with another protocol)";
     return name;
 }
 
@@ -87,6 +89,7 @@ void membership::start_links() {
     net.on_foreign_node([this] {
         links_->roster.founding().note_foreign_nodes();
         give_way_to_foreign_majority();
+        on_change(); // errors name that node by its release
     });
     net.limit_nodes([this](node_id const& n) { return links_->roster.has_room_for(n); });
     net.on_peer([this](known_peer const& p, bool up) {

@@ -55,18 +55,25 @@ TEST(another_protocol, counts_only_while_its_node_runs) {
     upgrade(c, 0);
     c.advance(10min);
     EXPECT_EQ(c.node(0).readiness(), readiness::other_protocol);
+    EXPECT_TRUE(health_says(c, 1, "with another protocol) gets no link"));
     c.stop(1);
     c.advance(61s);
     EXPECT_EQ(c.node(0).readiness(), readiness::ready);
 }
 
-TEST(another_protocol, of_a_script_takes_no_node_out_of_service) {
-    cluster c(1, seed(3));
-    c.set_protocol(next_protocol);
-    c.restart(c.add([](std::size_t, dunlin::options& o) { o.data("").listen(""); }));
-    c.advance(10s);
-    EXPECT_TRUE(has_alarm(c, 0, std::string("wrong_version")));
-    EXPECT_EQ(c.node(0).readiness(), readiness::ready);
+TEST(another_protocol, of_a_script_or_a_new_machine_does_not_take_the_only_member_out_of_service) {
+    for (bool const is_script : {true, false}) {
+        cluster c(1, seed(3));
+        add_point(c, 0);
+        c.advance(11min);
+        c.set_protocol(next_protocol);
+        c.restart(c.add([is_script](std::size_t, dunlin::options& o) {
+            if (is_script) o.data("").listen("");
+        }));
+        c.advance(10s);
+        EXPECT_TRUE(has_alarm(c, 0, std::string("wrong_version")));
+        EXPECT_EQ(c.node(0).readiness(), readiness::ready);
+    }
 }
 
 TEST(another_protocol, is_no_reason_to_remove_a_member) {
