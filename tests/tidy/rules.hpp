@@ -154,7 +154,7 @@ inline complaints patient_tests(source const& s) {
 inline complaints width(source const& s) {
     constexpr std::ptrdiff_t columns_max = 120;
     complaints out;
-    if (s.path.starts_with("tests/released/")) return out; // old releases' programs are never edited
+    if (s.path.starts_with("tests/released/")) return out; // written as users write theirs
     for (std::size_t at = 0, end = 0; at < s.text.size(); at = end + 1) {
         end = std::min(s.text.find('\n', at), s.text.size());
         std::string_view line(s.text.data() + at, end - at);

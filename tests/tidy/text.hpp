@@ -102,7 +102,7 @@ inline std::vector<include> includes_of(source const& s) {
     return out;
 }
 
-/// True for a program of an earlier release. These files are never edited, so the current rules do not apply to them.
+/// True for a program of an earlier release. It is written as users write theirs, so our rules do not apply.
 inline bool is_released(std::string const& path) {
     std::string const folder = "tests/released/";
     return path.starts_with(folder) && path.find('/', folder.size()) != std::string::npos;
