@@ -165,8 +165,11 @@ struct greeting {
         // Later versions may append fields: ignore them.
         if (!d.ok() || claims_secure != (h != nullptr)) refuse(net_error::handshake_failed);
         if (!may_link(o.cluster, l.remote_cluster_)) refuse(net_error::other_cluster);
-        if (least != o.protocol || most != o.protocol)
-            throw met_foreign_node(foreign_node::of(l.remote_node_, l.remote_hello_, release, l.remote_address()));
+        if (least != o.protocol || most != o.protocol) {
+            auto other = foreign_node::of(l.remote_node_, l.remote_hello_, release, l.remote_address());
+            other.is_new = !l.remote_cluster_;
+            throw met_foreign_node(std::move(other));
+        }
         if (l.remote_node_ == o.own.node())
             throw met_itself(l.remote_address(), h ? std::string(view_of(h->hash())) : "", l.remote_hello_);
         if (o.expected && *o.expected != l.remote_node_) refuse(net_error::other_node);

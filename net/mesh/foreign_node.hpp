@@ -11,9 +11,12 @@ struct foreign_node {
     node_id node{};
     std::string name, address, release;
     bool is_tool = false, listens = false;
+    bool is_new = false; // it has no cluster yet (cluster_id in link.hpp)
 
     /// `release` is that of its introduction, and `reached_at` is the other end of the connection.
     static foreign_node of(node_id const& node, bytes_view hello, bytes_view release, std::string const& reached_at);
+    /// True if it shows that a cluster with data runs. A program that does not listen may be a forgotten script.
+    bool shows_cluster() const { return listens && !is_new; }
     /// Such as "node 1f0c22d7 'shop-1' at 10.0.0.7:7700 runs dunlin 0.6".
     std::string text() const;
 };

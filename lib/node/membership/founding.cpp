@@ -52,10 +52,9 @@ void founding::record_foreign(char const* key, std::string const& text) {
     roster_space_->log().hurry();
 }
 
-/// A program that does not listen may be a forgotten script, so it counts for nothing.
 void founding::note_foreign_nodes() {
     auto const met = mesh_.foreign_nodes();
-    if (auto const it = std::ranges::find_if(met, &foreign_node::listens); it != met.end() && foreign_.empty()) {
+    if (auto const it = std::ranges::find_if(met, &foreign_node::shows_cluster); it != met.end() && foreign_.empty()) {
         bool const is_new = file_.began_empty() && node_.now() < node_.started_at + std::chrono::minutes(10);
         if (!is_founded_) foreign_ = it->text();
         if (file_.is_alone() && is_lone_ && (is_new || !spaces_.has_data())) record_foreign("alone", it->text());
@@ -83,7 +82,7 @@ void founding::look_at_own_founding() {
 
 /// Call it only if the rule allows a founding, because the archive then begins its restore.
 bool founding::may_begin_cluster() const {
-    bool const is_reached = std::ranges::any_of(mesh_.foreign_nodes(), &foreign_node::listens);
+    bool const is_reached = std::ranges::any_of(mesh_.foreign_nodes(), &foreign_node::shows_cluster);
     if (awaits_upgrade() && (is_reached || !node_.has_file() || node_.settings.archive().empty())) return false;
     return node_.archive_gate.may_found();
 }

@@ -77,6 +77,7 @@ mesh_options membership::link_options() const {
 void membership::start_links() {
     links_ = std::make_unique<node_links>(node_, file_, spaces_, catalog_, link_options(), [this] {
         links_->identity.note_seeds();
+        give_way_to_foreign_majority();
         on_change();
     });
     spaces_.links = &links_->lines;

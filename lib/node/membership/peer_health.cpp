@@ -48,14 +48,11 @@ bool peer_health::reaches_cluster() const {
            std::ranges::any_of(roster_.linked(), [this](auto const& one) { return is_elsewhere(one.first); });
 }
 
-/// The larger side of a half upgraded cluster serves, because it may remove the other. A program that does not listen
-/// may be a forgotten script, which must not take a node out of service. Nor must a stranger, if this node is the
-/// whole cluster.
+/// The larger side of a half upgraded cluster serves, because it may remove the other.
 bool peer_health::is_left_out() const {
     if (roster_.founding().awaits_upgrade()) return true;
     auto const met = mesh_.foreign_nodes();
-    if (std::ranges::none_of(met, &foreign_node::listens) || roster_.view().disks_of(roster_.members()) == 1)
-        return false;
+    if (std::ranges::none_of(met, &foreign_node::shows_cluster)) return false;
     std::set<node_id> ours{file_.id()}, theirs;
     for (auto const& n : roster_.members()) {
         if (roster_.linked().contains(n)) ours.insert(n);

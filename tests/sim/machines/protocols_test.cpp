@@ -32,6 +32,7 @@ void expect_waiting(cluster& c, numbers const& some) {
 
 TEST(another_protocol, is_named_and_the_larger_side_serves) {
     cluster c(5, seed(1), [](std::size_t i, dunlin::options& o) { o.name("shop-" + std::to_string(i)); });
+    add_point(c, 0);
     c.advance(5s);
     for (std::size_t upgraded = 1; upgraded <= c.size(); ++upgraded) {
         upgrade(c, upgraded - 1);
@@ -46,11 +47,12 @@ TEST(another_protocol, is_named_and_the_larger_side_serves) {
     for (auto const* const part : {"'shop-4' at n4:1 runs dunlin 0.", "wrong_version", "docs/operating/upgrading.md"})
         EXPECT_TRUE(has_alarm(c, 0, std::string(part))) << part;
     ASSERT_SETTLES(c);
-    EXPECT_EQ(score(c, 0, "p"), 25);
+    EXPECT_EQ(score(c, 0, "p"), 26);
 }
 
 TEST(another_protocol, counts_only_while_its_node_runs) {
     cluster c(2, seed(2));
+    add_point(c, 0);
     c.advance(5s);
     upgrade(c, 0);
     c.advance(10min);
@@ -65,7 +67,6 @@ TEST(another_protocol, of_a_script_or_a_new_machine_does_not_take_the_only_membe
     for (bool const is_script : {true, false}) {
         cluster c(1, seed(3));
         add_point(c, 0);
-        c.advance(11min);
         c.set_protocol(next_protocol);
         c.restart(c.add([is_script](std::size_t, dunlin::options& o) {
             if (is_script) o.data("").listen("");
@@ -94,7 +95,9 @@ TEST(another_protocol, of_a_majority_that_may_remove_this_node_keeps_it_from_tak
     cluster c(3, seed(9), [](std::size_t, dunlin::options& o) { o.remove_after(10min); });
     c.advance(5s);
     add_point(c, 0);
+    c.advance(1s);
     upgrade(c, 0);
+    c.advance(100ms);
     EXPECT_EQ(c.run(0, try_to_open), dunlin::net_error::wrong_version);
     auto const in_new_space = [](dunlin::node& n) { return try_to_open_in(n.space("tenant")); };
     EXPECT_EQ(c.run(0, in_new_space), dunlin::net_error::wrong_version);
