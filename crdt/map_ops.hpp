@@ -32,7 +32,6 @@ class map_ops final : public type_ops {
         x.settle();
         return written;
     }
-    bool may_erase(body& x, std::uint32_t at) const;
     struct made : map_body {};
 
 public:

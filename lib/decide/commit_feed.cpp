@@ -86,7 +86,7 @@ commit_log& commit_feed::log() const {
 }
 
 safety commit_feed::safety_of(std::string const& space) const {
-    return {decisions_->voters(), node_.keep(space), !log().head().is_switched, decisions_->context().has_links};
+    return {decisions_->voters(), node_.keep(space), decisions_->context().has_links};
 }
 
 // ---- waits
@@ -145,8 +145,9 @@ awaitable<result> commit_feed::ask(request what, instant deadline) {
     };
     auto answer = co_await awaited<result>(send);
     if (answer.outcome == outcome::invalid)
-        throw boost::system::system_error(
-            reworded(node_errc::older_member, "the leader of the voters runs an older release; update it"));
+        throw boost::system::system_error(reworded(
+            node_errc::bad_call, "the leader of the voters has refused a request of this transaction as too large or "
+                                 "malformed; use fewer spaces in one transaction"));
     co_await reach(answer.number, now() + 2s);
     co_return answer;
 }
@@ -337,7 +338,7 @@ awaitable<void> commit_feed::check_order() {
     next_order_check_ = now() + 15s;
     for (auto const all = node_.find(nullptr); auto const& s : all) {
         auto const orders = co_await on_executor_of(s, decisions_->context().setup.executor, count_orders(s));
-        if (orders) node_.keep(s->name()); // its commits may be from release 0.5
+        if (orders) node_.keep(s->name()); // a space from a file of 0.5 has commits, but no kept copies yet
         if (orders < 2 || decisions_->refusal() || !alarmed_.insert(s->name()).second) continue;
         decisions_->context().setup.alarm(
             {alarm_kind::membership,

@@ -155,7 +155,7 @@ bool replication::is_near(node_id const& node) const { return copies_.is_counted
 void replication::receive(peer_number from, space_message&& content, instant now, actions& out) {
     now_ = now;
     auto p = find(from);
-    if (!p || !understands(*p, content, now, out)) return;
+    if (!p || !understands(*p, content)) return;
     bool const is_routine = std::holds_alternative<word::digest>(content) ||
                             std::holds_alternative<word::same>(content) ||
                             std::holds_alternative<word::closed>(content);
@@ -282,10 +282,12 @@ void replication::on(peer& p, word::range& w, instant now, actions& out) {
     again->fruitless = progress ? 0 : again->fruitless + 1;
     bool const was_unsure = !w.more && !space_.full() && std::exchange(again->unknown_more, false);
     check_synced(*again, out);
-    // A new holder has heard of unknown writers from all peers, and is level only when it has asked each of them.
-    if (!progress && !(was_unsure && bounds_.pull_quiet > bounds_.pull_every)) return;
-    if (w.more) return pull_from(*again, now, out);
-    room(now, out);
+    if (progress) return w.more ? pull_from(*again, now, out) : room(now, out);
+    if (w.more || bounds_.pull_quiet <= bounds_.pull_every) return;
+    // A new holder has heard of unknown writers from all peers, and is level only when it has asked each of them. It
+    // also goes on if another message has settled that for this peer while the pull was under way.
+    for (auto& next : peers_)
+        if (lacks(next) && (was_unsure || next.unknown_more)) return pull_from(next, now, out);
 }
 
 void replication::room(instant now, actions& out) {
@@ -360,7 +362,7 @@ void replication::ask(instant now, chance& random, actions& out) {
             send_digest(p, ~space_.known().digest(), out);
     for (auto& p : peers_) {
         if (p.congested || pick--) continue;
-        // A peer of release 0.2 drops `closed` while it joins a state, and never asks for it. So it is repeated.
+        // `closed` is lost if the peer admits us later than we admit it, and nobody asks for it. So it is repeated.
         if (space_.known().closed().closing()) send_closed(p, out);
         if (wanted_ && now >= p.not_before) return take_state_from(p, now, out);
         if (holding()) return send_heads(p, true, true, out);

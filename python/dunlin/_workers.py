@@ -1,6 +1,6 @@
 """Workers: lets several processes use one data folder. Each is a node of its own, and takes a slot (_slots.py).
 
-    folder        locked while a worker starts, so that the next one finds its address; it has the disk's name
+    folder        locked while a worker starts, so that the next one finds its address; it has the disk's name (_protocol.py)
     cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
     *.socket      by these the workers reach each other, also from another container (net/link/folder_sockets.hpp)
     written       the last change for which each worker has answered a request (_board.py)
@@ -16,13 +16,13 @@ import math
 import multiprocessing
 import os
 import re
-import secrets
 from pathlib import Path
 from typing import IO, NamedTuple
 
 from . import _native
 from ._dispatcher import log
 from ._errors import error
+from ._protocol import disk_name, mark_as_ours, refusal_of, refuse_upgraded_folder
 from ._servers import gunicorn_times_this_wait, is_worker
 from ._slots import (
     Holder,
@@ -40,6 +40,7 @@ _SAME_START = 2  # seconds between the starts of workers that a server has start
 # A new slot must fetch all data, so a worker first waits for one that is about to be free.
 _WAIT_FOR_OLD_WORKERS = 0.5
 _WAIT_FOR_OLD_PORTS = 10  # a firewall may keep other machines from the port of a new slot
+_WAIT_FOR_OTHER_PROTOCOL = 10  # a server that reloads ends its old workers after it has started the new ones
 _WAIT_FOR_STAND_IN = 10
 _WAIT_FOR_FIRST_FILE = 15  # to copy it costs far less than to fetch the objects again
 _WAIT_FOR_SLOT = 30
@@ -87,6 +88,7 @@ class Folder:
         self._last: IO[str] | None = None
         self._wanted: int | None = None
         self._has_warned_of_copy = False
+        self._has_warned_of_protocol = False
         self._copy_seen = -math.inf
         self._no_room, self._no_room_at = "", -math.inf  # why and when a copy has failed
         self._passed_over: set[int] = set()  # free slots that did not suit
@@ -104,14 +106,19 @@ class Folder:
             if self._texts.get("archive") or os.environ.get("DUNLIN_ARCHIVE"):  # a sibling may be restoring it
                 self._copy_seen = steady_time()
         else:
-            self._disk = text_made_once(self._starting, secrets.token_hex(8))
+            refuse_upgraded_folder(self._starting, self._path)
             free, held = self.survey()
+            if foreign := [one for one in held.values() if one.address and one.protocol != _native.protocol_number]:
+                self._give_way_to(foreign, waited)
+                return None
+            self._disk = disk_name(self._starting)
             if not held and not self._is_private():
                 self._refuse_copy(free)
             # With nobody to join, a script would be an empty cluster of its own.
             if self._workers == 0 and (self._texts.get("join", "").strip() or _workers_in(held)):
                 return self.options(None, held)
             if slot := self._choose(free, held, waited):
+                mark_as_ours(self._starting)
                 if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
                     log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
                     (self._path / "cluster.key").unlink(missing_ok=True)
@@ -304,6 +311,20 @@ class Folder:
         hosts = {one for one in workers if one.process not in (os.getpid(), os.getppid()) and one.start < process_start() - _SAME_START}
         self._visit = None if is_one_of_many else _Visit(steady_time(), hosts, not slot.has_data())
 
+    def _give_way_to(self, foreign: list[Holder], waited: float) -> None:
+        """For running workers of another protocol. Raises unless a reload may still end them."""
+        self.leave()
+        refusal = refusal_of(foreign[0], self._path)
+        if not _is_reload(foreign):
+            raise refusal
+        if waited < _WAIT_FOR_OTHER_PROTOCOL:
+            return
+        if not gunicorn_times_this_wait():  # the error of a worker that boots would end the whole server
+            raise refusal
+        if not self._has_warned_of_protocol:
+            log.warning("this worker waits: %s", refusal)
+        self._has_warned_of_protocol = True
+
     def _refuse_copy(self, slots: list[Slot]) -> None:
         """A copy whose original stands still may be meant to replace it. This one cannot be."""
         if any(slot.runs_elsewhere() for slot in slots):
@@ -347,6 +368,7 @@ class Folder:
 
     def _choose(self, free: list[Slot], held: dict[Slot, Holder], waited: float) -> Slot | None:
         workers = _workers_in(held)
+        # A holder that starts or ends has no address, and may have another protocol.
         if (held and not workers) or (self._workers is not None and len(workers) >= self._workers):
             return None
         free = [*free, Slot(self._path, len(free) + len(held))]

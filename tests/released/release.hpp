@@ -1,6 +1,6 @@
-// Release: programs that were written for an earlier release, as processes, and what they answer.
+// Release: the programs that read the data of a release, as processes, and what they answer.
 //
-// tests/released/NAME/*.cpp is built into released/NAME/ beside the test program.
+// tests/released/NAME/node.cpp is built into released/NAME/node beside the test program.
 #pragma once
 #include "../crash/child.hpp"
 #include "../lib/folder.hpp"
@@ -26,12 +26,16 @@ inline std::string text_of(fs::path const& file) {
     return {std::istreambuf_iterator<char>(in), {}};
 }
 
+/// A node refuses an identity that others can read, and git does not keep the mode.
+inline void copy_privately(fs::path const& from, fs::path const& to) {
+    fs::copy(from, to);
+    fs::permissions(to, fs::perms::owner_read | fs::perms::owner_write);
+}
+
 /// Copies the data file of a release, with its WAL and its identity, to `to`.
 inline void copy_data(std::string const& release, std::string const& to) {
-    for (std::string ending : {"", "-wal", ".identity"}) {
-        fs::copy(sources() / release / ("data.db" + ending), to + ending);
-        fs::permissions(to + ending, fs::perms::owner_read | fs::perms::owner_write);
-    }
+    for (std::string ending : {"", "-wal", ".identity"})
+        copy_privately(sources() / release / ("data.db" + ending), to + ending);
 }
 
 /// JSON in which sets, which have no order, are sorted, and a whole number is the same with and without a point.
@@ -61,9 +65,8 @@ public:
         if (!said) ADD_FAILURE() << "it has ended or does not answer; it said on standard error:\n" << text_of(log_);
         return said.value_or("");
     }
-    void say(std::string const& question) { process_.say(question); }
     std::string ask(std::string const& question) {
-        say(question);
+        process_.say(question);
         return line();
     }
     boost::json::value report() {
@@ -75,7 +78,6 @@ public:
         process_.say("quit");
         EXPECT_TRUE(process_.wait_end(std::chrono::minutes(1))) << text_of(log_);
     }
-    void kill() { process_.kill(); }
 };
 
 } // namespace released

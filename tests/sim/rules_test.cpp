@@ -1,7 +1,6 @@
 // Create, get and erase, unique fields and cascades (docs/guides/rules.md), and fields that had another type
 // (docs/guides/changes.md).
 #include "decision_fixture.hpp"
-#include "enemy.hpp"
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/decide/names.hpp>
@@ -483,20 +482,6 @@ TEST(rules, the_stop_of_a_holder_is_an_unknown_outcome_for_other_nodes) {
     std::multiset<error_code> told;
     for (std::size_t i = 0; i < 3; ++i) told.insert(c.make(i, "stopped", "a"));
     EXPECT_GE(told.count(node_errc::unknown_outcome), 1U); // one node holds no copy
-}
-
-TEST(rules, are_refused_while_an_older_node_is_a_member) {
-    cluster c(1, seed(6));
-    c.advance(1s);
-    clusters::enemy old(c);
-    old.kinds = dunlin::kinds_with_holders;
-    old.call(0);
-    c.advance(1s);
-    auto const result = std::make_shared<std::optional<error_code>>();
-    c.spawn(0, [&](dunlin::node& n) { return report(act(n.space("main"), "a", "create", "hello"), result); });
-    c.advance(1s);
-    EXPECT_EQ(result->value_or(works), node_errc::older_member);
-    EXPECT_FALSE(c.node(0).open_now<article>("a").exists());
 }
 
 void expect_no_duplicates(names const& slugs) {

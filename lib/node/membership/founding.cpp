@@ -27,13 +27,68 @@ seed_answers answers_in(newcomer_entry const& e) {
 } // namespace
 
 awaitable<void> founding::read(records& found) {
-    if (is_founded_ && is_declared_ && !saved_) co_return;
-    auto now = co_await read_by_node<newcomer_entry>(node_.tasks, roster_space_, &answers_in);
-    now.all.merge(found.all);
-    found = {now.error ? now.error : found.error, std::move(now.all)};
+    bool const is_settled = is_founded_ && is_declared_ && !saved_;
+    if (!is_settled) {
+        auto now = co_await read_by_node<newcomer_entry>(node_.tasks, roster_space_, &answers_in);
+        now.all.merge(found.all);
+        found = {now.error ? now.error : found.error, std::move(now.all)};
+    }
+    if (is_settled && !is_lone_ && !has_founded_too_early_) co_return;
+    auto const read_foreign = [this](auto done) {
+        read_all<foreign_entry>(
+            roster_space_, [](foreign_entry const& e) { return e.node.value(); }, done);
+    };
+    auto met = co_await node_.tasks.call<error_and<std::map<std::string, std::string>>>(read_foreign);
+    if (!found.error) found.error = met.first;
+    has_foreign_entry_ = met.second.contains("cluster");
+    has_founded_too_early_ = met.second.contains("alone");
+    if (!met.second.empty()) foreign_ = met.second.begin()->second;
 }
 
-void founding::take(records found, std::set<node_id> const& declared, std::map<node_id, std::string> const& disks) {
+void founding::record_foreign(char const* key, std::string const& text) {
+    change_object<foreign_entry>(roster_space_, key, [text](ref<foreign_entry> const& e) {
+        if (!e.exists()) e->node = text;
+    });
+    roster_space_->log().hurry();
+}
+
+void founding::note_foreign_nodes() {
+    auto const met = mesh_.foreign_nodes();
+    if (auto const it = std::ranges::find_if(met, &foreign_node::shows_cluster); it != met.end() && foreign_.empty()) {
+        bool const is_new = file_.began_empty() && node_.now() < node_.started_at + std::chrono::minutes(10);
+        if (!is_founded_) foreign_ = it->text();
+        if (file_.is_alone() && is_lone_ && (is_new || !spaces_.has_data())) record_foreign("alone", it->text());
+    }
+    if (is_founded_) return look_at_own_founding();
+    if (!foreign_.empty() && !std::exchange(node_.has_met_other_protocol, true))
+        spaces_.tell([](space_body& s) { s.context().setup.expects_cluster = true; });
+    if (foreign_.empty() || has_foreign_entry_ || !has_read_) return;
+    record_foreign("cluster", foreign_);
+}
+
+void founding::look_at_own_founding() {
+    if (!has_founded_too_early_) return;
+    if (!is_lone_) return change_object<foreign_entry>(roster_space_, "alone", [](auto const& e) { e.erase(); });
+    if (std::exchange(is_refusing_, true)) return;
+    auto const why = reworded(net_error::wrong_version,
+                              "this node began empty, and refuses all calls, because a cluster with another protocol "
+                              "was looking for it: " +
+                                  printable(foreign_) +
+                                  ". Start that cluster with this release, and then restart this node. For a new "
+                                  "cluster, delete this node's data. See docs/operating/upgrading.md");
+    spaces_.shut_out(why);
+    node_.needs_restart({alarm_kind::membership, why.message()});
+}
+
+/// Call it only if the rule allows a founding, because the archive then begins its restore.
+bool founding::may_begin_cluster() const {
+    bool const is_reached = std::ranges::any_of(mesh_.foreign_nodes(), &foreign_node::shows_cluster);
+    if (awaits_upgrade() && (is_reached || !node_.has_file() || node_.settings.archive().empty())) return false;
+    return node_.archive_gate.may_found();
+}
+
+void founding::take(records found, std::set<node_id> const& declared, std::set<node_id> const& members,
+                    std::map<node_id, std::string> const& disks) {
     if (found.error) return; // a missing entry proves nothing then
     auto const own = found.all.find(file_.id());
     saved_ = own == found.all.end() ? std::nullopt : std::optional(own->second);
@@ -43,7 +98,12 @@ void founding::take(records found, std::set<node_id> const& declared, std::map<n
     is_founded_ = is_founded_ || found.all.size() < declared.size() || (is_restored_ && !saved_);
     facts_.newcomers = std::move(found.all);
     facts_.disks = disks;
+    auto const is_on_own_disk = [&](node_id const& n) {
+        return n == file_.id() || (disks.contains(n) && disks.at(n) == node_.settings.disk());
+    };
+    is_lone_ = std::ranges::all_of(members, is_on_own_disk);
     if (is_founded_) file_.forget_former_peers();
+    note_foreign_nodes();
 }
 
 /// With options::expect, an address may get another node at any time. The workers of a Python folder also join each
@@ -100,7 +160,7 @@ void founding::look(bool is_lone) {
     bool const may_found = has_read_ && (is_lone || (is_newcomer() && is_declared_)) && !knows_of_cluster();
     if (was_paused || !may_found || !verdict().founds) return put_off();
     if (!complete_since_) complete_since_ = now;
-    if (now < *complete_since_ + dns_lag || !node_.archive_gate.may_found()) return;
+    if (now < *complete_since_ + dns_lag || !may_begin_cluster()) return;
     is_founded_ = is_founder_ = true;
     if (node_.settings.archive().empty())
         node_.alarm({alarm_kind::membership,
@@ -135,6 +195,10 @@ std::string founding::expected_obstacle() const {
 std::string founding::obstacle() const {
     if (is_founded_) return {};
     if (auto of_archive = node_.archive_gate.obstacle(); !of_archive.empty()) return of_archive;
+    if (awaits_upgrade())
+        return "this node creates no empty cluster, because one with another protocol was met: " + printable(foreign_) +
+               ". Start its nodes with this release, or stop them and restore their archive or backup. For a new "
+               "cluster, delete the data of all new nodes. See docs/operating/upgrading.md";
     if (file_.cluster().value_or(0)) return "this cluster was restored, and waits for the node that has the first file";
     if (auto const& former = file_.former_peers(); !former.empty())
         return "this node has left a cluster, and has not found it again at " +
@@ -157,7 +221,7 @@ void founding::write(after_change const& next) {
     auto const key = hex_of(file_.id());
     bool const judges = is_newcomer() && is_declared_ && !knows_of_cluster() && !node_.settings.expect();
     auto now = judges ? verdict() : founding_verdict();
-    now.founds = now.founds && node_.archive_gate.may_found();
+    now.founds = now.founds && may_begin_cluster();
     if (now.founds && node_.waits_for_cluster()) stop_waiting();
     if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
         node_.alarm(

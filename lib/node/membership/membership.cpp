@@ -1,4 +1,5 @@
 #include "membership.hpp"
+#include "../../../net/explain.hpp"
 #include "../../../net/system/address.hpp"
 #include "../../space/features/run_closer.hpp"
 #include "../../space/own_objects.hpp"
@@ -19,6 +20,8 @@ std::string membership::name_of(node_id const& n) const {
         if (p.node == n)
             name += (p.name.empty() ? "" : " '" + printable(p.name) + "'") +
                     (p.addresses.empty() ? "" : " at " + printable(p.addresses.front()));
+    for (auto const& other : links_->mesh.foreign_nodes())
+        if (other.node == n) name += " (it runs dunlin " + other.release + ", with another protocol)";
     return name;
 }
 
@@ -57,6 +60,7 @@ mesh_options membership::link_options() const {
         o.key = keys.front();
         o.other_keys.assign(keys.begin() + 1, keys.end());
     }
+    if (node_.outside && node_.outside->protocol) o.protocol = node_.outside->protocol;
     o.name = node_.settings.name();
     o.listen = node_.settings.listen();
     o.announce = node_.settings.announce();
@@ -73,6 +77,7 @@ mesh_options membership::link_options() const {
 void membership::start_links() {
     links_ = std::make_unique<node_links>(node_, file_, spaces_, catalog_, link_options(), [this] {
         links_->identity.note_seeds();
+        give_way_to_foreign_majority();
         on_change();
     });
     spaces_.links = &links_->lines;
@@ -82,8 +87,10 @@ void membership::start_links() {
     net.guard_links(links_->identity);
     links_->identity.on_sought = [this] { links_->roster.founding().put_off(); };
     net.refuse([this](node_id const& n) { return links_->departures.is_removed(n); });
-    net.refuse_older([this] {
-        return file_.has_switched() ? kinds_with_keepers : spaces_.has_transactions() ? kinds_with_commits : 0;
+    net.on_foreign_node([this] {
+        links_->roster.founding().note_foreign_nodes();
+        give_way_to_foreign_majority();
+        on_change(); // errors name that node by its release
     });
     net.limit_nodes([this](node_id const& n) { return links_->roster.has_room_for(n); });
     net.on_peer([this](known_peer const& p, bool up) {
@@ -185,6 +192,22 @@ void membership::was_removed(node_id const& by) {
     if (node_.has_file()) node_.tasks.spawn(report_unsent());
     shut_out();
     node_.alarm({alarm_kind::membership, spaces_.removed_error().message(), severity::error});
+}
+
+/// Releases up to 0.6 take this node for dead. If their majority removes it, the changes that it has taken are lost.
+void membership::give_way_to_foreign_majority() {
+    if (!is_member(file_.id()) || !node_.state.is(node_health::sound)) return;
+    if (node_.settings.remove_after().count() == 0 && !node_.settings.disposable()) return;
+    std::set<node_id> foreign;
+    for (auto const& other : links_->mesh.foreign_nodes())
+        if (is_member(other.node)) foreign.insert(other.node);
+    if (2 * view().disks_of(foreign) <= view().disks_of(links_->roster.members())) return;
+    auto const why = reworded(net_error::wrong_version,
+                              "most members run a release with another protocol, and may remove this node, so it "
+                              "refuses all calls. Stop all nodes, and start all with one release; see "
+                              "docs/operating/upgrading.md");
+    spaces_.shut_out(why);
+    node_.needs_restart({alarm_kind::membership, why.message()});
 }
 
 awaitable<void> membership::report_unsent() {
