@@ -347,6 +347,7 @@ class Life:
     def _settle_in(self, folder: Folder, node: _native.Node, dispatcher: Dispatcher, lender: _native.Sibling | None) -> None:
         stand_ins = self._stand_ins = StandIns(folder, node, functools.partial(self._make_stand_in, running_loop()))
         if slot := folder.slot:
+            folder.mark()
             slot.publish(node.address())
             dispatcher.on_unhandled_sigterm = _stop_before_death
             self._shutdown = Shutdown(node, folder, dispatcher)

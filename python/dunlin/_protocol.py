@@ -1,6 +1,6 @@
 r"""Protocol: keeps workers with different protocol numbers (net/link/protocol.hpp) out of each other's data folder.
 
-A running worker names its protocol in its slot (_slots.py). The file `folder` remembers the newest that has taken one:
+A running worker names its protocol in its slot (_slots.py). The file `folder` remembers the newest that has run in one:
 
     5be1c07a93d2f648\n\xffprotocol 3, dunlin 0.7\n
 
@@ -55,7 +55,7 @@ def disk_name(file: IO[str]) -> str:
 
 
 def mark_as_ours(file: IO[str]) -> None:
-    """Call it before a data file is opened, which may migrate it."""
+    """Only a start that has succeeded calls it, so one that fails on a setting leaves the way back open."""
     if _newest_mark(file)[0] < _native.protocol_number:
         _append(file, b"\n\xffprotocol %d, dunlin %s\n" % (_native.protocol_number, _native.release.encode()))
 

@@ -118,7 +118,6 @@ class Folder:
             if self._workers == 0 and (self._texts.get("join", "").strip() or _workers_in(held)):
                 return self.options(None, held)
             if slot := self._choose(free, held, waited):
-                mark_as_ours(self._starting)
                 if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
                     log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
                     (self._path / "cluster.key").unlink(missing_ok=True)
@@ -162,6 +161,11 @@ class Folder:
         if steady_time() > self._no_room_at + _WAIT_FOR_SLOT:
             log.warning("this worker waits for the slot of another: %s", why)
         self._no_room, self._no_room_at = why, steady_time()
+
+    def mark(self) -> None:
+        """Call it when the node of the slot has started, before `admit_next`."""
+        if self._starting:
+            mark_as_ours(self._starting)
 
     def admit_next(self) -> None:
         release(self._starting)

@@ -157,6 +157,13 @@ def test_a_worker_of_gunicorn_outwaits_a_slow_request_instead_of_ending_the_serv
         assert "stop all workers" in refusal()
 
 
+def test_a_start_that_fails_on_a_setting_does_not_upgrade_the_folder():
+    remove_marks()
+    with pytest.raises(dunlin.Error, match="misspelt"), dunlin.Node(data=FOLDER, listen="127.0.0.1:0", key_file="misspelt"):
+        pass
+    assert not stops_old_workers()
+
+
 def test_a_script_without_a_slot_does_not_upgrade_the_folder():
     remove_marks()
     with dunlin.Node(data="server", listen="127.0.0.1:0") as server, dunlin.Node(data=FOLDER, workers=0, join=server.address):
