@@ -136,21 +136,25 @@ TEST(holes, that_were_mended_do_not_take_an_object_away_when_a_state_comes) {
     for (int k = 0; k < 5; ++k) EXPECT_EQ(score(c, 1, "p" + std::to_string(k)), 7) << k;
 }
 
+// Right after the first start, the damaged row has entries of the roster too. The node then waits a minute for a peer.
 TEST(holes, in_the_log_of_a_node_that_is_alone_are_told_and_left) {
-    cluster c(1, seed(42));
-    write_rows(c, 0);
-    c.kill(0);
-    ASSERT_EQ(change_file(c, 0, damage_a_row), 1);
-    c.restart(0);
-    c.advance(5s);
-    EXPECT_TRUE(told(c, 0, "no other member has"));
-    EXPECT_EQ(score(c, 0, "p11"), 12);
-    change(
-        c, 0, "p11", [](player& p) { p.score += 1; }, true);
-    c.kill(0);
-    c.restart(0);
-    c.advance(5s); // after each start, the node first has to find that it has no peers
-    EXPECT_EQ(score(c, 0, "p11"), 13);
+    for (bool const hits_roster : {false, true}) {
+        cluster c(1, seed(42));
+        if (!hits_roster) c.advance(1s);
+        write_rows(c, 0);
+        c.kill(0);
+        ASSERT_EQ(change_file(c, 0, damage_a_row), 1);
+        c.restart(0);
+        c.advance(hits_roster ? 65s : 5s);
+        EXPECT_TRUE(told(c, 0, "no other member has"));
+        EXPECT_EQ(score(c, 0, "p11"), 12);
+        change(
+            c, 0, "p11", [](player& p) { p.score += 1; }, true);
+        c.kill(0);
+        c.restart(0);
+        c.advance(hits_roster ? 65s : 5s); // after each start, the node first has to find that it has no peers
+        EXPECT_EQ(score(c, 0, "p11"), 13);
+    }
 }
 
 TEST(holes, in_the_log_of_a_node_without_links_are_left) {

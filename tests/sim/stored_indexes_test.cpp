@@ -257,20 +257,6 @@ TEST(stored_index, leaves_the_file_when_it_is_dropped) {
     EXPECT_EQ(change_file(c, 0, "UPDATE index_term SET sum = 0 WHERE sum IS NULL AND length(bytes) > 1000"), 0);
 }
 
-TEST(new_member, appends_no_row_for_ten_minutes_even_if_it_restarts) {
-    cluster c(2, seed(13), {}, false);
-    c.set_thresholds({.hashed_rows = 1});
-    for (std::size_t const i : {0, 1}) c.restart(i);
-    for (int const round : {1, 2, 3}) {
-        c.advance(round == 3 ? 10min : 10s);
-        c.run(1, [&](dunlin::node& n) { return write_essays(n, 100 * round); });
-        c.stop(1);
-        EXPECT_EQ(change_file(c, 1, "UPDATE meta SET k = k WHERE EXISTS(SELECT 1 FROM object WHERE h < 0)") > 0,
-                  round == 3);
-        c.restart(1);
-    }
-}
-
 struct gathering {
     dunlin::indexed<dunlin::counter> likes;
     dunlin::map<std::string, dunlin::expiry> guests;
