@@ -200,7 +200,7 @@ def test_a_worker_that_cannot_reach_the_data_of_its_folder_does_not_start(monkey
     with dunlin.Node(data="state") as first:
         slot = Path("state/0.slot")
         slot.write_text(slot.read_text().replace(first.address, f"127.0.0.1:{free_port()}"))
-        with pytest.raises(dunlin.TimedOut, match="another container"):
+        with pytest.raises(dunlin.TimedOut, match="none of them answers"):
             dunlin.Node(data="state").start()
 
 
