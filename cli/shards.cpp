@@ -59,11 +59,12 @@ bool has_removed_holder(connection& node, std::string const& name) {
     auto const* const one = all.if_contains(name);
     if (!one || one->at("holders_away") == 0) return false;
     auto const status = node.json({"status", "quick"});
-    // A removal takes the holder out of `nodes` before it has ended.
-    if (!status.at("being_removed").as_array().empty()) return true;
     return std::ranges::any_of(one->at("nodes").as_array(), [&](json::value const& holder) {
-        auto const is_it = [&](json::value const& n) { return n.at("node") == holder.at("node"); };
-        return holder.at("answers") == false && std::ranges::none_of(status.at("roster").as_array(), is_it);
+        auto const is_in = [&](char const* list) {
+            return std::ranges::any_of(status.at(list).as_array(),
+                                       [&](json::value const& n) { return n.at("node") == holder.at("node"); });
+        };
+        return holder.at("answers") == false && (is_in("being_removed") || !is_in("roster"));
     });
 }
 

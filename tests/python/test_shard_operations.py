@@ -181,7 +181,9 @@ def test_lost_shards_come_back_from_a_backup(servers):
 
 @pytest.mark.parametrize("command", ["restore", "refound"])
 def test_lost_shards_wait_for_a_removal_that_has_not_ended(servers, command):
-    first, second, lost = servers.grow(3, "s:32:1")
+    *staying, lost = servers.grow(3, "s:32:1")
+    # The node with the least id erases the lost holder's record within a second, and then nothing is left to wait for.
+    second, first = sorted(staying, key=lambda one: one.run("status", "--quick")["node"])
     first.fill("s", 50)
     first.run("backup", "backup")
     gone = lost.run("status", "--quick")["node"]
