@@ -260,8 +260,8 @@ class replication {
         unsigned states_advised = 0; // how often we advised the peer to take the state since it last caught up
         // The number of closings in the last `closed` message from the peer, and to the peer. Empty before the first.
         std::optional<std::uint64_t> closing, told_closing;
-        bool apart = false;   // we take no entries from the peer: it has missed closings, or is `foreign`
-        bool foreign = false; // the peer's closings differ from ours: it belongs to another cluster
+        bool apart = false;            // we take no entries from the peer: it has missed closings, or is `foreign`
+        bool foreign = false;          // the peer's closings differ from ours: it belongs to another cluster
         unsigned asked = 0;            // digests that the peer has not answered yet
         std::uint64_t digest_sent = 0; // the digest that we sent last
         enum class check { not_asked, asked, answered };

@@ -68,7 +68,7 @@ struct link_options {
     std::optional<cluster_key> key; // without a key, links are not encrypted and work on loopback only
     std::string hello;              // any bytes; the handshake sends them to the other node's remote_hello()
     std::uint32_t protocol = protocol_number;
-    std::vector<cluster_key> other_keys;                       // accepted too; dial() tries them if `key` is refused
+    std::vector<cluster_key> other_keys; // accepted too; dial() tries them if `key` is refused
     cluster_id cluster = 0;
     std::optional<node_id> expected;                           // if set, any other node is refused
     std::size_t message_max_bytes = (4u << 20) + (256u << 10); // the largest entry, plus the framing around it

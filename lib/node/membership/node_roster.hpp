@@ -69,7 +69,7 @@ private:
     bool is_ending_ = false;
     std::uint64_t identity_ = 0;
     std::map<node_id, bool> guests_;
-    std::set<node_id> registered_;             // the nodes in the roster, as it is on the disk of this node
+    std::set<node_id> registered_; // the nodes in the roster, as it is on the disk of this node
     std::map<node_id, known_peer> linked_;
     std::map<node_id, std::chrono::nanoseconds> sponsor_at_;   // when it is this node's turn to add each linked peer
     std::map<node_id, std::chrono::nanoseconds> missed_since_; // linked peers that have left the roster

@@ -82,16 +82,16 @@ struct closing_call {
 struct cluster_view {
     /// True once the roster was read. Before that, no node counts as gone.
     bool is_known = false;
-    std::set<node_id> members; // nodes with a file, as far as this node knows
-    std::set<node_id> others;  // nodes without a file
-    std::set<node_id> absent;  // members that are not linked to this node
+    std::set<node_id> members;              // nodes with a file, as far as this node knows
+    std::set<node_id> others;               // nodes without a file
+    std::set<node_id> absent;               // members that are not linked to this node
     std::set<node_id> without_address{};    // the nodes that do not listen, and so have no links to each other
     std::map<node_id, std::string> disks{}; // of the nodes that name one (options::disk)
 
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked
-    std::uint64_t stays = 0;       // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
-    bool is_founded = false;       // false also while the view is not known
+    std::uint64_t stays = 0; // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
+    bool is_founded = false; // false also while the view is not known
 
     // Only in the view of the whole cluster (lib/node/membership/probation.hpp):
     std::set<node_id> on_probation{};
