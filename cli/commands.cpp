@@ -71,8 +71,8 @@ std::vector<command> const& commands() {
           {"--origin", "URL", "lets the web pages of this site use the gateway; may be repeated"},
           {"--decisions", nullptr, "serves claims, sequences and stock"},
           {"--jobs", nullptr, "lets clients push, retry and cancel jobs"}},
-         "DUNLIN_DATA, DUNLIN_LISTEN, DUNLIN_JOIN and the other variables set up the node. Without DUNLIN_DATA, it\n"
-         "keeps everything in memory. It holds all spaces that are not sharded, and stops on SIGTERM or Ctrl-C."},
+         "DUNLIN_DATA, DUNLIN_LISTEN, DUNLIN_JOIN and the other variables set up the node. It needs DUNLIN_DATA or\n"
+         "DUNLIN_JOIN. It holds all spaces that are not sharded, and stops on SIGTERM or Ctrl-C."},
         {"status", "ADDRESS", "links, spaces, keys and alarms of a node", 1, 1, status,
          {{"--quick", nullptr, "without the digest, which reads all objects; the default on a terminal"},
           {"--digest", nullptr, "with the digest, also on a terminal"}}, "", shows_one_node},

@@ -113,8 +113,9 @@ lone_node::lone_node(std::string const& file, std::optional<std::chrono::millise
 lone_node::lone_node(std::string const& file, lone_node& beside) : world_(beside.world_) { start(file); }
 
 void lone_node::start(std::string const& file) {
-    node_.emplace(world_->io.get_executor(), dunlin::options().data(file),
-                  dunlin::surroundings{{*world_, world_->chance, world_->transport}, {}, {}, {}, {}});
+    dunlin::surroundings outside{{*world_, world_->chance, world_->transport}, {}, {}, {}, {}};
+    outside.takes_any_ring = true;
+    node_.emplace(world_->io.get_executor(), dunlin::options().data(file), outside);
     node_->on_log([this](dunlin::severity, std::string const& text, dunlin::log_fields const& fields) {
         bool const is_about_file = std::ranges::count(fields, std::pair<std::string, std::string>("kind", "file"));
         if (is_about_file && damage_.empty() && text.find("damaged") != text.npos) damage_ = text;

@@ -99,7 +99,8 @@ void found_new_cluster(std::string const& database, std::uint64_t id, backup_hea
 }
 
 void require_free(std::string const& target) {
-    for (auto const& path : {target, target + "-wal", identity_file(target), target + ".repair", target + ".peers"})
+    for (auto const& path :
+         {target, target + "-wal", target + ".ring", identity_file(target), target + ".repair", target + ".peers"})
         if (std::filesystem::exists(path))
             throw std::runtime_error("'" + path + "' exists, and was not touched; restore into an empty folder");
 }

@@ -4,6 +4,7 @@
 #include <dunlin/lib/backup/backup_gaps.hpp>
 #include <dunlin/lib/shards/placement.hpp>
 #include <dunlin/lib/space/own_objects.hpp>
+#include <dunlin/lib/store/ring_format.hpp>
 #include <dunlin/lib/store/store_format.hpp>
 #include <dunlin/lib/store/store_opener.hpp>
 #include <dunlin/net/explain.hpp>
@@ -20,6 +21,13 @@ using std::chrono::milliseconds;
 
 /// SQLite puts the WAL beside the file to which a link leads.
 std::string wal_of(std::string const& file) { return std::filesystem::weakly_canonical(file).string() + "-wal"; }
+
+/// True unless the ring is missing or damaged, or belongs to another node.
+bool has_own_ring(std::string const& file, std::optional<node_id> const& id) {
+    auto const ring = dunlin::mapped_file::open({}, dunlin::ring_path({}, file), dunlin::mapped_file::use::read);
+    auto const label = ring ? dunlin::ring_label::read(*ring) : std::nullopt;
+    return label && (!id || label->owner == *id);
+}
 
 /// When the file or its WAL was last written, and their size.
 std::pair<std::chrono::nanoseconds, std::uintmax_t> last_write(std::string const& file) {
@@ -59,7 +67,7 @@ void require_stopped(std::string const& file, bool has_changed = false) {
                              "'. Name its address or its Python folder in place of the file, or stop it");
 }
 
-/// A private copy of a data file and its WAL, which was checked.
+/// A private copy of a data file, its WAL and its ring, which was checked.
 struct checked_copy {
     std::string const path; // of the original
     private_folder const folder;
@@ -75,6 +83,7 @@ struct checked_copy {
         auto const before = last_write(path);
         copy_bytes(path, database);
         if (std::filesystem::exists(wal_of(path))) copy_bytes(wal_of(path), database + "-wal");
+        if (has_own_ring(path, id)) copy_bytes(dunlin::ring_path({}, path), database + dunlin::ring_suffix);
         require_stopped(path, last_write(path) != before);
         read_marks();
         progress shown;

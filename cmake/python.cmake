@@ -10,7 +10,7 @@ if(TARGET dunlin_ahead AND NOT DUNLIN_INSTALL)
   file(GENERATE OUTPUT ${PROJECT_BINARY_DIR}/for_python.cmake CONTENT "
 target_include_directories(_native PRIVATE ${dunlin_include} $<TARGET_PROPERTY:Boost::headers,INTERFACE_INCLUDE_DIRECTORIES>)
 target_compile_definitions(_native PRIVATE BOOST_ASIO_SEPARATE_COMPILATION DUNLIN_WITH_GATEWAY)
-target_compile_options(_native PRIVATE -O0)
+target_compile_options(_native PRIVATE $<IF:$<CONFIG:Debug>,-O0,-O2>)
 target_link_libraries(_native PRIVATE $<FILTER:$<TARGET_OBJECTS:dunlin_ahead>,EXCLUDE,pch> $<TARGET_FILE:dunlin_gateway>
   $<TARGET_FILE:dunlin_lib> $<TARGET_FILE:OpenSSL::SSL> $<TARGET_FILE:OpenSSL::Crypto>
   $<TARGET_FILE:dunlin_net> $<TARGET_FILE:dunlin_crdt> $<TARGET_FILE:Boost::json>

@@ -215,7 +215,7 @@ add_library(dunlin_faults MODULE tests/crash/faults.cpp)
 target_link_libraries(dunlin_faults PRIVATE dunlin_warnings ${CMAKE_DL_LIBS})
 add_dependencies(dunlin_crash dunlin_faults)
 # Tests with real processes, one for each kind of failure. They depend on timing, so no other test runs at the same time.
-foreach(kind rounds faults networks)
+foreach(kind rounds threads faults networks)
   dunlin_test(long_processes crash_${kind} dunlin_crash --only ${kind})
   set_tests_properties(crash_${kind} PROPERTIES RUN_SERIAL ON SKIP_REGULAR_EXPRESSION "skipped networks")
 endforeach()

@@ -77,7 +77,6 @@ spec:
             - {name: DUNLIN_JOIN, value: "dunlin-peers.$(NAMESPACE):7700"}
             - {name: DUNLIN_EXPECT, value: "3"}
             - {name: DUNLIN_DISPOSABLE, value: "1"}
-            - {name: DUNLIN_REPLICATED, value: "1"} # Python's middleware and sessions wait for a second machine's disk
             - {name: DUNLIN_KEY_FILE, value: /keys/cluster.key}
             - {name: SQLITE_TMPDIR, value: /data} # a purge needs room for a copy of the data file
           volumeMounts:

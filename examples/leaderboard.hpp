@@ -80,7 +80,8 @@ class game {
 
 public:
     game(boost::asio::any_io_executor e, std::size_t players, std::uint64_t seed, std::ostream& told)
-        : node_(e, dunlin::options().memory(std::size_t(1) << 30)), by_hand_(players), chance_(seed), told_(told) {}
+        : node_(e, dunlin::options().data(":memory:").memory(std::size_t(1) << 30)), by_hand_(players), chance_(seed),
+          told_(told) {}
 
     awaitable<bool> play() {
         using clock = std::chrono::steady_clock;

@@ -26,7 +26,7 @@ boost::asio::awaitable<bool> serve(dunlin::node& node) {
 
 int main() {
     boost::asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     bool good = false;
     boost::asio::co_spawn(io, serve(node), [&](std::exception_ptr failed, bool result) {
         if (failed) std::rethrow_exception(failed);

@@ -21,7 +21,7 @@ void link::locked(function_view<void()> f) const { get()->locked(f); }
 void call(node_thread& at, function_view<void(node&)> f) { at.call(f); }
 void wait(node_thread& at, function_view<awaitable<void>(node&)> make) {
     at.await_first_contact();
-    at.wait(make, {.is_marked = true});
+    at.wait(make, {.is_marked = true, .is_change = true});
 }
 
 query_scope in_transaction(node_thread const& at, query_scope const& in) { return in.within(at.transaction()); }

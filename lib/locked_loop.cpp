@@ -1,5 +1,7 @@
 #include "locked_loop.hpp"
+#include "../net/explain.hpp"
 #include "../net/system/platform.hpp"
+#include "error.hpp"
 #include "log.hpp"
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -101,6 +103,17 @@ private:
 
 any_io_executor locked_loop::executor() { return locking_executor(*this); }
 
+open_turns* open_turns::of(any_io_executor const& executor) {
+    if (executor.target_type() != typeid(locked_loop::locking_executor)) return nullptr;
+    return &executor.target<locked_loop::locking_executor>()->loop().turns();
+}
+
+void open_turns::throw_unkept() {
+    throw boost::system::system_error(
+        reworded(node_errc::unsaved, "the change was made, but the disk is full or does not answer, so a crash could "
+                                     "still lose it; check the disk, and do not repeat the change"));
+}
+
 class locked_loop::with_signals final : public handler_wrapper {
     locked_loop const& loop_;
 
@@ -168,7 +181,7 @@ void locked_loop::announce() {
         });
 }
 
-/// Ending a turn costs far more than a change, so a busy program gets one turn for many changes.
+/// Waking the loop's thread costs far more than a change, so a busy program wakes it once for many changes.
 void locked_loop::pace(work w) {
     using namespace std::chrono_literals;
     auto const now = std::chrono::steady_clock::now();
@@ -188,8 +201,8 @@ void locked_loop::pace(work w) {
 
 // ---- helpers
 
-locked_loop::helper::helper(locked_loop& loop, std::function<bool()> has_ended, bool may_block)
-    : loop_(loop), has_ended_(std::move(has_ended)), may_block_(may_block) {
+locked_loop::helper::helper(locked_loop& loop, std::function<bool()> has_ended, blocks patience)
+    : loop_(loop), has_ended_(std::move(has_ended)), patience_(patience) {
     helped = &loop_;
 }
 
@@ -206,7 +219,8 @@ bool locked_loop::helper::run() noexcept {
         if (at >= until) break;
         if (has_ended_()) until = std::min<time_point>(until, at + 200us);
     }
-    bool const leads = may_block_ && leader_ && !has_ended_() && leader_->leads();
+    bool const leads = patience_ != blocks::never && leader_ && !has_ended_() &&
+                       (patience_ == blocks::as_needed ? leader_->leads() : leader_->leads_briefly());
     if (!leads) leader_.reset();
     hand_over();
     return leads;

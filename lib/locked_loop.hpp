@@ -3,6 +3,7 @@
 //
 // threaded_node and the Python package use it. A node on any other executor takes no lock.
 #pragma once
+#include "call/open_turns.hpp"
 #include "call/wrapping_executor.hpp"
 #include "store/store_runner.hpp"
 #include <atomic>
@@ -77,15 +78,38 @@ public:
     void pause(bool pauses);
     void wait_while_paused(std::chrono::milliseconds most);
 
-    /// Set it under the lock while changing fields. Their turn then ends at once, but at most once in a millisecond.
-    static inline thread_local constinit bool is_changing = false;
+    /// It needs the lock.
+    open_turns& turns() { return turns_; }
+
+    /// Make one under the lock to change fields. Its end seals the changes. The handlers that it posts run at once, but
+    /// at most once in a millisecond.
+    class statement {
+    public:
+        explicit statement(locked_loop& loop) : turns_(loop.turns_), is_inner_(std::exchange(is_changing, true)) {
+            turns_.ends_soon = true;
+        }
+        ~statement() {
+            if (is_inner_) return;
+            turns_.end_all();
+            turns_.ends_soon = is_changing = false;
+        }
+        statement(statement const&) = delete;
+        statement& operator=(statement const&) = delete;
+
+    private:
+        open_turns& turns_;
+        bool is_inner_;
+    };
+
+    /// For how long a thread may use the disk itself.
+    enum class blocks : std::uint8_t { never, for_quick_commit, as_needed };
 
     /// Lets the thread that begins a call also run its handlers, so that no other thread wakes. Handlers keep their
     /// order, so it may run some of other calls too. What is left goes to the loop's thread.
     class helper {
     public:
         /// Make it under the lock, before the call begins. `has_ended` is called under the lock.
-        helper(locked_loop& loop, std::function<bool()> has_ended, bool may_block);
+        helper(locked_loop& loop, std::function<bool()> has_ended, blocks patience);
         ~helper() { hand_over(); }
         helper(helper const&) = delete;
         helper& operator=(helper const&) = delete;
@@ -98,7 +122,7 @@ public:
     private:
         locked_loop& loop_;
         std::function<bool()> has_ended_;
-        bool may_block_;
+        blocks patience_;
         std::optional<commit_leader> leader_{std::in_place};
         std::optional<blocked_signals> signals_;
 
@@ -106,11 +130,14 @@ public:
     };
 
 private:
+    friend class open_turns;
     class locking_executor;
     class own_lock;
     class with_signals;
     using work = boost::asio::any_completion_handler<void()>;
     using time_point = std::chrono::steady_clock::time_point;
+
+    static inline thread_local constinit bool is_changing = false; // this thread is in a statement
 
     std::shared_ptr<std::recursive_timed_mutex> const shared_mutex_ = std::make_shared<std::recursive_timed_mutex>();
     std::recursive_timed_mutex& mutex_ = *shared_mutex_;
@@ -126,6 +153,7 @@ private:
 
     // These need the lock.
     bool is_paused_ = false;
+    open_turns turns_;
     boost::asio::steady_timer pace_{io_};
     time_point next_turn_{};
     std::vector<work> paced_;

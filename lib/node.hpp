@@ -1,6 +1,6 @@
 // Node: one participant of a cluster. It owns its file, its links and its spaces.
 //
-//   dunlin::node node{executor};                                        in memory, opens no port
+//   dunlin::node node{executor, dunlin::options().data(":memory:")};    in memory, opens no port
 //   dunlin::node node{executor, dunlin::options().data("game.db")};     one SQLite file
 //
 // A node runs on the executor that it is given. Only one thread at a time may run there: use a strand, or an io_context
@@ -50,6 +50,7 @@ struct surroundings {
     std::shared_ptr<archiving::bucket> archive = {}; // null: that of options::archive
     std::string archive_key = {};                    // key text; empty: options::archive_key_file
     std::uint32_t protocol = 0;                      // the protocol number that the node names; 0: that of this release
+    bool takes_any_ring = false;                     // the file is a private copy, which has a new identity
 };
 
 class node : public object_calls<node> {

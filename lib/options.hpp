@@ -2,7 +2,7 @@
 //
 //   dunlin::options().data("game.db").listen("127.0.0.1:7700").join("10.0.0.1:7700")
 //
-// Without options, a node keeps everything in memory and does not listen.
+// A node needs `data` or `join`. Without `listen`, it accepts no links.
 #pragma once
 #include "../crdt/time_span.hpp"
 #include <string>
@@ -19,10 +19,11 @@ public:
     options& operator=(options&&) noexcept;
     ~options();
 
-    /// The path of the SQLite file. The node's identity is stored in a second file beside it. Default, or ":memory:":
-    /// no file, everything stays in memory.
+    /// The path of the SQLite file. The node's identity is stored in a second file beside it. ":memory:" asks for a
+    /// node that saves nothing, as in a test. Without `data`, the node needs `join`, and saved() waits for a member.
     options& data(std::string path) {
-        data_ = path == ":memory:" ? std::string() : std::move(path);
+        in_memory_ = path == ":memory:";
+        data_ = in_memory_ ? std::string() : std::move(path);
         return *this;
     }
     /// The address "host:port" on which the node accepts links. Default: it accepts none.
@@ -49,8 +50,8 @@ public:
         expect_ = machines;
         return *this;
     }
-    /// Says that the disk of this node ends with it. The stop of its last process is then a leave, and a majority
-    /// removes the node some minutes after a crash. Default: off.
+    /// Says that the disk of this node ends with it. The stop of its last process is then a leave, a majority
+    /// removes the node some minutes after a crash, and saved() means replicated(). Default: off.
     options& disposable(bool is) {
         disposable_ = is;
         return *this;
@@ -61,7 +62,8 @@ public:
         folder_ = std::move(path);
         return *this;
     }
-    /// For a node without a file: saved() waits up to 30 s for the disk of a member. Default false.
+    /// Makes a node without a file a script, which leaves saving and jobs to the members: it ignores job_queue::work(),
+    /// and saved() waits for a member's disk even with ":memory:". Default false.
     options& save_at_members(bool does) {
         save_at_members_ = does;
         return *this;
@@ -208,6 +210,7 @@ public:
     ///@{
     /// Each getter returns the value that was set, or the default.
     std::string const& data() const { return data_; }
+    bool in_memory() const { return in_memory_; } // `data` is ":memory:", and data() is empty
     std::string const& listen() const { return listen_; }
     std::string const& announce() const { return announce_; }
     std::vector<std::string> const& join() const { return join_; }
@@ -251,7 +254,7 @@ private:
     std::chrono::milliseconds save_delay_{100}, push_delay_{5}, stop_grace_{1000};
     std::chrono::seconds presence_timeout_{90};
     bool detect_failures_ = false, release_after_crash_ = false, trust_clean_stop_ = false, all_spaces_ = false;
-    bool disposable_ = false, save_at_members_ = false;
+    bool in_memory_ = false, disposable_ = false, save_at_members_ = false;
     std::size_t voters_ = 0, expect_ = 0;
     std::string archive_, archive_key_file_;
     std::chrono::seconds archive_keep_ = std::chrono::hours(7 * 24);

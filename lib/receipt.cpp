@@ -15,6 +15,34 @@ call_start<nothing> refused_wait(space_body const& space, boost::system::error_c
 boost::system::error_code nothing_to_wait_for() {
     return bad_call("the changes of this receipt were undone or never made; check the receipt with `if` first");
 }
+boost::system::error_code no_disk_anywhere() {
+    return reworded(node_errc::unsaved, "the change is only in memory, because no node that holds its space has a "
+                                        "file; set `data` or DUNLIN_DATA, or use data=\":memory:\" in a test");
+}
+
+/// True if it is known that only nodes without a file hold the space. A worker of a folder may still open it.
+bool has_no_member(space_body& space) {
+    auto const& context = space.context();
+    auto const& cluster = context.cluster;
+    if (!cluster.is_known || !cluster.members.empty() || context.setup.has_folder) return false;
+    auto const is_guest = [&](node_id const& n) { return cluster.others.contains(n); }; // the roster may be late
+    return context.setup.in_memory || (space.synced() && std::ranges::all_of(space.machine().linked(), is_guest));
+}
+
+/// What saved() waits for, as a number of copies. 0 stands for the node's own disk, if it has one.
+std::size_t copies_for_saving(space_body& space) {
+    auto const& context = space.context();
+    auto const& setup = context.setup;
+    bool const has_file = space.file().exists();
+    if (!has_file && (!setup.saves_at_members || has_no_member(space))) return 0;
+    if (setup.is_disposable && (!context.cluster.is_known || context.cluster.replicated_copies > 1))
+        return receipt::second_machine;
+    return has_file ? 0 : 1;
+}
+
+call_start<nothing> wait_for_own_disk(std::shared_ptr<space_body> const& space, dot at) {
+    return [s = space, at](auto who) { s->waits().for_saving(at, handler_of(std::move(who), s->executor())); };
+}
 } // namespace
 
 receipt receipt::of_outer() const {
@@ -36,17 +64,6 @@ std::string receipt::token() const {
     return at.number() ? change_token{space.table().id(at.slot()), at.number()}.text(space.name()) : std::string();
 }
 
-call_start<nothing> receipt::wait_saved() const {
-    if (outer_) return of_outer().wait_saved();
-    auto& space = not_empty(space_, "receipt");
-    if (!made_) return refused_wait(*space, nothing_to_wait_for());
-    if (auto const& context = space->context();
-        context.setup.saves_at_members &&
-        (!context.cluster.is_known || !context.cluster.members.empty() || context.setup.has_folder))
-        return wait_copies(1, std::chrono::seconds(30));
-    return [s = space, at = at_](auto who) { s->waits().for_saving(at, handler_of(std::move(who), s->executor())); };
-}
-
 call_start<nothing> receipt::wait_copies(std::size_t k, std::chrono::nanoseconds deadline) const {
     if (outer_) return of_outer().wait_copies(k, deadline);
     auto& space = not_empty(space_, "receipt");
@@ -54,6 +71,16 @@ call_start<nothing> receipt::wait_copies(std::size_t k, std::chrono::nanoseconds
     // A negative number has become a huge one, and the call would wait for ever.
     if (std::ptrdiff_t(k) < 0)
         return refused_wait(*space, bad_call("copies() of a negative number; ask for 1 or more"));
+    auto const& setup = space->context().setup;
+    if (at_ && (!k || k == second_machine) && setup.saves_at_members && !setup.in_memory && has_no_member(*space))
+        return refused_wait(*space, no_disk_anywhere());
+    if (!k) {
+        k = copies_for_saving(*space);
+        if (deadline == std::chrono::nanoseconds::max()) {
+            if (!k) return wait_for_own_disk(space, at_);
+            deadline = std::chrono::seconds(30); // other machines may never answer
+        }
+    }
     return [s = space, at = at_, k, deadline](auto who) {
         s->waits().for_copies(at, k, deadline, handler_of(std::move(who), s->executor()));
     };

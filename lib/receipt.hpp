@@ -1,6 +1,6 @@
 // Receipt: stands for some changes, and lets you wait until they are on disk. There are four ways to wait:
 //
-//   co_await r.saved()              waits for this node's disk. The changes then survive kill -9 and power loss here
+//   co_await r.saved()              waits for this node's disk. The changes then survive a power cut here
 //   co_await r.replicated(5s)       also waits for the disk of a second machine, if the cluster has one to rely on
 //   co_await r.copies(3, 500ms)     waits for three disks, this one included. The changes then survive the loss of two
 //                                   of these nodes
@@ -34,7 +34,6 @@ class receipt {
 
     /// For an inner atomic: the receipt of the outer one. Throws bad_call until that has ended.
     receipt of_outer() const;
-    call_start<nothing> wait_saved() const;
     call_start<nothing> wait_copies(std::size_t k, std::chrono::nanoseconds deadline) const;
 
 public:
@@ -61,17 +60,19 @@ public:
 
     /// False if the changes were undone, or never made.
     explicit operator bool() const { return outer_ && outer_->has_ended ? outer_->made.has_value() : made_; }
-    /// True if the changes are on the disk of this node, or if this node has no file.
+    /// True if the changes are on the disk of this node, or if this node has no file. It ignores other disks.
     bool is_saved() const;
-    /// True if this node has a file. Without a file saved() returns at once and guarantees nothing.
+    /// True if this node has a file.
     bool durable() const;
     /// A short text that stands for the changes. Pass it to space::reach() at any node, to wait there until they have
     /// arrived. It needs no escaping in a URL, a header or a cookie. Empty if this run has not changed anything.
     std::string token() const;
 
-    /// Waits until the changes are on the disk of this node.
+    /// Waits until the changes are on the disk of this node. On a disposable node it waits as replicated() does, and on
+    /// one with only `join` for the disk of a member; both for at most 30 s. The latter fails with `unsaved` if there
+    /// is no member. With data(":memory:") it returns at once.
     template <class Token = default_token> auto saved(Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code)>(std::forward<Token>(token), wait_saved());
+        return copies(0, std::chrono::nanoseconds::max(), std::forward<Token>(token));
     }
     /// Waits for the disk of this node, and for that of a second machine if another member is past probation. A member
     /// that is unreachable counts too. If the space is meant to have only one copy, the first disk is enough.

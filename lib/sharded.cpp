@@ -5,6 +5,7 @@
 #include "service/in_shards/shard_queries.hpp"
 #include "service/in_shards/shards_place.hpp"
 #include "service/rules/steps.hpp"
+#include "service/write_request.hpp"
 #include "shards/call_outcome.hpp"
 #include "shards/sharded_spaces.hpp"
 #include "transact/at_holder.hpp"
@@ -35,6 +36,24 @@ call_start<Value> call_on_node(sharding::address const& in, any_io_executor cons
             });
         });
     });
+}
+
+dot sealed_so_far(space const& shard) {
+    shard.body()->turns().try_seal();
+    return shard.body()->last_own_entry();
+}
+
+/// The changes of calls that run at the same time cannot be told apart, so each waits for all.
+awaitable<std::string> run_and_save(sharding::ticket_code code, space here, std::string arguments,
+                                    std::shared_ptr<sharding::call_ticket> ticket) {
+    auto const before = sealed_so_far(here);
+    auto running = code(here, std::move(arguments), std::move(ticket));
+    auto result = co_await std::move(running);
+    auto const last = sealed_so_far(here);
+    if (last == before) co_return result;
+    auto saving = service::confirm_change(receipt(here.body(), last), 0, std::chrono::nanoseconds::max());
+    co_await std::move(saving);
+    co_return result;
 }
 } // namespace
 
@@ -108,6 +127,10 @@ void sharded::function_of_bytes(std::string const& name, shard_code code) const 
 }
 
 void sharding::offer_with_ticket(address const& in, std::string const& name, ticket_code code) {
+    offer_without_wait(in, name, std::bind_front(run_and_save, std::move(code)));
+}
+
+void sharding::offer_without_wait(address const& in, std::string const& name, ticket_code code) {
     constexpr std::size_t name_max = 250;
     if (name.empty() || name.size() > name_max || name.starts_with("dunlin"))
         throw boost::system::system_error(node_errc::bad_name, "function '" + printable(name) + "', at most 250 bytes");

@@ -137,7 +137,8 @@ public:
 
     /// Offers `f` to all nodes, and returns what calls it. `f` takes the shard, the key as a std::string, and further
     /// values, and returns an awaitable. The values and the result are of types that fields can hold. Every node
-    /// offers the same functions, right after it has named the sharded space.
+    /// offers the same functions, right after it has named the sharded space. A call returns when the changes that `f`
+    /// has made in the shard are saved.
     template <class F> auto function(std::string name, F f) const {
         return offer(std::move(name), std::function(std::move(f)));
     }

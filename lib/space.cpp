@@ -117,7 +117,7 @@ static std::chrono::nanoseconds left_of(std::chrono::nanoseconds deadline, std::
 
 /// A coroutine that was spawned inside an atomic must not go on there, because its changes could be undone.
 static bool may_open_at_once(space_body& body, std::weak_ptr<node_body> const& weak) {
-    if (!body.context().state.is(start_stage::done) || !body.synced()) return false;
+    if (!body.context().state.is(start_stage::done) || !body.is_current()) return false;
     auto const node = weak.lock();
     return node && node->context.state.has_started() && !atomic_now && body.turns().may_seal();
 }
@@ -160,9 +160,13 @@ call_start<pinned> space::opening::start() const {
                 auto open = [body, &t, key, h, needs_data](boost::system::error_code) {
                     if (auto const lack = body->waits().lack_of_data(); lack && needs_data && !body->context().ended())
                         return std::move(*h)(lack, pinned());
-                    body->open(t, key, [body, h](boost::system::error_code ec, object* o) {
-                        std::move (*h)(ec, pinned(body, o));
-                    });
+                    auto const load = [body, &t, key, h](boost::system::error_code late) {
+                        if (late) return std::move(*h)(late, pinned());
+                        body->open(t, key, [body, h](boost::system::error_code ec, object* o) {
+                            std::move (*h)(ec, pinned(body, o));
+                        });
+                    };
+                    needs_data && body->missing().are_any() ? body->missing().await(load) : load({});
                 };
                 if (body->synced()) return open({});
                 usual ? body->waits().for_data(left, open) : body->waits().for_sync(left, open);
@@ -296,11 +300,12 @@ void space::when_synced(std::function<void(boost::system::error_code)> then) con
     auto wait = node ? node->context.sync_deadline() : std::chrono::nanoseconds(0);
     when_started([body = body(), wait, then = std::move(then)](boost::system::error_code failed) {
         if (failed) return then(failed);
-        if (body->synced()) return then({});
+        if (body->synced()) return body->missing().await(then);
         body->waits().for_data(wait, [then, weak = std::weak_ptr(body)](boost::system::error_code ec) {
             auto const alive = weak.lock();
             if (alive && alive->gossip().lacks_first_state()) return then(ec);
-            then(alive && alive->is_shut_out() ? alive->context().ended() : boost::system::error_code());
+            if (alive && alive->is_shut_out()) return then(alive->context().ended());
+            alive ? alive->missing().await(then) : then({});
         });
     });
 }

@@ -136,7 +136,7 @@ pinned threaded_node::create(named_type type, std::string key, rules::filler fil
     auto const creating = [&] {
         return rules::create(in_transaction(at, scope_for(type.home)), type.ops, std::move(key), lent(fill));
     };
-    if (!at.is_in_atomic()) return at.result(creating, freeze_one);
+    if (!at.is_in_atomic()) return at.result(creating, freeze_one, {.is_change = true});
     if (!existing(at.main(), type.ops, type.home, key).is_empty()) // the program may catch this, and go on
         throw boost::system::system_error(node_errc::taken, printable(type.ops.name()) + " '" + printable(key) + "'");
     pinned made;
@@ -153,7 +153,7 @@ pinned threaded_node::update(named_type type, std::string_view key, rules::fille
         return rules::update(in_transaction(at, scope_for(type.home)), type.ops, std::string(key), lent(f),
                              {.life = life});
     };
-    if (!at.is_in_atomic()) return at.result(updating, freeze_one);
+    if (!at.is_in_atomic()) return at.result(updating, freeze_one, {.is_change = true});
     auto object = existing(at.main(), type.ops, type.home, key);
     if (is_another_life(object, life)) throw_not_found(type.ops.name(), std::string(key));
     try {
@@ -167,7 +167,7 @@ bool threaded_node::erase(named_type type, std::string_view key, std::optional<s
     auto const erasing = [&] {
         return rules::erase(in_transaction(at, scope_for(type.home)), type.ops, std::string(key), {.life = life});
     };
-    if (!at.is_in_atomic()) return at.result(erasing);
+    if (!at.is_in_atomic()) return at.result(erasing, std::identity(), {.is_change = true});
     auto const object = existing(at.main(), type.ops, type.home, key);
     if (is_another_life(object, life)) return false;
     object.erase();
@@ -196,14 +196,14 @@ void threaded_node::change(struct_ops const& type, std::string_view key, functio
     {
         node_thread::access const locked(at, true);
         if (auto const object = object_at_hand(main, type, key); !object.is_empty() && !main.body()->overloaded()) {
-            make(object);
+            at.keep([&] { make(object); });
             return after();
         }
     }
     node_thread::busy const until_its_end(at);
     auto const object = at.result([&] { return rules::insider::open(main, type, std::string(key)); });
     at.with_room([&] {
-        make(object);
+        at.keep([&] { make(object); });
         after();
     });
 }
@@ -218,7 +218,7 @@ void threaded_node::atomic(function_view<bool()> f, function_view<void()> after)
     auto const make = [&] {
         is_ready = is_ready || rules::serves_at_once(main);
         if (!is_ready) return;
-        main.atomic(f);
+        at.keep([&] { main.atomic(f); });
         after();
     };
     at.with_room(make);

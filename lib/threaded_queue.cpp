@@ -45,19 +45,20 @@ void threaded_queue::offer(std::function<void(queued_job)> run, job_options cons
 void threaded_queue::remind(std::string id, job_queue::time_point due, std::string payload, duration period) const {
     auto const at = db_.get();
     at->refuse_in_transaction("remind()");
-    at->result([&] { return queue_.remind(std::move(id), due, std::move(payload), period, use_awaitable); });
+    at->result([&] { return queue_.remind(std::move(id), due, std::move(payload), period, use_awaitable); }, {},
+               {.is_change = true});
 }
 
 bool threaded_queue::cancel(std::string id) const {
     auto const at = db_.get();
     at->refuse_in_transaction("cancel()");
-    return bool(at->result([&] { return queue_.cancel(std::move(id), use_awaitable); }));
+    return bool(at->result([&] { return queue_.cancel(std::move(id), use_awaitable); }, {}, {.is_change = true}));
 }
 
 bool threaded_queue::retry(std::string id) const {
     auto const at = db_.get();
     at->refuse_in_transaction("retry()");
-    return bool(at->result([&] { return queue_.retry(std::move(id), use_awaitable); }));
+    return bool(at->result([&] { return queue_.retry(std::move(id), use_awaitable); }, {}, {.is_change = true}));
 }
 
 std::vector<queued_job> threaded_queue::failed(std::size_t limit) const {

@@ -155,7 +155,10 @@ public:
         }
         auto now = co_await rules::unless_missing(rules::get(of.scope(), of.type(), due_.front()));
         freeze(now);
-        if (when == saved) co_await of.scope().in().seal().saved(use_awaitable); // it may be newer than its change
+        if (when == saved) { // it may be newer than its change. Like all watches, this one needs only the own disk
+            auto const made = of.scope().in().seal();
+            if (!made.is_saved()) co_await made.copies(1, use_awaitable);
+        }
         auto const key = std::move(due_.front());
         due_.pop_front();
         shown_.erase(key);

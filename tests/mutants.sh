@@ -225,6 +225,13 @@ log       log_is_kept_for_nobody                 lib_tests   store_file.keeps_a_
 log       log_tells_durable_before_the_commit    sim_tests   recovery.says_saved_only*
 log       log_ids_start_again                    lib_tests   store_damage.*reuse_ids
 log       log_takes_every_row_for_new            lib_tests   store.*apart
+ring      ring_full_and_nobody_waits             sim_tests   ring.lets_a_change_wait*
+ring      ring_has_no_barrier                    sim_tests   ring.keeps_a_change_that_depends*
+ring      ring_never_thaws                       sim_tests   ring.has_room_again*
+ring      ring_is_not_purged                     sim_tests   ring.has_nothing_that_was_purged*
+ring      ring_of_any_run                        sim_tests   ring.is_ignored*
+ring      ring_undoes_a_drop                     sim_tests   ring.does_not_bring_back*
+ring      ring_gap_is_ignored                    sim_tests   sibling_rings.*
 checkpoint  checkpoint_upto_one_too_high         lib_tests   store_crash.no_power_cut*
 checkpoint  checkpoint_states_before_their_entries  sim_tests  *crash_points.*lose_nothing*
 checkpoint  checkpoint_checkpoint_row_forgets_the_dirty   sim_tests   recovery.keeps_a_change_that_was_saved_during*

@@ -7,5 +7,5 @@ shift
 folder=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-prints-XXXXXX")
 trap 'rm -rf "$folder"' EXIT
 cd "$folder"
-"$@" >printed || { status=$?; cat printed; exit $status; }
+DUNLIN_DATA=:memory: "$@" >printed || { status=$?; cat printed; exit $status; }
 if [ -f "$expected" ]; then diff -u "$expected" printed; else cat printed; fi

@@ -19,7 +19,7 @@ sleep() {
 }
 
 # The page's ports may be taken. Three nodes say which are free.
-for _ in 1 2 3; do DUNLIN_LISTEN=127.0.0.1:0 build/app & done
+for _ in 1 2 3; do DUNLIN_DATA=:memory: DUNLIN_LISTEN=127.0.0.1:0 build/app & done
 sleep
 read -r a b c < <(cut -d ' ' -f 1 said.* | xargs)
 kill $(jobs -p)

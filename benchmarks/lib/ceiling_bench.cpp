@@ -99,7 +99,7 @@ asio::awaitable<void> pause(asio::io_context& io) {
 }
 
 asio::awaitable<void> give(asio::io_context& io, talk& parent, std::string key) {
-    dunlin::options mine;
+    auto mine = dunlin::options().data(":memory:");
     mine.listen("127.0.0.1:0").key_file(key).log_budget(std::size_t(4) << 30);
     dunlin::node node{io.get_executor(), mine};
     co_await node.start();
@@ -132,7 +132,7 @@ asio::awaitable<void> give(asio::io_context& io, talk& parent, std::string key) 
 }
 
 asio::awaitable<void> keep(asio::io_context& io, talk& parent, std::string file, std::string address, std::string key) {
-    dunlin::options mine;
+    auto mine = dunlin::options().data(":memory:");
     mine.data(file).memory(64 << 20).join(address).key_file(key);
     dunlin::node node{io.get_executor(), mine};
     co_await node.start();

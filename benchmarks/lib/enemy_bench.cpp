@@ -77,7 +77,7 @@ struct two_honest {
     std::uint64_t alarms = 0;
 
     asio::awaitable<void> meet() {
-        a.emplace(io.get_executor(), dunlin::options().listen("127.0.0.1:0").key_file(key));
+        a.emplace(io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0").key_file(key));
         a->on_alarm([this](auto&) { ++alarms; });
         co_await a->start();
         auto of_b = dunlin::options().listen("127.0.0.1:0").key_file(key).join(a->address());

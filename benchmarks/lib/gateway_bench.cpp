@@ -45,7 +45,7 @@ bool may_open(rlim_t files) {
 void websockets_watch_one_object(benchmark::State& state) {
     if (!may_open(rlim_t(2 * state.range(0) + 500))) return state.SkipWithError("the limit of open files is too low");
     asio::io_context io{1}, of_clients{1};
-    dunlin::node node{io.get_executor(), dunlin::options()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     dunlin::gateway web{node, dunlin::gateway_options().listen("127.0.0.1:0")};
     dunlin::ref<player> watched;
     run(io, [&]() -> asio::awaitable<void> { watched = co_await node.open<player>("watched"); });

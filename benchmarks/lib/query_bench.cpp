@@ -22,7 +22,7 @@ std::uint64_t scatter(std::uint64_t k) { return k * 0x9E3779B97F4A7C15u >> 32; }
 /// A node with a million objects in memory, and an index of them.
 struct board {
     asio::io_context io{1};
-    dunlin::node node{io.get_executor(), dunlin::options().memory(std::size_t(1) << 30)};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:").memory(std::size_t(1) << 30)};
     std::vector<dunlin::ref<scorer>> all;
     std::size_t index_bytes = 0, heap_bytes = 0;
 
@@ -95,7 +95,7 @@ void query_of_cold_objects(benchmark::State& state) {
     folder f;
     auto key = make_key(f);
     asio::io_context io{1};
-    dunlin::node a{io.get_executor(), dunlin::options().listen("127.0.0.1:0").key_file(key)};
+    dunlin::node a{io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0").key_file(key)};
     samples first_ms, change_us;
     double resident = 0;
     run(io, [&]() -> asio::awaitable<void> {

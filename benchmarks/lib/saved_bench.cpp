@@ -75,7 +75,7 @@ struct two_nodes {
 
     explicit two_nodes(bool threads, bool files) {
         if (threads) other = std::make_unique<engine>();
-        dunlin::options one, two;
+        auto one = dunlin::options().data(":memory:"), two = one;
         one.listen("127.0.0.1:0").key_file(key), two.listen("127.0.0.1:0").key_file(key);
         if (files) one.data(f.file("a.db")), two.data(f.file("b.db"));
         a.emplace(io.get_executor(), one);

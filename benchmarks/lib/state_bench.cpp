@@ -47,7 +47,7 @@ public:
 
 /// Options of a giver without a file. Its log is too short for any peer to catch up from.
 dunlin::options many_objects(std::string const& key) {
-    dunlin::options o;
+    auto o = dunlin::options().data(":memory:");
     o.listen("127.0.0.1:0").key_file(key).log_budget(256 << 10).memory(std::size_t(4) << 30);
     return o;
 }
@@ -106,7 +106,7 @@ void state_of_a_space(benchmark::State& state) {
         double stall = 0, waited = 0, began = 0;
         std::size_t staged = 0;
         run(io, [&]() -> asio::awaitable<void> {
-            dunlin::options mine;
+            auto mine = dunlin::options().data(":memory:");
             mine.data(f.file("b.db"))
                 .memory(64 << 20)
                 .join(address)
@@ -146,7 +146,7 @@ void newcomer(benchmark::State& state, folder const& f, std::string const& key, 
     for (auto _ : state) {
         asio::io_context io{1};
         run(io, [&]() -> asio::awaitable<void> {
-            dunlin::options mine;
+            auto mine = dunlin::options().data(":memory:");
             mine.data(f.file("b.db")).join(address).key_file(key);
             dunlin::node node{io.get_executor(), mine};
             auto used = cpu_s();
@@ -172,7 +172,7 @@ void newcomer_after_changes(benchmark::State& state) {
     auto count = std::uint64_t(state.range(0));
     folder f;
     auto key = make_key(f);
-    dunlin::options old;
+    auto old = dunlin::options().data(":memory:");
     old.data(f.file("a.db")).listen("127.0.0.1:0").key_file(key);
     giver from(old, with_changes(count));
     newcomer(state, f, key, from.address(), "p7", std::int64_t(count / 100));

@@ -40,7 +40,7 @@ BENCHMARK(thread_check_inside_already);
 void thread_check_in_a_change(benchmark::State& state) {
     bool own_turn = state.range(0);
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     dunlin::ref<player> p = node.local<player>("alice");
     for (auto _ : state) {
         for (int k = 0; k < batch; ++k) {

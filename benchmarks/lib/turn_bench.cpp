@@ -17,7 +17,7 @@ void turn_with_one_change(benchmark::State& state) {
     folder f;
     auto key = make_key(f);
     asio::io_context io{1};
-    dunlin::options of_a, of_b;
+    auto of_a = dunlin::options().data(":memory:"), of_b = of_a;
     if (state.range(0) == on_disk) of_a.data(f.file("a.db"));
     if (state.range(0) == to_a_peer) of_a.data(f.file("a.db")).listen("127.0.0.1:0").key_file(key);
     dunlin::node a{io.get_executor(), of_a};
@@ -62,7 +62,7 @@ BENCHMARK(turn_with_one_change)
 
 void read_of_a_field(benchmark::State& state) {
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     run(io, [&]() -> asio::awaitable<void> {
         dunlin::ref<player> p = co_await node.open<player>("alice");
         p->score += 1;
@@ -164,7 +164,7 @@ template <class T> void bytes_of_objects(benchmark::State& state) {
     auto in_use = [] { return double(::mallinfo2().uordblks); };
     asio::io_context io;
     for (auto _ : state) {
-        dunlin::node node{io.get_executor(), dunlin::options().log_budget(1)};
+        dunlin::node node{io.get_executor(), dunlin::options().data(":memory:").log_budget(1)};
         run(io, [&]() -> asio::awaitable<void> {
             dunlin::ref<T> first = co_await node.open<T>("first");
             double before = in_use();

@@ -11,7 +11,7 @@ void fails_all(std::exception_ptr e) {
 /// The watches of a type that nobody reads. Each iteration changes one of 1,000 objects.
 void change_with_idle_type_watches(benchmark::State& state) {
     asio::io_context io{1};
-    dunlin::node node{io.get_executor(), dunlin::options()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     run(io, [&]() -> asio::awaitable<void> {
         co_await node.start();
         std::vector<dunlin::watch<player>> watches;
@@ -29,7 +29,7 @@ BENCHMARK(change_with_idle_type_watches)->Arg(1)->Arg(10'000)->Arg(100'000)->Uni
 void change_with_watches(benchmark::State& state) {
     auto const count = std::size_t(state.range(0));
     asio::io_context io{1};
-    dunlin::node node{io.get_executor(), dunlin::options()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     samples change, told;
     run(io, [&]() -> asio::awaitable<void> {
         co_await node.start();

@@ -24,7 +24,7 @@ OUTPUT = TOP / "build" / "page"
 DATA = OUTPUT / "data"  # the files of nodes and servers
 IDLE_CORES = 0.15  # a machine on which more cores work is not idle
 # The parts in the order of their measurement, and the limit of each. Only `peers` uses all of its time.
-PART_SECONDS = {"request": 600, "stack": 480, "cluster": 720, "decisions": 720, "peers": 270, "dunlin": 1200,
+PART_SECONDS = {"request": 600, "kept": 480, "stack": 480, "cluster": 720, "decisions": 720, "peers": 270, "dunlin": 1200,
                 "python": 300, "calls": 900, "blog": 900, "workers": 600, "transactions": 1500, "queries": 1800,
                 "rankings": 300, "idle": 900}
 APPLICATION_PYTHON = TOP / "build/wheel/pip/bin/python"  # it has benchmarks/application/requirements.txt
@@ -94,6 +94,11 @@ class Run:
         printed = execute("request", [sys.executable, "-B", TOP / "benchmarks/request/request.py", f"--rounds={rounds}",
                                       f"--scale={scale}", f"--programs={self.programs}", f"--folder={DATA}"], deadline)
         return f"{printed.strip()}\n\nRounds: {rounds}. Versions: {machine.package_versions(REQUEST_PACKAGES)}."
+
+    def kept(self, deadline: float) -> str:
+        sizes = ["--rounds=1", "--scale=0.05"] if self.is_short else []
+        return execute("kept", [APPLICATION_PYTHON, "-B", TOP / "benchmarks/request/kept.py", *sizes,
+                                f"--programs={self.programs}", f"--folder={DATA}"], deadline).strip()
 
     def stack(self, deadline: float) -> str:
         rounds = 1 if self.is_short else 3

@@ -21,9 +21,13 @@ def in_row(title: str, anchor: str, table: str, row: str, own: int, rivals: dict
 
 
 def request(title: str, column: int) -> Work:
-    rows = {"SQLite": "SQLite |", "SQLite, one commit in 100 ms": "SQLite, one", "Redis": "Redis, with one"}
+    rows = {"SQLite": "SQLite |", "Redis": "Redis, with one"}
     table = "CPU time of a request, µs"
     return Work(title, "a-request", Cell(table, "dunlin |", column), {name: Cell(table, row, column) for name, row in rows.items()})
+
+
+def kept(title: str, row: str) -> Work:
+    return in_row(title, "on-equal-guarantees", "On equal guarantees", row, 1, {"SQLite": 2})
 
 
 def call(title: str, row: str) -> Work:
@@ -41,9 +45,10 @@ def replicated(nodes: int) -> Work:
 
 LIBRARIES = {"Yjs": 2, "Loro": 3, "Automerge": 4, "diamond-types": 5, "json-joy": 6}
 WORKS = [
-    request("a request with 20 reads and 3 writes, in C++", 1),
-    request("the same, waiting for the disk", 2),
-    request("the same request in Python", 3),
+    kept("a request with 20 reads and 3 writes, in C++", "the request in C++ |"),
+    kept("the same, waiting for the disk", "the request in C++, saved, 1 "),
+    kept("the same, with 64 callers that wait", "the request in C++, saved, 64 "),
+    request("the same request in Python, without a wait", 3),
     call("`get` of an object in memory, in Python", "`get` by key, warm"),
     call("`get` of an object that is not in memory", "`get` by key, cold"),
     Work("a blog on FastAPI, with one worker", "an-application", Cell("The blog", "dunlin | 1", 2),

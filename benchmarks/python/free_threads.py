@@ -36,7 +36,7 @@ def calls_in_a_second(call: Callable[[], object], threads: int) -> float:
 
 
 def main() -> None:
-    with dunlin.Node() as node:
+    with dunlin.Node(data=":memory:") as node:
         node.create_many(Article, ({"title": f"The title {k}", "created": k, "views": k} for k in range(1000)))
         own = threading.local()
 

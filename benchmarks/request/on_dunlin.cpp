@@ -2,10 +2,12 @@
 // is the node's address.
 #include "item.hpp"
 #include "request.hpp"
+#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/read_until.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/net/link/tcp.hpp>
 #include <dunlin/net/system.hpp>
@@ -33,6 +35,34 @@ asio::awaitable<std::int64_t> request(dunlin::node& node, std::int64_t from, boo
     co_return sum;
 }
 
+/// Makes requests until `number`, which all callers share, has reached `end`.
+asio::awaitable<std::int64_t> caller(dunlin::node& node, std::int64_t& number, std::int64_t end, bool saves) {
+    std::int64_t sum = 0;
+    while (number < end) {
+        auto const own = number++;
+        auto const read = co_await request(node, own, saves);
+        sum += read;
+        // Only a program that does nothing else can be faster than the disk.
+        if (own % 256 == 0) co_await node.ready();
+    }
+    co_return sum;
+}
+
+asio::awaitable<std::int64_t> requests(dunlin::node& node, std::int64_t& number, command const& next) {
+    std::int64_t sum = 0, running = next.callers;
+    asio::steady_timer all_done(node.executor(), asio::steady_timer::time_point::max());
+    auto const ended = [&](std::exception_ptr const& failure, std::int64_t read) {
+        if (failure) std::rethrow_exception(failure);
+        sum += read;
+        if (--running == 0) all_done.cancel();
+    };
+    auto const end = number + next.count;
+    for (std::int64_t k = 0; k < next.callers; ++k)
+        asio::co_spawn(node.executor(), caller(node, number, end, next.saves()), ended);
+    if (running > 0) co_await all_done.async_wait(asio::as_tuple(asio::use_awaitable));
+    co_return sum;
+}
+
 asio::awaitable<std::int64_t> total(dunlin::node& node) {
     std::vector<std::string> keys;
     for (std::int64_t k = 0; k < items; ++k) keys.push_back(std::to_string(k));
@@ -52,14 +82,8 @@ asio::awaitable<void> serve_node(dunlin::node& node, bool is_first) {
         auto buffer = asio::dynamic_buffer(line);
         co_await asio::async_read_until(input, buffer, '\n', asio::use_awaitable);
         command const next(line);
-        std::int64_t sum = 0;
-        if (next.is_total()) sum = co_await total(node);
-        for (std::int64_t k = 0; k < next.count; ++k) {
-            auto const read = co_await request(node, number++, next.saves());
-            sum += read;
-            // Only a program that does nothing else can be faster than the disk.
-            if (k % 256 == 0) co_await node.ready();
-        }
+        auto work = next.is_total() ? total(node) : requests(node, number, next);
+        auto const sum = co_await std::move(work);
         std::cout << sum << std::endl;
     }
 }

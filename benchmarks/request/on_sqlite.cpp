@@ -1,7 +1,7 @@
 // The request of request.hpp on SQLite: request_sqlite FILE [batched | pool].
 //
 // It has integer keys, prepared statements, the WAL, an exclusive lock, and all pages in its cache. Each request is a
-// transaction. With `batched`, the requests of 100 ms share one, so a crash can lose as much as in dunlin.
+// transaction. With `batched`, the requests of 100 ms share one, so a killed process loses them, unlike in dunlin.
 // With `pool`, each thread has a connection, and they share the pages through a memory map.
 #include "request.hpp"
 #include <chrono>

@@ -6,6 +6,7 @@
 //
 // A side is a process that prints a line when it is ready, and then answers each line of its input:
 //   run N, save N   makes N requests, for `save` with a wait for the disk; prints the sum of all that they have read
+//   save N CALLERS  the same from so many callers at once; SQLite has one writer, so there they take turns
 //   total           prints the sum of all counts
 // A side with a pool of threads takes `run N THREADS`, and `read N THREADS` for single items.
 #pragma once
@@ -30,9 +31,9 @@ inline std::int64_t item_at(std::int64_t from, std::int64_t k) { return (from * 
 
 struct command {
     std::string word;
-    std::int64_t count = 0, threads = 1;
+    std::int64_t count = 0, callers = 1;
 
-    explicit command(std::string const& line) { std::istringstream(line) >> word >> count >> threads; }
+    explicit command(std::string const& line) { std::istringstream(line) >> word >> count >> callers; }
     bool is_total() const { return word == "total"; }
     bool saves() const { return word == "save"; }
 };
@@ -63,12 +64,12 @@ template <class Side> void serve_pool(std::vector<Side>& sides) {
         auto const work = [&, reads = next.word == "read"](std::int64_t thread) {
             auto& side = sides.at(std::size_t(thread));
             std::int64_t sum = 0, links = 0;
-            for (auto k = thread; k < next.count; k += next.threads)
+            for (auto k = thread; k < next.count; k += next.callers)
                 sum += reads ? side.read(link_of(k), links) : side.request(k);
             return sum + links;
         };
         std::vector<std::future<std::int64_t>> pool;
-        while (std::ssize(pool) < next.threads) pool.push_back(std::async(std::launch::async, work, std::ssize(pool)));
+        while (std::ssize(pool) < next.callers) pool.push_back(std::async(std::launch::async, work, std::ssize(pool)));
         std::int64_t sum = 0;
         for (auto& one : pool) sum += one.get();
         sides[0].finish();

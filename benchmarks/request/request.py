@@ -48,9 +48,9 @@ class Rival:
         settle(self.side)
         return (cpu_of(self.side) - before) / count * 1e6, read
 
-    def check(self, requests: int) -> None:
+    def check(self, requests: int, changes: int = CHANGES) -> None:
         def is_complete() -> bool:
-            return all(self.ask("total", k) == CHANGES * requests for k in range(len(self.workers)))
+            return all(self.ask("total", k) == changes * requests for k in range(len(self.workers)))
 
         self.side.wait_until(is_complete, PATIENCE, f"not every copy has the changes of {requests} requests", pause=0.2)
 

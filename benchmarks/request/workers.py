@@ -1,11 +1,16 @@
 """The sides of `./run bench request` in Python. request.hpp describes the request, and the C++ files each side.
 
-workers.py dunlin | sqlite FILE [batched] | redis [SHA1]
+workers.py dunlin [sibling] | sqlite FILE [batched] | redis [SHA1]
+
+For kept.py, dunlin and SQLite also take these lines:
+  add N, read N   N statements that add 1 to one count, or read it
+  busy RATE       only dunlin: from now on, a thread makes so many statements a second, on an item that has no part in the total
 """
 
 import os
 import sqlite3
 import sys
+import threading
 import time
 from typing import Protocol
 
@@ -39,10 +44,11 @@ class Item(dunlin.Object):
 
 
 class Dunlin:
-    def __init__(self) -> None:
+    def __init__(self, sibling: str = "") -> None:
+        self.rate = 0
         self.node = dunlin.Node(data=os.environ.pop("DUNLIN_DATA"))
         self.node.start()
-        if "DUNLIN_JOIN" not in os.environ:
+        if not sibling and "DUNLIN_JOIN" not in os.environ:
             for k in range(ITEMS):
                 item = self.node.open(Item, str(k))
                 item.name, item.link = name_of(k), link_of(k)
@@ -67,6 +73,31 @@ class Dunlin:
 
     def requests(self, numbers: range, *, saves: bool) -> int:
         return sum(self.request(number, saves) for number in numbers)
+
+    def add(self, count: int) -> int:
+        item = self.node.open(Item, "0")
+        for _ in range(count):
+            item.count += 1
+        return item.count
+
+    def read(self, count: int) -> int:
+        item, link = self.node.open(Item, "1"), 0
+        for _ in range(count):
+            link = item.link
+        return link
+
+    def busy(self, rate: int) -> int:
+        def work() -> None:
+            item, due = self.node.open(Item, "busy"), time.monotonic()
+            while self.rate:
+                item.count += 1
+                due += 1 / rate
+                time.sleep(max(0, due - time.monotonic()))
+
+        self.rate = rate
+        if rate:
+            threading.Thread(target=work, daemon=True).start()
+        return rate
 
     def total(self) -> int:
         return sum(item.count for item in self.node.open_many(Item, map(str, range(ITEMS))))
@@ -114,6 +145,18 @@ class Sqlite:
         self.db.connection.commit()
         return total
 
+    def add(self, count: int) -> int:
+        db = self.db.execute("PRAGMA synchronous = NORMAL")
+        for _ in range(count):
+            db.execute("UPDATE item SET count = count + 1 WHERE id = 0")
+        return count
+
+    def read(self, count: int) -> int:
+        db, link = self.db, 0
+        for _ in range(count):
+            [(link,)] = db.execute("SELECT link FROM item WHERE id = 1")
+        return link
+
     def total(self) -> int:
         return int(self.db.execute("SELECT sum(count) FROM item").fetchone()[0])
 
@@ -157,11 +200,14 @@ class Redis:
 
 
 def main(kind: str, *arguments: str) -> None:
-    side: Side = Sqlite(*arguments) if kind == "sqlite" else Redis(*arguments) if kind == "redis" else Dunlin()
+    side: Side = Sqlite(*arguments) if kind == "sqlite" else Redis(*arguments) if kind == "redis" else Dunlin(*arguments)
     print(side.node.address if isinstance(side, Dunlin) else "ready", flush=True)
     done = 0
     for line in sys.stdin:
         word, _, count = line.strip().partition(" ")
+        if word in ("add", "read", "busy"):
+            print(getattr(side, word)(int(count)), flush=True)
+            continue
         numbers = range(done, done + int(count or 0))
         print(side.total() if word == "total" else side.requests(numbers, saves=word == "save"), flush=True)
         done = numbers.stop

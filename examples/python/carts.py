@@ -28,4 +28,4 @@ def cart(request: HttpRequest, user: str) -> JsonResponse:
 
 urlpatterns = [path("carts/<str:user>", cart)]
 settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["127.0.0.1", "localhost"])
-application = dunlin.WsgiMiddleware(get_wsgi_application(), node, saved=True)
+application = dunlin.WsgiMiddleware(get_wsgi_application(), node)

@@ -11,7 +11,6 @@ class Page(dunlin.Object):
 
 node = dunlin.Node(data="state/")
 app = FastAPI(lifespan=node.lifespan)
-app.add_middleware(dunlin.AsgiMiddleware, node=node, saved=True)
 
 
 @app.post("/pages/{key}")

@@ -160,7 +160,7 @@ void node_archive::save() {
     shipper_.write(out);
     next_save_ = parts_.now() + 10s + std::chrono::seconds(out.size() / bytes_each_second);
     if (node_.file.store() && !node_.file.is_doubtful())
-        node_.file.store()->write(meta_write{meta_archived, out.take()});
+        node_.file.store()->write(meta_write{meta_archived, out.take(), true});
 }
 
 // ---- peers and callers
@@ -422,7 +422,7 @@ void node_archive::note_drops_without_it(node_parts node) {
     node.spaces.on_discarded = [&file = node.file](std::string const&, bytes_view) {
         encoder out;
         for (int k = 0; k < 3; ++k) out.u(0);
-        if (file.store() && !file.is_doubtful()) file.store()->write(meta_write{meta_archived, out.take()});
+        if (file.store() && !file.is_doubtful()) file.store()->write(meta_write{meta_archived, out.take(), true});
     };
 }
 

@@ -34,6 +34,10 @@ public:
     /// `start_node` is called for each request that comes before begin(). It may call refuse_waiting().
     decisions_body(std::shared_ptr<space_body> main, std::function<void()> start_node);
 
+    /// Waits as saved() does for the node's changes in the program's spaces, and tells whether that has worked.
+    std::function<void(bool with_main, std::function<void(bool)> const& done)> save_changes =
+        [](bool, auto const& done) { done(true); };
+
     // ---- from the node
     void cluster_is(cluster_facts facts);
     bool has_begun() const { return space_ != nullptr || refusal_; }

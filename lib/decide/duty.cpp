@@ -165,12 +165,32 @@ void duty::run(std::function<awaitable<void>()> work, std::chrono::nanoseconds l
         auto const was = std::move(running_.extract(number).mapped());
         ending how{std::nullopt, was.was_cancelled};
         if (e) how.error = was.is_late ? too_long_text : text_of(e);
-        done(std::move(how));
-        release_if_resigning();
+        auto const end = [this, done, how] {
+            done(how);
+            release_if_resigning();
+        };
+        e ? end() : end_when_saved(number, end);
     };
     // Asio calls `work` inside of the new coroutine, so an exception of that call arrives here too.
     boost::asio::co_spawn(locked_loop::for_program(executor), std::move(work),
                           boost::asio::bind_cancellation_slot(signal->slot(), while_alive(weak_from_this(), ended)));
+}
+
+/// If the changes cannot be saved now, the wait is repeated. Running the work again would not help.
+void duty::end_when_saved(std::uint64_t task_number, std::function<void()> end) {
+    auto const alive = body();
+    if (!alive) return end();
+    saving_.try_emplace(task_number);
+    auto const go_on = [this, task_number, end](bool are_saved) {
+        if (are_saved) {
+            saving_.erase(task_number);
+            return end();
+        }
+        auto& pause = saving_[task_number];
+        if (!pause) pause = context().make_timer();
+        pause->expires_after(std::chrono::seconds(1), [this, task_number, end] { end_when_saved(task_number, end); });
+    };
+    alive->save_changes(!notes_in_main(), while_alive(weak_from_this(), go_on));
 }
 
 std::chrono::milliseconds pause_after(std::uint64_t failures, std::chrono::milliseconds first,

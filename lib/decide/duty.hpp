@@ -28,7 +28,7 @@ public:
     void stand_down(bool is);
     /// Cancels the coroutines, and releases the name within a second, even if they go on.
     void give_up();
-    bool is_busy() const { return !running_.empty(); }
+    bool is_busy() const { return !running_.empty() || !saving_.empty(); }
     /// Cancels the coroutines. They end at their next wait.
     void cancel();
     virtual void add_to(decision_stats& /*stats*/) const {}
@@ -45,6 +45,8 @@ protected:
     virtual void caught_up() {}
     /// Coroutines may begin again. One has been running all the time since stand_down().
     virtual void resumed() {}
+    /// True if a success is noted in `main`. No disk then gets that note without the earlier changes of `main`.
+    virtual bool notes_in_main() const { return false; }
 
     /// True if `main` has all that most voters had at this past time. If not, it catches up, and calls caught_up().
     bool catch_up_to(std::int64_t wall_ms);
@@ -63,6 +65,7 @@ protected:
         });
     }
     /// Runs `work`, and cancels it after `limit`. `done` is not called if the duty is destroyed first.
+    /// A success is reported only when the node's changes in all spaces are saved.
     /// `late` is called if the coroutine has not ended soon after its limit.
     void run(std::function<awaitable<void>()> work, std::chrono::nanoseconds limit, std::function<void(ending)> done,
              std::function<void(ending)> late = {});
@@ -78,6 +81,7 @@ private:
     std::string key_;
     std::shared_ptr<tenure> tenure_;
     std::map<std::uint64_t, task> running_;
+    std::map<std::uint64_t, std::unique_ptr<timer>> saving_; // the tasks that have succeeded, and wait for the disk
     std::uint64_t tasks_ = 0;
     bool is_halted_ = false, stands_down_ = false;
     bool is_idle_ = false;                                 // it has begun, and neither has the name nor waits for it
@@ -89,6 +93,7 @@ private:
     std::optional<std::int64_t> level_at_ms_; // when the last complete poll of this ownership began
 
     void poll_voters();
+    void end_when_saved(std::uint64_t task_number, std::function<void()> end);
     void resign();
     void release_if_resigning();
     void release();

@@ -1,9 +1,50 @@
 #include "node_decisions.hpp"
 #include "../../net/explain.hpp"
+#include "../receipt.hpp"
 #include "../space/own_objects.hpp"
 #include "commit_feed.hpp"
 
 namespace dunlin {
+
+namespace {
+/// Runs on the executor of the space. It does not fail if waiting again would not help.
+void save_own_changes(std::shared_ptr<space_body> const& s, std::function<void(bool)> const& done) {
+    auto const& setup = s->context().setup;
+    if (s->context().ended()) return done(true);
+    s->turns().try_seal();
+    auto const last = s->last_own_entry();
+    if (!last || (s->log().is_saved(last) && !setup.is_disposable && !setup.saves_at_members)) return done(true);
+    receipt(s, last).saved([weak = std::weak_ptr(s), done](boost::system::error_code ec) {
+        auto const alive = weak.lock();
+        done(!ec || !alive || alive->context().ended() || !alive->file().exists());
+    });
+}
+
+void save_all_spaces(node_parts const& node, bool with_main, std::function<void(bool)> const& done) {
+    struct progress {
+        std::size_t left = 1;
+        bool are_saved = true;
+    };
+    auto const all = std::make_shared<progress>();
+    std::function<void(bool)> const end_one = [all, done](bool is_saved) {
+        all->are_saved = all->are_saved && is_saved;
+        if (!--all->left) done(all->are_saved);
+    };
+    for (auto const& [name, s] : node.spaces.all()) {
+        if ((name == "main" && !with_main) || name.starts_with("dunlin")) continue;
+        ++all->left;
+        if (s->executor() == node.context.executor) {
+            save_own_changes(s, end_one);
+            continue;
+        }
+        auto const report = [to = node.context.executor, end_one](bool is_saved) {
+            boost::asio::post(to, [end_one, is_saved] { end_one(is_saved); });
+        };
+        boost::asio::post(s->executor(), [body = s, report] { save_own_changes(body, report); });
+    }
+    end_one(true);
+}
+} // namespace
 
 std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     thread_check::scope const inside(*node_.context.threads);
@@ -16,6 +57,9 @@ std::shared_ptr<deciding::decisions_body> const& node_decisions::body() {
     });
     decisions_ =
         std::make_shared<deciding::decisions_body>(node_.spaces.open("main", node_.context.executor), start_node);
+    decisions_->save_changes = [this, weak = node_.context.body](bool with_main, auto const& done) {
+        weak.expired() ? done(true) : save_all_spaces(node_, with_main, done);
+    };
     decisions_->on_commits = {[this](deciding::commit_batch const* added) { feed()->log_changed(added); },
                               [this](deciding::commit_batch const& batch) { feed()->proposed_alone(batch); }};
     decisions_->leave(is_leaving_);

@@ -370,10 +370,7 @@ void job_worker::start(attempt& a) {
     auto work = [handler = handler_, shown = a.job->shown(a.key.substr(prefix_.size()), 1 + a.crashes)] {
         return (*handler)(shown);
     };
-    // Peers can learn that the job is done before any disk has its changes in other spaces.
-    auto done = [this, &a](ending const& how) {
-        context().setup.when_others_are_saved(while_alive(weak_from_this(), [this, &a, how] { finish(a, how); }));
-    };
+    auto done = [this, &a](ending const& how) { finish(a, how); };
     auto late = [this, &a](ending const& how) {
         a.is_overdue = true;
         ++overdue_;

@@ -83,6 +83,7 @@ private:
     void lost() override;
     void caught_up() override;
     void resumed() override { wake(); }
+    bool notes_in_main() const override { return true; }
     bool is_ours(std::string_view key) const { return key.starts_with(prefix_) && (!lanes_ || lanes_->has(key)); }
     void begin_lanes();
     void read_jobs();

@@ -98,11 +98,11 @@ readiness node_body::probed_readiness() const {
     return among_peers == readiness::ready && sharded_ ? sharded_->standing() : among_peers;
 }
 
-/// Otherwise the rights of a node without a file would end with it. With save_at_members, it waits until they are safe.
+/// Otherwise the rights of a node without a file would end with it. If it saves at members, it waits for their disks.
 static awaitable<boost::system::error_code> bequeath_rights(node_parts node) {
     using namespace std::chrono_literals;
     enum class outcome { done, no_heir, unconfirmed };
-    bool const waits = node.context.settings.save_at_members();
+    bool const waits = node.context.saves_at_members();
     auto const give = [waits](std::shared_ptr<space_body> const& s, std::function<void(outcome)> const& done) {
         auto const gift = s->features().rights.bequeath();
         if (!waits || gift == dot()) return done(outcome::done);

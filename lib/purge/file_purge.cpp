@@ -138,7 +138,7 @@ void note_other_files(std::filesystem::path const& data, std::vector<std::string
     std::error_code failed;
     for (std::filesystem::directory_iterator it(data.parent_path(), failed), end; !failed && it != end;
          it.increment(failed))
-        for (auto const* why : {".damaged-", ".removed-", ".outdated-", ".before-repair-", ".replaced-wal", ".new"})
+        for (auto const* why : {".damaged-", ".removed-", ".outdated-", ".before-repair-", ".replaced-", ".new"})
             if (it->path().string().starts_with(data.string() + why) && it->path().extension() != ".identity")
                 found.insert(it->path().string());
     for (auto const& path : found)

@@ -42,6 +42,8 @@ using ticket_code =
 
 /// Like sharded::function_of_bytes(), for code with a queue of its own.
 void offer_with_ticket(address const& in, std::string const& name, ticket_code code);
+/// The same for code that waits for the disk by itself.
+void offer_without_wait(address const& in, std::string const& name, ticket_code code);
 
 /// Like call(), but only this node may run it. Otherwise it fails at once with no_holder.
 awaitable<std::string> call_at(std::optional<node_id> holder, address in, std::uint32_t shard, std::string function,

@@ -100,7 +100,8 @@ bool cluster::restart(std::size_t i, nanoseconds limit) {
     surroundings outside{{m.clock, *m.chance, host}, m.disk.vfs_name(), {}, {}, key_};
     outside.make_runner = [&m](any_io_executor e) {
         return make_inline_store_runner(
-            std::move(e), m.clock, [&m] { return m.disk.take_time(); }, [&m] { return m.disk.hangs; });
+            std::move(e), m.clock, [&m] { return m.disk.take_time(); }, [&m] { return m.disk.hangs; },
+            [&m] { return m.disk.timing.sync; });
     };
     outside.identity = [&m](std::string const&) { return m.own; };
     outside.run = std::exchange(m.same_run, 0);

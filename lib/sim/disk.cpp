@@ -159,6 +159,14 @@ struct disk_vfs {
         *answer = 0;
         return SQLITE_OK;
     }
+    /// This is no system call: it takes no time, cannot fail, and is neither counted nor recorded.
+    static int mapped(handle const& h, mapped_access const& a) {
+        if (gone(h)) return SQLITE_OK; // its process has ended
+        auto const& bytes = h.of->model_.read(h.inode);
+        if (a.from) h.of->model_.apply({disk_op::write, false, h.inode, a.at, {a.from, a.bytes}});
+        if (a.into && a.at < bytes.size()) bytes.copy(a.into, a.bytes, a.at);
+        return SQLITE_OK;
+    }
     // xFileControl must return SQLITE_NOTFOUND for operations that it does not handle. With SQLITE_OK, SQLite would
     // ignore every PRAGMA.
     static int control(sqlite3_file* f, int what, void* answer) {
@@ -167,6 +175,7 @@ struct disk_vfs {
             *static_cast<std::uint64_t*>(answer) = d.room_bytes_ - std::min(d.room_bytes_, d.used_bytes());
             return SQLITE_OK;
         }
+        if (what == fcntl_mapped) return guarded([&] { return mapped(at(f), *static_cast<mapped_access*>(answer)); });
         if (what != fcntl_drop_cached_wal) return SQLITE_NOTFOUND;
         return guarded([&] {
             handle wal = at(f);

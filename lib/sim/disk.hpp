@@ -13,6 +13,9 @@
 //   leave            simulates a killed process: its handles become invalid, but the kernel keeps every byte
 //   record           stores every change as an event, so that a test can try a power cut after each change
 //
+// A ring (lib/store/ring.hpp) is written without calls, and takes none of the room. leave() keeps all of it, and
+// lose_power() any of its sectors.
+//
 // The disk does not sleep. It only adds up time: take_time() returns how long the calls of SQLite took since the last
 // take_time(). The caller delays the completion of its job by this time.
 //

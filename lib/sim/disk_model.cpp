@@ -1,15 +1,20 @@
 #include "disk_model.hpp"
+#include "../store/ring_format.hpp"
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 namespace dunlin::sim {
+
+/// A real ring has all its room from the start. A simulated one grows, which must not fill the disk.
+static bool takes_room(std::string_view name) { return !name.ends_with(ring_suffix); }
 
 disk_model::disk_model(image const& start) {
     for (auto const& [name, bytes] : start.files) {
         names_[name] = {inodes_.size()};
-        inodes_.push_back({bytes, bytes, {}, true});
-        used_ += bytes.size();
+        inodes_.push_back({bytes, bytes, {}, takes_room(name)});
+        if (takes_room(name)) used_ += bytes.size();
     }
 }
 
@@ -28,7 +33,7 @@ void disk_model::change_file(std::size_t file, change c) {
     auto& n = inodes_[file];
     std::uint64_t const before = n.current.size();
     put(n.current, c);
-    if (n.named) used_ = used_ - before + n.current.size();
+    if (n.is_counted) used_ = used_ - before + n.current.size();
     n.pending.push_back(std::move(c));
     if (n.pending.size() < pending_max) return;
     for (auto const& p : n.pending) put(n.sure, p);
@@ -54,12 +59,11 @@ void disk_model::apply(disk_event const& e) {
         auto& bound = names_[e.bytes];
         if (bound.empty()) bound.push_back(none);
         bound.push_back(inodes_.size());
-        inodes_.emplace_back();
+        inodes_.emplace_back().is_counted = takes_room(e.bytes);
         return;
     }
     case disk_op::remove:
-        used_ -= inodes_[e.file].current.size();
-        inodes_[e.file].named = false;
+        if (std::exchange(inodes_[e.file].is_counted, false)) used_ -= inodes_[e.file].current.size();
         names_[e.bytes].push_back(none);
         if (e.folder) sure_names();
         return;
@@ -80,7 +84,7 @@ void disk_model::apply(disk_event const& e) {
     case disk_op::evict: {
         auto& n = inodes_[e.file];
         if (!n.pending.empty()) return; // the kernel keeps dirty pages
-        if (n.named) used_ = used_ - n.current.size() + n.sure.size();
+        if (n.is_counted) used_ = used_ - n.current.size() + n.sure.size();
         n.current = n.sure;
         return;
     }

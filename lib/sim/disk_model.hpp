@@ -56,7 +56,7 @@ class disk_model {
     struct inode {
         std::string current, sure;
         std::vector<change> pending;
-        bool named = true;
+        bool is_counted = true; ///< in used_bytes()
     };
 
     std::vector<inode> inodes_;
@@ -79,7 +79,7 @@ public:
     std::size_t next_file() const { return inodes_.size(); }
     std::string const& read(std::size_t file) const { return inodes_[file].current; }
     bool is_synced(std::size_t file) const { return inodes_[file].pending.empty(); }
-    /// The size of all files that have a name now.
+    /// The size of all files that have a name now, except for rings.
     std::uint64_t used_bytes() const { return used_; }
 
     void apply(disk_event const& e);

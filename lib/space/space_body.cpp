@@ -102,11 +102,13 @@ void space_body::receive(peer_number from, space_message&& content) {
     prefetch();
     thread_check::scope inside(context_.threads());
     if (stopped() || features_.receive(from, content) || ending_.receive(from, content)) return;
-    if (std::holds_alternative<word::push>(content))
+    bool const is_push = std::holds_alternative<word::push>(content);
+    if (is_push)
         prefetch_for_entry();
     else
         log_.note_cut_rows();
     gossip_.receive(from, std::move(content));
+    if (is_push && context_.setup.after_push) context_.setup.after_push();
 }
 
 void space_body::check_invariants() const {
@@ -119,7 +121,6 @@ void space_body::check_invariants() const {
 
 void space_body::committed() {
     if (!gossip_.has_machine()) return; // the file was reopened while the start is replaying the log
-    turns_.end_waiting_turn();
     gossip_.committed();
     features_.entries_saved();
     if (stopped()) return; // a caller that waited for the save has stopped the node
@@ -133,7 +134,6 @@ void space_body::committed() {
 }
 
 void space_body::file_failed() {
-    turns_.end_waiting_turn();
     features_.file_failed();
     objects_.rows().moved();
 }
@@ -192,6 +192,7 @@ void space_body::stop() {
     recovery_.stop();
     lister_.stop();
     ending_.stopped();
+    missing_.stop();
 }
 
 // ---- replica

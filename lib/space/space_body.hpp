@@ -17,6 +17,7 @@
 // turns/space_turns.hpp (a change is made here).
 #pragma once
 #include "features/space_features.hpp"
+#include "missing_entries.hpp"
 #include "space_ending.hpp"
 #include "space_recovery.hpp"
 #include "transfer/catch_up.hpp"
@@ -43,8 +44,9 @@ class space_body final : public parts_owner, public replica, public object_host 
     catch_up catch_up_;                                // the log or the whole state, for a peer
     state_intake intake_;                              // the whole state of a peer
     space_recovery recovery_;                          // the start, and a file that is open again
-    space_features features_;    // waits, expiry, rights, watches, indexes, and all else that observes
-    space_ending ending_{*this}; // a close or a drop; it steers the space as a whole
+    space_features features_;        // waits, expiry, rights, watches, indexes, and all else that observes
+    space_ending ending_{*this};     // a close or a drop; it steers the space as a whole
+    missing_entries missing_{*this}; // those of other workers, for which calls wait
 
 public:
     explicit space_body(space_setup setup);
@@ -65,6 +67,7 @@ public:
     space_recovery& recovery() { return recovery_; }
     space_features& features() { return features_; }
     space_ending& ending() { return ending_; }
+    missing_entries& missing() { return missing_; }
 
     // ---- short ways to what most callers need of them
     std::string const& name() const { return context_.setup.name; }
@@ -72,6 +75,8 @@ public:
     std::uint32_t self() const { return context_.self; } // the slot of this run in table()
     bool stopped() const { return context_.is_stopped(); }
     bool synced() const { return gossip_.synced() && !is_shut_out(); }
+    /// True if a call of the program need not wait for entries, of the cluster or of another worker.
+    bool is_current() { return synced() && !missing_.are_any(); }
     /// The copy is not valid then, so the program's reads fail with space_context::ended().
     bool is_shut_out() const { return context_.state.is(run_stage::shut_out); }
     bool overloaded() const { return turns_.overloaded(); }

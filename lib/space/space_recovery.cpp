@@ -29,8 +29,18 @@ void space_recovery::found(stored_space const& held) {
     context_.observer().file_found(held);
 }
 
-void space_recovery::start(std::function<void()> done) {
+void space_recovery::end_replay(std::vector<series> const& in_ring) {
     log_.start();
+    auto const first = log_.position();
+    entry_body body;
+    for (auto const& one : in_ring)
+        if (series_cursor at(one); at.next() && body.read(at.entry().body)) log_.recover(at.entry(), body, one.prior);
+    if (log_.position() == first || !context_.state.allows(activity::write)) return;
+    log_.write_again();
+    applier_.restore_pending(first);
+}
+
+void space_recovery::start(std::function<void()> done) {
     if (has_lost_entries_) { // the stored objects may lack these entries too
         context_.setup.alarm("the file has lost entries of space " + context_.setup.name +
                              ": its objects are unavailable until a peer sends a full copy");

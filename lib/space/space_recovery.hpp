@@ -1,6 +1,7 @@
 // Space recovery: brings a space and its file into agreement. That is needed at a start, and after the file has failed.
 //
-// At a start, the node calls found(), then replay() for each series of entries above the checkpoint row, then start().
+// At a start, the node calls found(), then replay() for each series of entries above the checkpoint row, then
+// end_replay(), and then start().
 //
 // While the file has failed, changes and gossip continue, up to the limit for unsaved data. Saves fail, and so do loads
 // of cold objects. A failed commit may or may not have reached the disk. So when the file is open again:
@@ -30,6 +31,8 @@ public:
     // ---- a start
     void found(stored_space const& held);
     void replay(std::uint64_t row, series const& s) { applier_.replay(row, s); }
+    /// Adds the entries of the ring that the file lacks, and queues them for it.
+    void end_replay(std::vector<series> const& in_ring = {});
     /// Called when this run has its writer. Loads the reserved objects, and finishes what a crash has interrupted.
     void start(std::function<void()> done);
     /// Called if the roster names no other member. Then no peer can replace the entries that the file has lost.

@@ -39,6 +39,17 @@ void store::stop(std::function<void()> done) { core_->stop(std::move(done)); }
 
 void store::write(store_write write, write_callback done) { core_->submit(std::move(write), std::move(done)); }
 
+bool store::log(log_write entry, bool is_held, write_callback done) {
+    return core_->submit(std::move(entry), std::move(done), {}, is_held ? core::in_ring::held : core::in_ring::yes);
+}
+bool store::keep(log_write const& entry, bool is_held) { return core_->keep(entry, is_held); }
+void store::thaw_ring() { core_->thaw_ring(); }
+bool store::is_ring_frozen() const { return core_->is_ring_frozen(); }
+void store::note_run(std::uint32_t run, bool is_saved) { core_->note_run(run, is_saved); }
+bool store::is_ring_short() const { return core_->is_ring_short; }
+bool store::commits() const { return state() == store_state::open && !core_->is_late; }
+bool store::lacks_ring() const { return core_->lacks_ring; }
+
 void store::hurry() { core_->hurry(); }
 
 void store::keep_log(std::uint64_t bytes) { core_->keep_log(bytes); }
@@ -117,17 +128,22 @@ template <class Answer, class Read> std::optional<Answer> store::read_now(Read r
     return answer.wait_for(blocking_max) == std::future_status::ready ? answer.get() : std::nullopt;
 }
 
-/// The future is ready when its promise is dropped.
-bool store::finish_writes_now() {
+/// The wait goes on while the steps are short, because a long queue may take several seconds on a sound disk.
+bool store::commit_now() {
+    constexpr std::chrono::seconds longest{10};
+    constexpr std::chrono::milliseconds look_after{20};
     commit_leader::resign();
-    if (state() != store_state::open) return false;
-    auto promise = std::make_shared<std::promise<void>>();
+    if (!commits()) return false;
+    auto promise = std::make_shared<std::promise<void>>(); // the future is ready when it is dropped
     auto const final = promise->get_future();
-    auto const is_final = [&](std::chrono::seconds wait) { return final.wait_for(wait) == std::future_status::ready; };
     core_->submit(checkpoint_write{0}, {}, std::move(promise));
-    if (!runner_->is_inline()) return is_final(blocking_max);
-    while (!is_final({}) && state() == store_state::open) core_->step();
-    return is_final({});
+    auto const pause = runner_->is_inline() ? std::chrono::milliseconds(0) : look_after;
+    for (std::chrono::milliseconds waited{}; final.wait_for(pause) != std::future_status::ready; waited += pause) {
+        if (state() != store_state::open) return false;
+        if (waited >= longest || runner_->keeps_waiting(blocking_max)) return core_->is_late = true, false;
+        if (runner_->is_inline()) core_->step();
+    }
+    return state() == store_state::open;
 }
 
 std::optional<index_answer> store::read_index_now(index_read request) {
@@ -137,7 +153,7 @@ std::optional<index_answer> store::read_index_now(index_read request) {
 
 std::optional<object_state> store::load_now(object_name object, bool after_writes) {
     if (core_->is_absent(object)) return object_state();
-    if (after_writes && !finish_writes_now()) return std::nullopt;
+    if (after_writes && !commit_now()) return std::nullopt;
     return read_now<object_state>([object = std::move(object)](store_file& file) {
         return file.load(object.space, object.type, object.hash, object.key);
     });

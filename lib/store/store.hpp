@@ -23,6 +23,7 @@
 //   - The error unknown_outcome is final. All queued writes are answered with it, the file is closed, and on_state
 //     reports broken. Until open() is called again, every request fails with reopen_needed. After open(), the owner
 //     compares the file with its memory, and repeats the writes that the file lacks.
+//   - log() also puts an entry into the ring (ring.hpp), where it outlasts the process until it is committed.
 //   - The numbers assigned to names stay valid after such a failure: open() first writes the names that the file lacks.
 // States   The store goes from `closed` to `open`. From `open` it can go to `disk_full` or `broken`, and back. It can
 //          go to `stopped` from every state.
@@ -86,6 +87,8 @@ public:
     void write(store_write write, write_callback done = {});
     /// Commits what is queued without delay, because somebody waits for it.
     void hurry();
+    /// True if commits are so quick that an event loop should make one itself, with a commit_leader.
+    bool is_quick() const { return runner_->is_quick; }
     /// Keeps so many bytes of the log, within its budget, even if no peer needs them.
     void keep_log(std::uint64_t bytes);
     /// If the store knows that the object has no row, it answers without reading the file. `look` forces the read.
@@ -101,6 +104,26 @@ public:
     /// Reads log rows, beginning at `row`. Returns at least one row if any exists, even if it exceeds `bytes_max`.
     void read_rows(std::uint64_t row, std::size_t bytes_max,
                    std::function<void(error_code, std::vector<log_row>)> done);
+
+    // ---- entries that outlast the process (ring.hpp)
+    /// Like write(). Returns false if only a commit can keep the entry. See ring_record for `is_held`.
+    bool log(log_write entry, bool is_held, write_callback done);
+    /// The same for an entry that is written later, because the file has failed. It freezes the ring.
+    bool keep(log_write const& entry, bool is_held);
+    /// Blocks until all that is queued is committed. Returns false at once if the disk is full or has failed, and after
+    /// two seconds if it hangs.
+    bool commit_now();
+    /// Call it when all entries of a frozen ring are queued again.
+    void thaw_ring();
+    bool is_ring_frozen() const;
+    /// Call it before the run is written to the file, and again when it is saved.
+    void note_run(std::uint32_t run, bool is_saved);
+    /// True if a further entry might need a commit before it is kept.
+    bool is_ring_short() const;
+    /// False if the disk is full or has failed, or if commit_now() has waited in vain since the last commit.
+    bool commits() const;
+    /// True if the store should have a ring, and could not make it.
+    bool lacks_ring() const;
 
     // ---- indexes (store_indexes.hpp)
     /// The indexes of a space, or with 0 of all spaces, as of the last commit.
@@ -137,7 +160,7 @@ public:
     std::string name(name_kind kind, std::uint32_t number) const override;
     /// The number of a name, or 0 if it has none.
     std::uint32_t find(name_kind kind, bytes_view bytes) const;
-    /// Gives a space another name. The old name gets a new number when it is interned again.
+    /// Gives a dropped space another name. The old name gets a new number when it is interned again.
     void rename_space(std::uint32_t number, bytes_view name);
     /// Lets intern() give this number to another space. No row of the file may refer to it any more.
     void reuse_space_number(std::uint32_t number);
@@ -167,7 +190,6 @@ private:
     std::unique_ptr<store_runner> runner_;
 
     template <class Answer, class Read> std::optional<Answer> read_now(Read read);
-    bool finish_writes_now();
 };
 
 } // namespace dunlin

@@ -1,10 +1,12 @@
 // Store aside: confirms that a file is damaged, and moves it aside to another name. The file is never deleted.
 #include "store_aside.hpp"
 #include "../../net/system/platform.hpp"
+#include "ring_format.hpp"
 #include "row_places.hpp"
 #include "store_connection.hpp"
 #include "store_file.hpp"
 #include "store_indexes.hpp"
+#include "vfs_file.hpp"
 #include <algorithm>
 #include <cstdio>
 #include <fcntl.h>
@@ -16,50 +18,6 @@
 namespace dunlin {
 namespace {
 
-/// A file on a simulated disk. The VFS of that disk cannot rename files, so move() copies them.
-class vfs_file {
-    struct released {
-        void operator()(sqlite3_file* f) const { ::operator delete(f); }
-    };
-    std::unique_ptr<sqlite3_file, released> file_;
-
-public:
-    vfs_file(sqlite3_vfs* vfs, std::string const& path, int flags)
-        : file_(static_cast<sqlite3_file*>(::operator new(std::size_t(vfs->szOsFile)))) {
-        file_->pMethods = nullptr;
-        int rc = vfs->xOpen(vfs, path.c_str(), file_.get(), flags | SQLITE_OPEN_MAIN_DB, nullptr);
-        if (rc && !file_->pMethods) file_.reset();
-    }
-    ~vfs_file() {
-        if (file_) file_->pMethods->xClose(file_.get());
-    }
-    explicit operator bool() const { return bool(file_); }
-
-    bool copy_to(vfs_file& to) {
-        sqlite3_int64 size = 0;
-        char page[4096];
-        if (file_->pMethods->xFileSize(file_.get(), &size)) return false;
-        for (sqlite3_int64 at = 0; at < size; at += sqlite3_int64(sizeof page)) {
-            int n = int(std::min<sqlite3_int64>(size - at, sizeof page));
-            if (file_->pMethods->xRead(file_.get(), page, n, at)) return false;
-            if (to.file_->pMethods->xWrite(to.file_.get(), page, n, at)) return false;
-        }
-        return !to.file_->pMethods->xSync(to.file_.get(), SQLITE_SYNC_FULL);
-    }
-    bool write(std::string const& text) {
-        return !file_->pMethods->xWrite(file_.get(), text.data(), int(text.size()), 0) &&
-               !file_->pMethods->xSync(file_.get(), SQLITE_SYNC_FULL);
-    }
-    bool read(std::string& text) {
-        return text.empty() || !file_->pMethods->xRead(file_.get(), text.data(), int(text.size()), 0);
-    }
-    std::size_t size() {
-        sqlite3_int64 bytes = 0;
-        file_->pMethods->xFileSize(file_.get(), &bytes);
-        return std::size_t(bytes);
-    }
-};
-
 bool exists(sqlite3_vfs* vfs, std::string const& path) {
     if (!vfs) {
         struct stat there;
@@ -69,7 +27,7 @@ bool exists(sqlite3_vfs* vfs, std::string const& path) {
     return vfs->xAccess(vfs, path.c_str(), SQLITE_ACCESS_READWRITE, &is) || is;
 }
 
-/// Returns true on success, and also if `from` does not exist.
+/// Returns true on success, and also if `from` does not exist. A simulated disk cannot rename, so the file is copied.
 bool move(sqlite3_vfs* vfs, std::string const& from, std::string const& to) {
     if (!exists(vfs, from)) return true;
     if (!vfs) return ::rename(from.c_str(), to.c_str()) == 0;
@@ -159,6 +117,7 @@ boost::system::error_code store_file::move_aside(store_options const& options, s
         if (exists(vfs, to) || exists(vfs, to + "-wal") || exists(vfs, wal)) continue;
         if (!move(vfs, options.path + "-wal", wal) || !move(vfs, options.path, to) || !move(vfs, wal, to + "-wal"))
             return store_errc::unwritable;
+        move(vfs, ring_path(options.vfs, options.path), to + ring_suffix); // a new file would ignore it anyway
         moved_to = to;
         return {};
     }

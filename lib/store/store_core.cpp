@@ -192,6 +192,7 @@ bool store::core::keep_place() {
     bool wrote_anew = false;
     auto error = file_.keep_place(wrote_anew);
     if (!error && wrote_anew) set_state(store_state::open, store_errc::deleted_file);
+    if (!error && (wrote_anew || clock_.steady_now() >= ring_seen_at_ + full_retry)) keep_ring_in_place();
     if (!error) return true;
     if (file_.broken() || !file_.is_open()) {
         give_up(error);
@@ -226,6 +227,7 @@ bool store::core::commit_from_queue(bool frugal) {
     run_index_reads();
     if (!file_.is_open()) return true;
     results_.clear();
+    sync_ring_if_due();
     measure();
     std::size_t bytes = 0, entries = 0, rows = 0;
     auto const begun = clock_.steady_now();
@@ -263,6 +265,8 @@ bool store::core::commit_from_queue(bool frugal) {
 
 void store::core::after_commit(commit_result const& result, std::size_t count) {
     first_row_ = result.first_row;
+    release_ring(count);
+    note_pace();
     std::vector<std::pair<write_callback, write_result>> answers;
     answers.reserve(count);
     std::size_t bytes = 0;
@@ -284,6 +288,12 @@ void store::core::after_commit(commit_result const& result, std::size_t count) {
             for (auto& [done, outcome] : *all) done.call(outcome);
         },
         n);
+}
+
+/// One slow commit counts at once, and is forgotten after a few quick ones.
+void store::core::note_pace() {
+    usual_commit_ += (std::min(commit_took_, 8 * quick_commit_) - usual_commit_) / 4;
+    runner->is_quick = !runner->is_inline() && usual_commit_ < quick_commit_ && has_learnt_ && !is_wal_due();
 }
 
 void store::core::note_sizes(bool with_file_size) {
@@ -318,7 +328,8 @@ store::snapshot_handle store::core::hold_file(error_code& error) {
 boost::system::error_code store::core::scrub(std::uint64_t row) {
     if (is_held()) return store_errc::busy;
     if (!keep_place()) return store_errc::reopen_needed;
-    auto const error = file_.scrub(row);
+    auto error = scrub_ring();
+    if (!error) error = file_.scrub(row);
     first_row_ = file_.first_row();
     note_sizes();
     return error;
@@ -403,6 +414,11 @@ void store::core::checkpoint(bool resting) {
 
 /// Closes the file, without writing to it, and answers all queued writes with the error.
 void store::core::give_up(error_code error) {
+    {
+        std::lock_guard const lock(mutex_);
+        freeze_ring();
+        if (ring_ && error == store_errc::replaced_file) ring_->set_aside();
+    }
     file_.close();
     opener_.failed(error);
     set_state(store_state::broken, error);
@@ -424,6 +440,7 @@ void store::core::finish_stop() {
     if (file_.is_open()) file_.keep_place(wrote_anew);
     if (file_.is_open() && !file_.broken() && !gives_up_ && !is_stuck_) file_.prepare_stop();
     if (file_.is_open() && !file_.broken()) file_.checkpoint();
+    if (std::lock_guard const lock(mutex_); ring_ && file_.is_open() && !file_.broken()) ring_->remove_if_empty();
     file_.close();
     set_state(store_state::stopped, store_errc::stopped);
     deliver([done = std::move(done)] { done(); }, 1);

@@ -4,6 +4,7 @@
 // at a time.
 #pragma once
 #include "name_collector.hpp"
+#include "ring.hpp"
 #include "row_filter.hpp"
 #include "store.hpp"
 #include "store_opener.hpp"
@@ -26,6 +27,8 @@ public:
         write_callback done;
         std::size_t bytes = 0;
         std::shared_ptr<void> until_final; // the storage thread drops it when the outcome is final
+        ring::mark in_ring;
+        std::uint64_t thaws = 0; // its commit thaws the ring, if freezes_ still has this value
 
         queued(store_write&& w, write_callback&& then, std::size_t size, std::shared_ptr<void> kept = {})
             : write(std::move(w)), done(std::move(then)), bytes(size), until_final(std::move(kept)) {}
@@ -34,7 +37,10 @@ public:
     core(any_io_executor executor, clock& clock) : executor_(std::move(executor)), clock_(clock) {}
 
     // ---- any thread (store_queue.cpp)
-    void submit(store_write&& write, write_callback&& done, std::shared_ptr<void> until_final = {});
+    enum class in_ring : std::uint8_t { no, yes, held };
+    /// Returns false for an entry that should be in the ring, and that a start would not find there.
+    bool submit(store_write&& write, write_callback&& done, std::shared_ptr<void> until_final = {},
+                in_ring kept = in_ring::no);
     void submit(read_job job);
     /// Unlike other reads, this one runs before all writes that are submitted later.
     void submit_before_writes(read_job job);
@@ -66,6 +72,12 @@ public:
     std::uint64_t file_bytes() const { return file_bytes_; }
     std::uint64_t log_bytes() const { return log_bytes_; }
 
+    // ---- any thread (store_core_ring.cpp)
+    bool keep(log_write const& entry, bool is_held);
+    void thaw_ring();
+    bool is_ring_frozen() const;
+    void note_run(std::uint32_t run, bool is_saved);
+
     /// Does one piece of work. Returns how long the runner may wait before the next step.
     nanoseconds step();
     /// A part of a step: runs the reads of submit_before_writes(). Returns false if there were none.
@@ -81,6 +93,8 @@ public:
     std::atomic<std::uint64_t> queue_room = disk_reserve::no_limit;
     std::atomic<bool> is_near_reserve = false, wants_checkpoint = false;
     std::atomic<std::uint64_t> erased_bytes = 0; // by the writes that are queued
+    std::atomic<bool> is_ring_short = false, lacks_ring = false;
+    std::atomic<bool> is_late = false; // a thread has waited for a commit in vain, and none has come since
 
 private:
     struct opening {
@@ -128,6 +142,17 @@ private:
     void deliver(completion what, std::size_t answers);
     void expect_answer();
 
+    // ---- store_core_ring.cpp. The first three need mutex_
+    bool enter_ring(store_write const& write, in_ring kept);
+    bool put_in_ring(log_write const& entry, bool is_held);
+    void freeze_ring();
+    void open_ring(store_options const& options, store_sink& sink);
+    void keep_ring_in_place();
+    void release_ring(std::size_t committed_writes);
+    void sync_ring_if_due();
+    error_code scrub_ring();
+    void note_pace();
+
     any_io_executor executor_;
     clock& clock_;
 
@@ -145,10 +170,13 @@ private:
     store_names names_;                      // under mutex_
     bool named_ = false;                     // under mutex_: the file was opened once, so its names are known
     bool scanning_ = false;                  // under mutex_: open() is running, and has read all names of the file
-    row_filter rows_;                        // under mutex_
-    bool has_learnt_ = false;                // used by steps: nothing more is to be added to rows_
-    std::size_t answers_due_ = 0;            // under mutex_: how many callbacks have not been called yet
-    std::optional<any_io_executor> work_;    // under mutex_: keeps the executor running while answers_due_ > 0
+    std::optional<ring> ring_;               // under mutex_; only steps replace it or its file
+    std::uint64_t freezes_ = 1;              // under mutex_: counts the reasons to freeze the ring
+    std::atomic<bool> ring_needs_sync_ = false;
+    row_filter rows_;                     // under mutex_
+    bool has_learnt_ = false;             // used by steps: nothing more is to be added to rows_
+    std::size_t answers_due_ = 0;         // under mutex_: how many callbacks have not been called yet
+    std::optional<any_io_executor> work_; // under mutex_: keeps the executor running while answers_due_ > 0
     std::atomic<store_state> state_ = store_state::closed; // written by steps
     std::atomic<std::size_t> queued_bytes_ = 0;
     std::atomic<std::uint64_t> first_row_ = 0, checkpoint_row_ = 0;
@@ -170,6 +198,7 @@ private:
     bool is_stuck_ = false; // the state is disk_full, and no commit has worked since the last that failed
     std::uint64_t delivered_room_ = disk_reserve::no_limit; // the executor sets queue_room to it
     nanoseconds last_commit_{}, commit_took_{}, retry_at_{}, checkpoint_at_{}, look_at_{}, read_until_{}, measure_at_{};
+    nanoseconds usual_commit_ = std::chrono::milliseconds(1), quick_commit_{}, ring_seen_at_{};
     nanoseconds sized_at_{}; // when file_bytes_ was read
 };
 

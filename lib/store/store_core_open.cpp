@@ -87,6 +87,8 @@ bool store::core::run_control() {
         named_ = true;
         scanning_ = false;
     }
+    if (!error && now->options.ring) open_ring(now->options, now->sink ? *now->sink : nobody);
+    quick_commit_ = std::chrono::microseconds(now->options.thresholds.quick_commit_us);
     file_.reserve().recorded(sink.reserve);
     measure_at_ = {};
     note_sizes();

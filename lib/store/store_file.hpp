@@ -163,6 +163,8 @@ public:
     boost::system::error_code scrub(std::uint64_t row);
 
     // ---- the room on the disk (store_file_room.cpp)
+    /// By how much an open file may still grow.
+    std::uint64_t room() const;
     /// Tells reserve() how full the disk is. A commit that it does not allow has the outcome disk_full.
     void measure(std::uint64_t queued_bytes);
     disk_reserve& reserve() { return reserve_; }
@@ -184,7 +186,7 @@ public:
     boost::system::error_code look_again(store_options const& options);
     /// True if the last look_again() has done that.
     bool has_lost_indexes() const { return has_lost_indexes_; }
-    /// Renames the file and its WAL to PATH.WHY-N, for example game.db.damaged-1. The next opening creates a new file.
+    /// Renames the file, its WAL and its ring to PATH.WHY-N, for example game.db.damaged-1.
     static boost::system::error_code move_aside(store_options const& options, std::string& moved_to,
                                                 char const* why = "damaged");
     /// Repairs a move_aside() that was interrupted. open() calls it first.

@@ -67,11 +67,16 @@ std::optional<disk_usage> store_file::usage_with(std::uint64_t free) {
                       std::uint64_t(all.integer(0) - unused.integer(0)) * page_bytes};
 }
 
-void store_file::measure(std::uint64_t queued_bytes) {
-    if (!connection_ || broken_) return;
+std::uint64_t store_file::room() const {
     auto free = free_bytes();
     if (rlimit limit{}; has_place() && ::getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
         free = std::min<std::uint64_t>(free, limit.rlim_cur - std::min<std::uint64_t>(limit.rlim_cur, bytes()));
+    return free;
+}
+
+void store_file::measure(std::uint64_t queued_bytes) {
+    if (!connection_ || broken_) return;
+    auto const free = room();
     reserve_.measured(free < disk_reserve::plenty ? usage_with(free) : std::nullopt, queued_bytes);
 }
 

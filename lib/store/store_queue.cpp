@@ -44,10 +44,11 @@ void store::core::expect_answer() {
     if (answers_due_++ == 0) work_ = boost::asio::prefer(executor_, boost::asio::execution::outstanding_work.tracked);
 }
 
-void store::core::submit(store_write&& write, write_callback&& done, std::shared_ptr<void> until_final) {
+bool store::core::submit(store_write&& write, write_callback&& done, std::shared_ptr<void> until_final, in_ring kept) {
     auto bytes = bytes_of(write);
     auto object = object_of(write);
     std::optional<nanoseconds> due_within;
+    bool is_kept = true;
     {
         std::lock_guard lock(mutex_);
         if (done) expect_answer();
@@ -61,9 +62,13 @@ void store::core::submit(store_write&& write, write_callback&& done, std::shared
         if (may_wait && !delayed_bytes_) delayed_until_ = clock_.steady_now() + commit_delay_;
         delayed_bytes_ = may_wait ? delayed_bytes_ + bytes : 0;
         queued_bytes_ += bytes;
-        arrived_.emplace_back(std::move(write), std::move(done), bytes, std::move(until_final));
+        if (ring_) is_kept = enter_ring(write, kept);
+        auto& one = arrived_.emplace_back(std::move(write), std::move(done), bytes, std::move(until_final));
+        if (ring_) one.in_ring = ring_->now();
+        if (is_ring_short && std::exchange(delayed_bytes_, 0)) due_within = nanoseconds(0);
     }
     if (due_within) runner->wake_within(*due_within);
+    return is_kept;
 }
 
 void store::core::hurry() {
@@ -114,10 +119,15 @@ std::uint32_t store::core::intern(name_kind kind, bytes_view bytes) {
         std::lock_guard lock(mutex_);
         bool fresh = false;
         if (!named_ && !scanning_) return 0; // the file's own numbers are not known yet
+        auto const last = names_.last(kind);
         number = names_.intern(kind, bytes, fresh);
         // A known name needs no new row. During a scan, the row of a new name is written at the end of open().
         if (!fresh || scanning_) return number;
         queued one{name_write{kind, number, std::string(bytes)}, {}, 128 + bytes.size()};
+        if (ring_ && kind == name_kind::space && number <= last) { // the file takes its entries for a dropped space's
+            ring_->add_barrier();
+            one.in_ring = ring_->now();
+        }
         queued_bytes_ += one.bytes;
         arrived_.push_back(std::move(one));
     }
@@ -128,6 +138,10 @@ std::uint32_t store::core::intern(name_kind kind, bytes_view bytes) {
 void store::core::rename_space(std::uint32_t number, bytes_view name) {
     {
         std::lock_guard lock(mutex_);
+        if (ring_) {
+            ring_->add_barrier();
+            ring_->put({number, names_.name(name_kind::space, number), {}}); // for the other workers
+        }
         names_.add(name_kind::space, number, name);
     }
     submit(name_write{name_kind::space, number, std::string(name)}, {});
@@ -136,6 +150,7 @@ void store::core::rename_space(std::uint32_t number, bytes_view name) {
 void store::core::reuse_space_number(std::uint32_t number) {
     std::lock_guard lock(mutex_);
     names_.reuse_space_number(number);
+    ring_needs_sync_ = true;
 }
 
 std::uint32_t store::core::find(name_kind kind, bytes_view bytes) const {

@@ -18,6 +18,7 @@
 #include "../../net/system/crypto.hpp"
 #include "../tuning/thresholds.hpp"
 #include "index_rows.hpp"
+#include <array>
 #include <boost/system/error_code.hpp>
 #include <chrono>
 #include <cstdint>
@@ -109,6 +110,7 @@ struct space_write {
     std::uint32_t space = 0;
     std::string vector;
     std::string heads;
+    bool is_ahead_of_log = false; // the heads have more than the entries give, such as a joined state
 };
 struct name_write {
     name_kind kind{};
@@ -119,6 +121,7 @@ struct name_write {
 struct meta_write {
     std::uint32_t key = 16;
     std::string value;
+    bool may_lag = false; // after a crash, the file may have later entries without it (ring.hpp)
 };
 /// Declares that the stored states of a space include all its entries up to the log row `checkpoint_row`, and that its
 /// heads are stored. The file's checkpoint row is the lowest of these rows, not counting spaces that have no later
@@ -313,6 +316,8 @@ public:
     /// are newer than the stored heads of one of their spaces.
     virtual void on_log_row(std::uint64_t /*row*/, std::vector<entry_span> const&, bytes_view) {}
     virtual void on_damage(store_damage const&) {}
+    /// Called last, for each entry in the ring. The log may have it too. `space` is the number that it had then.
+    virtual void on_ring_entry(std::uint32_t /*space*/, bytes_view /*name*/, bytes_view /*series*/) {}
 };
 
 struct store_summary {
@@ -329,6 +334,14 @@ struct store_summary {
 
 // ---- settings
 
+struct ring_terms {
+    std::array<std::uint8_t, 16> owner{};       // the id of the node
+    bool takes_any_owner = false;               // for the tool, which opens copies under new ids
+    std::size_t bytes = 0;                      // less on a small disk
+    std::string folder{};                       // of the workers that read the ring; empty: none
+    std::function<std::uint32_t()> run_in_file; // called when the sink has the contents of the file
+};
+
 struct store_options {
     std::string path;
     std::string vfs;                                           // name of the SQLite VFS; empty: the default VFS
@@ -344,6 +357,7 @@ struct store_options {
     bool read_only = false;         // the file and its WAL stay as they are: each commit fails with disk_full
     bool forget_power_loss = false; // tests only: synchronous=NORMAL, so a power loss may undo confirmed commits
     dunlin::thresholds thresholds = {};
+    std::optional<ring_terms> ring{}; // only for the first opening: the store keeps its ring when the file fails
 };
 
 enum class commit_outcome : std::uint8_t {

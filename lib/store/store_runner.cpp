@@ -68,12 +68,12 @@ class store_thread final : public store_runner {
     nanoseconds run_step(bool is_led) {
         is_led_ = is_led;
         step_began_ = now();
-        auto const used = cpu_time();
+        auto const used = is_led && is_quick ? nanoseconds::max() : cpu_time(); // too costly for a quick commit
         auto const wait = work_();
         auto const end = now();
         // A step that only computes, such as the sort of a new index, says nothing about the disk.
         if (auto const took = end - step_began_.exchange(never);
-            took > slow_step && took - (cpu_time() - used) > slow_step)
+            took > slow_step && took - std::max(cpu_time() - used, 0ns) > slow_step)
             slow_until_ = end + rests_at_most;
         return wait;
     }
@@ -141,14 +141,24 @@ bool commit_leader::leads() {
     return is_stepping_;
 }
 
+bool commit_leader::leads_briefly() {
+    is_brief_ = true;
+    if (of_ && !of_->is_quick) end();
+    return leads();
+}
+
+bool commit_leader::is_present() { return would_lead; }
+
 void commit_leader::resign() {
     if (would_lead) would_lead->end();
 }
 
 void commit_leader::run() noexcept {
     constexpr int steps_max = 2; // the commit, and the step that finds nothing more to do
-    for (int k = 0; leads() && k < steps_max && !next_step_in_.count() && !of_->ending_; ++k)
+    for (int k = 0; leads() && k < steps_max && !next_step_in_.count() && !of_->ending_; ++k) {
+        if (is_brief_ && !of_->is_quick) break; // a checkpoint has become due
         next_step_in_ = of_->run_step(true);
+    }
 }
 
 void commit_leader::end() {
@@ -164,7 +174,7 @@ namespace {
 class inline_runner final : public store_runner {
     any_io_executor executor_;
     clock& clock_;
-    std::function<nanoseconds()> took_;
+    std::function<nanoseconds()> took_, sync_time_;
     std::function<bool()> hangs_;
     std::optional<nanoseconds> step_began_;
     std::unique_ptr<timer> done_, idle_;
@@ -211,9 +221,9 @@ class inline_runner final : public store_runner {
 
 public:
     inline_runner(any_io_executor executor, clock& clock, std::function<nanoseconds()> took,
-                  std::function<bool()> hangs)
-        : executor_(executor), clock_(clock), took_(std::move(took)), hangs_(std::move(hangs)),
-          done_(clock.make_timer(executor)), idle_(clock.make_timer(executor)) {}
+                  std::function<bool()> hangs, std::function<nanoseconds()> sync_time)
+        : executor_(executor), clock_(clock), took_(std::move(took)), sync_time_(std::move(sync_time)),
+          hangs_(std::move(hangs)), done_(clock.make_timer(executor)), idle_(clock.make_timer(executor)) {}
     ~inline_runner() override { *self_ = nullptr; }
     void start(step work) override {
         work_ = std::move(work);
@@ -225,6 +235,9 @@ public:
     }
     void deliver(std::function<void()> completion) override { completions_.push_back(std::move(completion)); }
     bool is_inline() const override { return true; }
+    bool keeps_waiting(nanoseconds limit) const override {
+        return (hangs_ && hangs_()) || (sync_time_ && sync_time_() > limit);
+    }
     nanoseconds running_for() const override {
         return step_began_ ? clock_.steady_now() - *step_began_ : nanoseconds(0);
     }
@@ -237,8 +250,10 @@ std::unique_ptr<store_runner> make_store_thread(any_io_executor executor) {
 }
 
 std::unique_ptr<store_runner> make_inline_store_runner(any_io_executor executor, clock& clock,
-                                                       std::function<nanoseconds()> took, std::function<bool()> hangs) {
-    return std::make_unique<inline_runner>(std::move(executor), clock, std::move(took), std::move(hangs));
+                                                       std::function<nanoseconds()> took, std::function<bool()> hangs,
+                                                       std::function<nanoseconds()> sync_time) {
+    return std::make_unique<inline_runner>(std::move(executor), clock, std::move(took), std::move(hangs),
+                                           std::move(sync_time));
 }
 
 } // namespace dunlin

@@ -13,6 +13,7 @@
 //          other step follows, and completions that were not delivered may be lost.
 #pragma once
 #include "../../net/system/seams.hpp"
+#include <atomic>
 
 namespace dunlin {
 
@@ -33,6 +34,11 @@ public:
     virtual bool is_inline() const { return false; }
     /// For how long the present step has been running; zero between steps. Call it on the executor.
     virtual std::chrono::nanoseconds running_for() const { return {}; }
+    /// True if a thread that blocks for the store has to wait longer than this for one step.
+    virtual bool keeps_waiting(std::chrono::nanoseconds limit) const { return running_for() > limit; }
+
+    /// Set by the steps: the next commit will be short enough for an event loop.
+    std::atomic<bool> is_quick = false;
 };
 
 class store_thread;
@@ -51,6 +57,10 @@ public:
     /// True if a step is due, and the storage thread neither runs one nor has been woken.
     /// Call it while the store cannot be destroyed.
     bool leads();
+    /// For an event loop: like leads(), but only while the store is quick.
+    bool leads_briefly();
+    /// True if this thread has a leader that takes notes.
+    static bool is_present();
     /// Runs the steps that are due, but only a few.
     void run() noexcept;
     /// Leaves the rest to the storage thread.
@@ -62,7 +72,7 @@ private:
     friend class store_thread;
     store_thread* of_ = nullptr;
     std::chrono::nanoseconds next_step_in_ = store_runner::until_woken;
-    bool is_stepping_ = false;
+    bool is_stepping_ = false, is_brief_ = false;
 };
 
 /// Runs the steps on a new thread.
@@ -70,9 +80,10 @@ std::unique_ptr<store_runner> make_store_thread(any_io_executor executor);
 
 /// Runs the steps on the executor, without a thread. After each step it calls `took`, which returns the time that the
 /// disk needed since the last call. The completions run when this virtual time has passed. A step that has used
-/// the disk does not end while `hangs` returns true.
+/// the disk does not end while `hangs` returns true. `sync_time` says how long a commit takes.
 std::unique_ptr<store_runner> make_inline_store_runner(any_io_executor executor, clock& clock,
                                                        std::function<std::chrono::nanoseconds()> took,
-                                                       std::function<bool()> hangs = {});
+                                                       std::function<bool()> hangs = {},
+                                                       std::function<std::chrono::nanoseconds()> sync_time = {});
 
 } // namespace dunlin

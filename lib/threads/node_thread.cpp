@@ -150,12 +150,12 @@ node_thread::access::access(node_thread& of, bool may_change) : of_(of) {
     of_.loop_.give_way();
     of_.loop_.lock();
     thread_check::held = of_.threads_->lock.get();
-    locked_loop::is_changing = may_change;
+    if (may_change) statement_.emplace(of_.loop_);
 }
 
 node_thread::access::~access() {
+    statement_.reset();
     thread_check::held = nullptr;
-    locked_loop::is_changing = false;
     of_.loop_.unlock();
 }
 
@@ -163,6 +163,13 @@ void node_thread::locked(function_view<void()> f) {
     if (has_lock()) return f();
     access const locked(*this, true);
     f();
+}
+
+void node_thread::keep(function_view<void()> f) {
+    auto const before = loop_.turns().counts();
+    f();
+    loop_.turns().end_all();
+    loop_.turns().require_kept_since(before);
 }
 
 bool node_thread::is_in_atomic() const { return has_lock() && atomic_now == &main_.body()->context(); }
@@ -194,7 +201,7 @@ void node_thread::call(function_view<void(node&)> f) {
     };
     function_view<void(std::shared_ptr<space_body> const&)> const view(wait_for_data);
     setting const may_wait(thread_check::blocking_wait, &view);
-    f(node_);
+    keep([&] { f(node_); });
 }
 
 // ---- waiting
@@ -208,7 +215,8 @@ void node_thread::wait(function_view<awaitable<void>(node&)> make, wait_terms co
     auto const go_on = [&](function_view<void()> begin) {
         std::optional<access> locked(std::in_place, *this, false);
         locked_loop::helper here(
-            loop_, [&] { return end.has_come(); }, terms.uses_disk);
+            loop_, [&] { return end.has_come(); },
+            terms.uses_disk ? locked_loop::blocks::as_needed : locked_loop::blocks::never);
         begin();
         if (here.run()) {
             locked.reset();
@@ -216,7 +224,9 @@ void node_thread::wait(function_view<awaitable<void>(node&)> make, wait_terms co
             here.use_disk();
         }
     };
+    open_turns::tally before;
     go_on([&] {
+        before = loop_.turns().counts();
         loop_.note_program_mask();
         auto executor = locked_loop::for_program(loop_.executor());
         if (auto const run = terms.is_marked ? transaction() : nullptr) {
@@ -253,8 +263,10 @@ void node_thread::wait(function_view<awaitable<void>(node&)> make, wait_terms co
     access const after_its_frames(*this, false); // their destructors may still use variables of the caller
     waiting_.erase(&cancel);
     call_ended_.notify_all();
+    loop_.turns().end_all();
     try {
         if (end.thrown) std::rethrow_exception(end.thrown);
+        if (terms.is_change) loop_.turns().require_kept_since(before);
     } catch (boost::system::system_error const& e) {
         if (e.code() != boost::asio::error::operation_aborted || !main_.body()->stopped()) throw;
         throw boost::system::system_error(node_errc::stopped);

@@ -20,6 +20,7 @@ struct wait_terms {
     bool uses_disk = false;     // the calling thread may commit, rather than wake the store's
     bool outlasts_stop = false; // it ends by itself, so stop() does not cancel it
     bool is_marked = false;     // calls of the raw node in it join the transaction of this thread
+    bool is_change = false;     // it throws if the change is not kept
     // After these, the coroutine is cancelled.
     std::optional<std::chrono::nanoseconds> limit{};
     std::stop_token stop{};
@@ -35,6 +36,7 @@ public:
     /// Holds the lock. Throws bad_call if this thread has that of any node: two nodes could wait for each other.
     class access {
         node_thread& of_;
+        std::optional<locked_loop::statement> statement_;
 
     public:
         access(node_thread& of, bool may_change);
@@ -100,6 +102,8 @@ public:
     space const& main() const { return main_; }
     worker_pool& add_pool(std::size_t threads_max) { return pools_.emplace_back(loop_, threads_max); }
     worker_pool& pool_for_watches() { return pools_.front(); }
+    /// Calls f, and seals its changes. Throws if they are not kept.
+    void keep(function_view<void()> f);
     void note_program_mask() { loop_.note_program_mask(); }
 
     /// Waits for the functions that the pools run, and for `busy` threads. Call it after stop().

@@ -36,6 +36,8 @@ struct thresholds {
     std::size_t checkpoint_at_start_objects = 10'000; // if the log has deltas for more objects, they go on waiting
 
     // ---- the file
+    std::size_t ring_bytes = 8 << 20;          // if more entries wait for a commit, so do the calls that make them
+    std::int64_t quick_commit_us = 300;        // while commits are quicker, an event loop makes those that it waits for
     std::size_t log_row_bytes = 256 << 10;     // more entries of one commit begin another row of the log
     std::size_t log_bytes_least = 2 << 20;     // the log may be this long even if the objects are small
     std::size_t inline_state_bytes = 16 << 10; // a larger state is stored in parts

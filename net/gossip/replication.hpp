@@ -367,6 +367,11 @@ public:
     void congested(peer_number p, bool is, instant now, actions& out);
 
     void receive(peer_number from, space_message&& content, instant now, actions& out);
+    /// Like a push, for entries that have come without a link.
+    void offered(series const& s, instant now, actions& out) {
+        wake(now);
+        take(nullptr, s, now, out);
+    }
     /// In place of receive(), while the space cannot be read. Answers a request with `busy`, and ignores all else.
     void decline(peer_number from, space_message const& content, actions& out);
     void tick(instant now, chance& random, actions& out);

@@ -5,7 +5,7 @@ namespace dunlin {
 void mesh::inside::drop() {
     stopping = true;
     on_tool = nullptr, on_peer = nullptr, on_fault_of_peer = nullptr, on_removed = nullptr, is_refused = nullptr;
-    on_foreign = nullptr;
+    on_foreign = nullptr, on_unopened_space = nullptr;
     has_room = nullptr, own_cluster = nullptr, adopt_cluster = nullptr, on_health = nullptr, guard = nullptr;
     dial_again->cancel(), accept_again->cancel(), gathered.due->cancel(), copies.stop();
     next_beat.reset();
@@ -295,6 +295,10 @@ void mesh::admit(std::string const& name, std::set<node_id> const& holders) {
         in_->send(*c, word::holds{name, is});
         c->spaces.admitted(name, is);
     }
+}
+
+void mesh::on_unopened_space(std::function<void(node_id const&, std::string const&)> handler) {
+    in_->on_unopened_space = std::move(handler);
 }
 
 void mesh::limit_nodes(std::function<bool(node_id const&)> has_room) { in_->has_room = std::move(has_room); }

@@ -157,6 +157,8 @@ public:
     std::unique_ptr<space_line> open_space(std::string name, any_io_executor executor, std::shared_ptr<space_side> side,
                                            space_access access = space_access::everybody);
     void close_space(std::string const& name);
+    /// The handler is called when a peer says that it has a space which is not open here.
+    void on_unopened_space(std::function<void(node_id const&, std::string const& name)> handler);
     /// Sets all nodes that may use spaces with space_access::registered. A node that is no longer in the set keeps its
     /// present link.
     void register_nodes(std::set<node_id> all);

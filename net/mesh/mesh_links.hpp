@@ -71,6 +71,7 @@ public:
     link_guard* guard = nullptr;
     std::map<node_id, std::pair<foreign_node, nanoseconds>> foreign; // each with the time until which it counts
     std::function<void()> on_foreign;
+    std::function<void(node_id const&, std::string const&)> on_unopened_space;
 
     inside(seams const& w, any_io_executor e, mesh_options o)
         : world(w), executor(e), options(std::move(o)), whom(options.own.node(), options.peers),
@@ -391,6 +392,8 @@ public:
             c.spaces.remove(w.space);
         else if (!c.spaces.add(w.space))
             fault(c.address, net_error::too_many_spaces, {});
+        else if (on_unopened_space && !spaces.find(w.space))
+            on_unopened_space(c.spaces.rights().node, w.space);
         return true;
     }
     bool on(connection& c, word::ping& w) { return send(c, word::pong{w.token}), true; }

@@ -12,6 +12,8 @@
 #include <mach/vm_map.h>
 #include <sys/proc.h>
 #include <uuid/uuid.h>
+#else
+#include <sys/vfs.h>
 #endif
 
 namespace dunlin::platform {
@@ -47,6 +49,8 @@ void drop_cached_pages(int descriptor) {
     ::msync(pages, bytes, MS_INVALIDATE);
     ::munmap(pages, bytes);
 }
+
+bool prepare_mapped_writes(int, std::size_t) { return false; }
 
 std::int64_t modified_ns(struct stat const& of) {
     return of.st_mtimespec.tv_sec * 1'000'000'000 + of.st_mtimespec.tv_nsec;
@@ -90,6 +94,15 @@ std::string machine_id() {
 int sync(int descriptor) { return ::fsync(descriptor); }
 
 void drop_cached_pages(int descriptor) { ::posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED); }
+
+bool prepare_mapped_writes(int descriptor, std::size_t bytes) {
+    constexpr std::uint32_t ext4 = 0xEF53, xfs = 0x58465342, tmpfs = 0x01021994, overlay = 0x794C7630; // see statfs(2)
+    struct statfs disk {};
+    if (::fstatfs(descriptor, &disk) != 0) return false;
+    auto const kind = std::uint32_t(disk.f_type);
+    return (kind == ext4 || kind == xfs || kind == tmpfs || kind == overlay) &&
+           ::fallocate(descriptor, 0, 0, off_t(bytes)) == 0;
+}
 
 std::int64_t modified_ns(struct stat const& of) { return of.st_mtim.tv_sec * 1'000'000'000 + of.st_mtim.tv_nsec; }
 

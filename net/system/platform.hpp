@@ -15,6 +15,9 @@ namespace dunlin::platform {
 int sync(int descriptor);
 /// Asks the kernel to forget its cached pages of a file that has been synced.
 void drop_cached_pages(int descriptor);
+/// Gives the file blocks for its first `bytes`. Returns true if a write through a mapping then needs no further room.
+/// Where it does, as on a file system that copies on write, a full disk would end the process with SIGBUS.
+bool prepare_mapped_writes(int descriptor, std::size_t bytes);
 /// When the file was last written, in nanoseconds since 1970.
 std::int64_t modified_ns(struct stat const& of);
 /// Nothing if the file system does not record it.

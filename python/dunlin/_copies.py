@@ -75,7 +75,8 @@ def _borrow(link: _native.Sibling, source: Slot, own: Slot, folder: Folder) -> N
         _require_room(source)  # the file has grown by its WAL
         _copy_pages(source.file(), copy, loan["bytes"], folder.has_freed_slot)
         result_by(steady_time() + _ANSWER_WITHIN, link.ask(["lend", loan["id"]]))
-        Path(f"{own.file()}-wal").unlink(missing_ok=True)
+        for suffix in ("-wal", ".ring"):
+            Path(f"{own.file()}{suffix}").unlink(missing_ok=True)
         with open_private(Path(f"{own.file()}.copied")) as note:
             note.truncate(0)
             text_made_once(note, str(loan["run"]))

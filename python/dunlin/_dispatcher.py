@@ -19,7 +19,8 @@ from typing import Any, NamedTuple
 from . import _native
 from ._errors import BadCall
 from ._lifespans import in_place_of, note_task
-from ._waiting import Steps, await_, steady_time, take_letters, wait
+from ._marks import own_marks
+from ._waiting import steady_time, take_letters
 from ._wording import in_python
 
 log = logging.getLogger("dunlin")
@@ -40,7 +41,6 @@ class Handler(NamedTuple):
     result: Callable[[Any], bytes] = lambda _: b""
     threads: int = 64
     time_limit: float = math.inf
-    first: Callable[[], Steps[None]] | None = None  # a wait before each call
 
     def limit_for_node(self) -> float:
         """The dispatcher times coroutines, because the node cannot see who blocks a loop."""
@@ -132,19 +132,16 @@ class _Call:
     task_on_loop: asyncio.Task[Any] | None = None
     deadline: float = math.inf
     is_late: bool = False
-    is_cancelled: bool = False
 
     def cancel(self) -> None:
-        self.is_cancelled = True
         if not self.outcome.cancel() and self.task:
             self.task.cancel()
 
 
-def _call_after(running: _Call, first: Callable[[], Steps[None]], call: Callable[[], object]) -> object:
-    wait(first())
-    if running.is_cancelled:
-        raise asyncio.CancelledError
-    return call()
+def _call_marked(call: Callable[[], object]) -> object:
+    """With marks of its own, no request takes its changes for those of unknown origin, and waits for them."""
+    with contextlib.closing(own_marks()):
+        return call()
 
 
 async def _run_coroutine(running: _Call, call: Callable[[], Any]) -> None:
@@ -154,9 +151,8 @@ async def _run_coroutine(running: _Call, call: Callable[[], Any]) -> None:
     note_task(running.task_on_loop)
     if future.set_running_or_notify_cancel():
         try:
-            if running.handler.first:
-                await await_(running.handler.first())
-            future.set_result(await call())
+            with contextlib.closing(own_marks()):
+                future.set_result(await call())
         except (SystemExit, KeyboardInterrupt) as ending:  # these would end the loop
             future.set_exception(RuntimeError(repr(ending)))
         except GeneratorExit:  # the loop is gone
@@ -349,7 +345,7 @@ class Dispatcher:
                 if running.deadline < math.inf and loop not in self._timed_loops:
                     self._time(loop, running.began, None)
             else:
-                pool.submit(future, functools.partial(_call_after, running, handler.first, call) if handler.first else call)
+                pool.submit(future, functools.partial(_call_marked, call))
         except Exception as failure:  # noqa: BLE001
             future.set_exception(failure)
         future.add_done_callback(functools.partial(self._end, handler, serial, request))

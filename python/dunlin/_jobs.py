@@ -113,7 +113,7 @@ class Queue:
             require_function(function)
 
             def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
-                handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit, first=self._part.life.caught_up)
+                handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit)
                 number = dispatcher.add(handler)
                 if folder := self._part.life.folder:
                     folder.runs_jobs = True

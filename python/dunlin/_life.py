@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any, Generic, TypeVar
 
 from . import _native
-from ._board import USUAL_WAIT, Board, missing_after_wait, suffix_of
 from ._copies import OtherSlot, fill_new_slot
 from ._dispatcher import Dispatcher, log
 from ._errors import Error, Stopped, error
@@ -119,6 +118,7 @@ class Life:
         self.node: _native.Node | None = None
         self.spaces = {"main"}
         self.space_handles: dict[str, dict[int | None, Any]] = {}  # by name, and then by the number of copies
+        self.space_of_header: dict[str, str] = {}  # see _tokens.py
         self.sharded: dict[str, Part[_native.Sharded]] = {}
         self.shard_changes = ShardChanges()
         self.is_replicated = False  # a middleware waits for a second machine
@@ -135,7 +135,6 @@ class Life:
         self._stand_ins: StandIns | None = None
         self._shutdown: Shutdown | None = None
         self._locks: dict[object, threading.RLock] = {}
-        self._boards: dict[str, Board] = {}
         self._was_stopped = False
         self._is_busy = False  # the node is starting or stopping
         self.lifespans = Lifespans()
@@ -150,27 +149,10 @@ class Life:
         """A lock from before a fork may stay taken. One from before gevent's patches lets all greenlets in."""
         return self._locks.setdefault((os.getpid(), threading.get_ident), threading.RLock())
 
-    def board(self, space: str) -> Board | None:
-        """None without a folder, and while the node does not run."""
-        boards, folder = self._boards, self._folder
-        if space not in boards and self.node and folder:
-            try:
-                boards.setdefault(space, Board(folder.file(f"written{suffix_of(space)}"), folder.slot.number if folder.slot else None))
-            except OSError as failure:  # reads must work on a full disk
-                log.warning("clients without cookies may not read their own writes: %s", failure)
-        return boards.get(space)
-
-    def boards(self) -> Iterator[tuple[_native.Space, Board]]:
-        """Of the spaces in which a middleware notes changes."""
-        for name in self.spaces.copy():
-            has_board = name in self._boards or (self._folder and self._folder.file(f"written{suffix_of(name)}").exists())
-            if has_board and (node := self.node) and (board := self.board(name)):
-                yield node.space(name), board
-
-    def caught_up(self) -> Steps[None]:
-        """Before a job: waits for the answered changes in all spaces, as a request does."""
-        for space, board in self.boards():
-            yield from missing_after_wait(space, board, set(), USUAL_WAIT)
+    def needs_tokens(self) -> bool:
+        """False while all nodes share this folder, and so see each other's changes. Two folders can share a `disk`."""
+        node = self.node
+        return node is None or "disk" in self._texts or not node.is_one_machine()
 
     def set_up(self, setup: Setup, space: str | None = None) -> None:
         """Calls `setup` before each start, and now if the node runs."""
@@ -185,7 +167,6 @@ class Life:
             if handle in self.space_handles.get(name, {}).values():
                 del self.space_handles[name]
                 self.spaces.discard(name)
-                self._boards.pop(name, None)
                 self._setups = {setup: space for setup, space in self._setups.items() if space != name}
 
     def set_up_shards(self, setup: Setup) -> None:
@@ -294,7 +275,7 @@ class Life:
 
     def _expects_disk(self, node: _native.Node) -> bool:
         """A script may have joined servers that have no file either."""
-        if self._folder or not (self._is_script and self._texts.get("join", "").strip()):
+        if self._folder or not ((self._is_script or "data" not in self._texts) and self._texts.get("join", "").strip()):
             return self._folder is not None
         status = json.loads(node.status())
         return not status["links"] or any(peer["member"] for peer in status["roster"])
@@ -319,7 +300,7 @@ class Life:
         return None
 
     def _start(self, waited: float) -> None:
-        self._texts, self._folder = ({}, None) if _is_testing else self._outside_tests
+        self._texts, self._folder = ({"data": ":memory:"}, None) if _is_testing else self._outside_tests
         _hosts.hook()
         _native.watch_sigterm(is_worker())  # it may come during the wait for a slot
         texts = self._folder.enter(waited) if self._folder else self._texts
@@ -336,6 +317,8 @@ class Life:
                 self._settle_in(self._folder, node, self._dispatcher, lender)
             if self._is_script and (join := texts.get("join", "").strip()):
                 wait(_meet_server(node, join, max(_WAIT_FOR_SERVER, self._numbers.get("sync_deadline", 0))))
+            if self._folder:
+                _native.follow_siblings(node)
             self.after_start(node)
         except BaseException:
             node.prepare_restart()
@@ -386,7 +369,6 @@ class Life:
         if self in _running_here():
             _running_here().remove(self)
         self.node = self._dispatcher = self._stand_ins = self._shutdown = None
-        self._boards = {}
         self.shard_changes = ShardChanges()
 
 

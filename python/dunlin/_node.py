@@ -17,6 +17,7 @@ from ._changes import keep_classes_declared, look_at_stored
 from ._decisions import Decisions
 from ._dispatcher import Dispatcher, Handler, log
 from ._errors import Error, error
+from ._gate import put_gate_around
 from ._jobs import Queue
 from ._life import Life, Part
 from ._sharded import Sharded
@@ -46,7 +47,7 @@ class Node(Space, Decisions):
     that is not valid raises BadValue, here or at the start.
 
     Args:
-        data: The folder for the files. Several workers can share it. Without it, nothing is saved.
+        data: The folder for the files. Workers can share it. Needed, unless there is `join`. ":memory:" saves nothing.
         workers: How many processes may use the folder; by default any number. With 0, this process has no file.
         listen: The "host:port" for peers. Port 0 selects a free one. Any address but loopback needs `key_file`.
         announce: The "host:port" that peers connect to, if that is not `listen`.
@@ -141,6 +142,7 @@ class Node(Space, Decisions):
 
     def _start(self) -> Steps[None]:
         """Opens the file and the port. A node that was stopped starts again; open its objects anew."""
+        put_gate_around(None, self._life)
         self._life.allow_start()
         yield from self._life.started()
 
@@ -179,10 +181,13 @@ class Node(Space, Decisions):
 
     @contextlib.asynccontextmanager
     async def lifespan(self, app: object = None) -> AsyncIterator[None]:
-        """For FastAPI and Starlette. It does not wait for a slot: a server ends old workers only after this.
+        """For FastAPI and Starlette. It puts AsgiMiddleware around `app`, unless that has one, and raises BadCall if it
+        cannot. Inside a lifespan of your own, it finds the application by itself.
 
-        If several event loops of a process share the node, it stops when the last of their lifespans ends.
+        It does not wait for a slot: a server ends old workers only after this. If several event loops of a process
+        share the node, it stops when the last of their lifespans ends.
         """
+        put_gate_around(app, self._life)
         await self._life.lifespans.begin()
         later = None
         try:
@@ -254,7 +259,7 @@ class Node(Space, Decisions):
             require_function(function)
 
             def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
-                node.every(name, each, dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: (), first=self._life.caught_up)))
+                node.every(name, each, dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: ())))
 
             self._life.set_up(setup)
             return function

@@ -1,20 +1,18 @@
 """Receipts, and the atomics that give them."""
 
 import math
-import os
 import sys
 import threading
 from types import FrameType, TracebackType
 from typing import Any, Self
 
 from . import _native
-from ._arguments import Duration, count_of, seconds, shown
+from ._arguments import Duration, count_of, seconds
 from ._errors import error
 from ._life import running_loop
 from ._shard_changes import ShardChanges
 from ._totals import count_before_waits_end, uncounted
 from ._waiting import (
-    Lasting,
     Steps,
     await_,
     may_block_thread,
@@ -22,18 +20,8 @@ from ._waiting import (
     twins,
     wait,
     wait_for,
+    within,
 )
-
-
-def waits_for_second_machine(name: str, value: object) -> bool:
-    """The value of an argument or a setting. If that is None, DUNLIN_REPLICATED decides."""
-    if value is None:
-        if (text := os.environ.get("DUNLIN_REPLICATED", "").strip()) not in ("", "0", "1"):
-            raise error("bad_option", f"DUNLIN_REPLICATED {shown(text)} is not 0 or 1")
-        return text == "1"
-    if value not in (False, True):
-        raise error("bad_option", f"{name}={shown(value)}: pass True or False")
-    return bool(value)
 
 
 class Receipt:
@@ -70,13 +58,7 @@ class Receipt:
 
     def _saved(self, timeout: Duration | None) -> Steps[None]:
         limit = None if timeout is None else seconds(timeout)
-        saving = self._made().saved()
-        try:
-            yield Lasting(saving, limit)
-        except GeneratorExit:
-            saving.cancel()
-            raise
-        saving.result()
+        yield from within(self._made().saved(), limit)
 
     def _copies(self, count: int, timeout: Duration | None = 5) -> Steps[None]:
         """Waits until the changes are on `count` disks. After `timeout` seconds it raises TimedOut, and they stay."""

@@ -10,9 +10,9 @@ from contextvars import ContextVar
 from typing import TypeAlias
 
 from . import _native
-from ._board import TOKEN_LIFE
 from ._waiting import Steps, steady_time
 
+TOKEN_LIFE = 60  # seconds. By then a change has arrived, or a crash has lost it
 _Place: TypeAlias = tuple[str, int, str]  # the sharded space, the shard, and the holder
 _HOLDER_IN_TOKEN = 21  # characters
 _TOKENS_MAX = 16
@@ -42,12 +42,7 @@ class _Thread(threading.local):
 # The places that the running request has changed, and when. Without the middleware, nothing tells a request from the
 # tasks that it starts, so all tasks of a thread share them.
 _thread = _Thread()
-_own: ContextVar[dict[_Place, float]] = ContextVar("dunlin.shard_changes")
-
-
-def begin_request() -> None:
-    """A thread of a server keeps its context from one request to the next."""
-    _own.set({})
+of_request: ContextVar[dict[_Place, float]] = ContextVar("dunlin.shard_changes")
 
 
 class ShardChanges:
@@ -70,7 +65,7 @@ class ShardChanges:
         self.own_places()[place] = now
 
     def own_places(self) -> dict[_Place, float]:
-        return _own.get(_thread.places)
+        return of_request.get(_thread.places)
 
     def tokens(self, own: dict[_Place, float]) -> list[str]:
         """Only a change that some holder lacks needs one."""

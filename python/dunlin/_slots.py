@@ -178,7 +178,7 @@ class Slot:
             Slot(self._folder, 0).take_peers_of(self)
         if file != self._folder / "0.db":
             Path(f"{file}.peers").unlink(missing_ok=True)
-        for suffix in (".identity", "-wal", "-shm", ""):
+        for suffix in (".identity", ".ring", "-wal", "-shm", ""):
             Path(f"{file}{suffix}").unlink(missing_ok=True)
         if self.file().exists():  # it was hidden so far, and may be of another cluster
             self.path("db").touch(0o600)

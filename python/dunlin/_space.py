@@ -18,7 +18,6 @@ from ._attempt import (
     refuse_in_transaction,
     running,
 )
-from ._board import USUAL_WAIT
 from ._errors import Error, error
 from ._life import Life, Part
 from ._object import (
@@ -43,7 +42,6 @@ from ._waiting import (
     Steps,
     await_,
     only,
-    steady_time,
     take_turns,
     twins,
     wait,
@@ -274,18 +272,6 @@ class Space:
         for one in of_shards:
             yield from self._reach_in_shard(one, seconds(timeout))
 
-    def _catch_up(self, timeout: Duration = USUAL_WAIT) -> Steps[None]:
-        """Waits until this process has all changes for which a worker of its folder has answered a request.
-
-        The middleware and jobs do that by themselves. Raises TimedOut after `timeout` seconds.
-        """
-        until = steady_time() + seconds(timeout)
-        yield from self._get()
-        for space, board in self._of.life.boards() if isinstance(self._of, Part) else ():
-            for slot, line, token in board.news():
-                yield space.reach(token, max(until - steady_time(), 0))
-                board.done(slot, line)
-
     def _reach_in_shard(self, token: str, timeout: float) -> Steps[None]:
         for part in list(self._of.life.sharded.values()) if isinstance(self._of, Part) else ():
             reaching = (yield from part.get()).reach(token, timeout)
@@ -410,7 +396,6 @@ class Space:
     erase_many, aerase_many = twins(_erase_many)
     backfill, abackfill = twins(_backfill)
     reach, areach = twins(_reach)
-    catch_up, acatch_up = twins(_catch_up)
     ready, aready = twins(_ready)
     close, aclose = twins(_close)
     drop, adrop = twins(_drop)

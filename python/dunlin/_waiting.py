@@ -152,6 +152,16 @@ def only(operation: _native.Operation) -> Steps[None]:
     yield operation
 
 
+def within(operation: _native.Operation, timeout: float | None) -> Steps[None]:
+    """For an operation without a deadline of its own."""
+    try:
+        yield Lasting(operation, timeout)
+    except GeneratorExit:
+        operation.cancel()
+        raise
+    operation.result()
+
+
 def wait(steps: Steps[R]) -> R:
     step = result = None
     try:

@@ -3,7 +3,7 @@
     folder        locked while a worker starts, so that the next one finds its address; it has the disk's name (_protocol.py)
     cluster.key   keeps other users of the machine and copies of the folder out, if the nodes link to nobody else
     *.socket      by these the workers reach each other, also from another container (net/link/folder_sockets.hpp)
-    written       the last change for which each worker has answered a request (_board.py)
+    rings         tells the workers that the ring of one has changed (lib/store/ring_signal.hpp)
     logged-out/   an empty file for each Django session that has been ended (django_sessions.py)
     last          locked by the worker that stops last, while it lets the members of a disposable folder leave
     alone         the workers have a port that other machines could use, but know only each other

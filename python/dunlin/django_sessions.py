@@ -1,7 +1,7 @@
 """A session engine for Django: `SESSION_ENGINE = "dunlin.django_sessions"` (docs/guides/django_sessions.md).
 
-Sessions are objects in `main`, and workers wait for each other's changes as the middleware does (_board.py). That wait
-can time out. So a log-out also leaves a tombstone, an empty file that all workers of the folder see without any wait.
+Sessions are objects in `main`. A log-out also leaves a tombstone, an empty file that all workers of the folder see even
+if the erase cannot be made.
 An erase does not affect a log-in that has not arrived, so the log-out of an unknown key is replicated in DjangoLogOuts.
 """
 # Django has no annotations.
@@ -25,15 +25,13 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
 from . import Expiry, Map, Node, NotFound, Object, Receipt, Taken, _life, field
-from ._board import USUAL_WAIT, level_with_peers, missing_after_wait
-from ._receipt import waits_for_second_machine
 from ._slots import sync_folder
+from ._tokens import USUAL_WAIT, level_with_peers
 from ._waiting import wait
 
 __all__ = ["DjangoLogOuts", "DjangoSession", "SessionStore"]
 
 _SETTING = "DUNLIN_SESSION_NODE"
-_REPLICATED = "DUNLIN_SESSION_REPLICATED"
 _ADVICE = f"set {_SETTING} to the dotted path of the site's dunlin.Node, such as 'mysite.store.node'"
 _FOR_ONE_NODE = ("DUNLIN_DATA", "DUNLIN_LISTEN", "DUNLIN_JOIN", "DUNLIN_FOUNDERS")
 _SAVE_WITHIN = 10  # gunicorn kills a worker that is silent for 30 s
@@ -110,17 +108,14 @@ class SessionStore(SessionBase):
 
 
 class _Entry:
-    """What is stored for one session key, after a wait for the changes of the other workers."""
+    """What is stored for one session key."""
 
     def __init__(self, session_key: str, *, is_expected: bool = False) -> None:
         """A key that `is_expected` comes from a cookie. Django deletes that if the log-in has not arrived."""
-        self._is_replicated = not _is_testing() and waits_for_second_machine(_REPLICATED, getattr(settings, _REPLICATED, None))
         self._node = node = _started_node()
         self._key = hashlib.sha256(session_key.encode(errors="surrogatepass")).hexdigest()
-        folder, self._board = node._life.folder, node._life.board("main")
+        folder = node._life.folder
         self._tombstone = folder.file(f"logged-out/{self._key[:2]}/{self._key}") if folder else None
-        missing = wait(missing_after_wait(node._now(), self._board, set(), USUAL_WAIT))
-        self._lags = bool(missing or (self._board and self._board.is_late()))
         self._session = self._find()
         if is_expected and not self._session and not self._is_logged_out():
             wait(level_with_peers(node._now(), USUAL_WAIT))
@@ -160,7 +155,7 @@ class _Entry:
                 is_first, deadline = not self._is_logged_out(), self._session.expires.deadline
         is_noted = not self._session and self._note_unknown()
         try:
-            if self._tombstone and (self._session or is_noted or self._lags):
+            if self._tombstone and (self._session or is_noted):
                 is_first &= _bury(self._tombstone, max(deadline.timestamp() if deadline else 0, time.time() + settings.SESSION_COOKIE_AGE))
         finally:  # on a full disk, the erase still reaches the other workers
             if self._session:
@@ -190,9 +185,7 @@ class _Entry:
         space = self._node._now()
         receipt = Receipt(space.seal())  # without the site's changes in shards
         space.push()  # the change travels while the disk works
-        (receipt.replicated if self._is_replicated else receipt.saved)(_SAVE_WITHIN)
-        if self._board:
-            self._board.post(space)
+        receipt.saved(_SAVE_WITHIN)
 
 
 def _bury(tombstone: Path, until: float) -> bool:
@@ -265,7 +258,7 @@ def _node() -> Node:
             if which not in _nodes:
                 if _is_testing():
                     with _without_variables():
-                        node = Node()
+                        node = Node(data=":memory:")
                 elif not (node := named or _own_node())._life._outside_tests[1]:
                     raise ImproperlyConfigured("the node for the sessions has no data folder; name one with `data` or DUNLIN_DATA")
                 node.declare(DjangoSession)

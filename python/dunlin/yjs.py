@@ -23,6 +23,8 @@ except ImportError as lack:
 from . import _yjs_wire as wire
 from ._collections import Map
 from ._errors import Error
+from ._gate import AsgiGate
+from ._life import Part
 from ._object import Ephemeral, Object
 from ._space import Space
 from ._watch import Change, Watch
@@ -164,7 +166,10 @@ class _Connection:
             self._has_work.clear()
             while self._unsent:
                 with contextlib.suppress(OSError, RuntimeError):  # the client has left, but its last edits may still be unread
-                    await send({"type": "websocket.send", "bytes": self._unsent[0]})
+                    try:
+                        await send({"type": "websocket.send", "bytes": self._unsent[0]})
+                    except Error as failure:  # the disk has not confirmed an edit, and the client must not miss a message
+                        raise _Closed(_TRY_AGAIN, failure.code) from None
                 self._room_left += len(self._unsent.popleft())
 
 
@@ -301,8 +306,12 @@ class Endpoint:
         self._max_bytes, self._max_rate = max_bytes, max_rate
         self._rooms: dict[tuple[asyncio.AbstractEventLoop, str], _Room] = {}
         self._merger: asyncio.Task[None] | None = None
+        self._gated = AsgiGate(self._answer, space._of.life) if isinstance(space._of, Part) else self._answer
 
     async def __call__(self, scope: _Message, receive: _Receive, send: _Send) -> None:
+        await self._gated(scope, receive, send)
+
+    async def _answer(self, scope: _Message, receive: _Receive, send: _Send) -> None:
         if scope["type"] == "http":
             await send({"type": "http.response.start", "status": 426, "headers": [(b"content-type", b"text/plain")]})
             await send({"type": "http.response.body", "body": b"This address takes only WebSockets.\n"})
@@ -317,7 +326,7 @@ class Endpoint:
             await self._serve(scope, name, _Connection(right == "write", 3 * self._max_bytes), receive, send)
         except _Closed as closed:
             reason = str(closed).encode()[:120].decode(errors="ignore")
-            with contextlib.suppress(OSError, RuntimeError):  # the client may have left first
+            with contextlib.suppress(OSError, RuntimeError, Error):  # the client may have left first, or the disk fails
                 await send({"type": "websocket.close", "code": closed.code, "reason": reason})
 
     def _allows_origin(self, scope: _Message) -> bool:

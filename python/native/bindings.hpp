@@ -14,6 +14,7 @@ void bind_rules(nb::module_& m);
 void bind_transactions(nb::module_& m);
 void bind_nodes(nb::module_& m);
 void bind_siblings(nb::module_& m);
+void bind_marks(nb::module_& m);
 
 /// Sets the Python exception for the one that is being handled. For code that nanobind does not call.
 void raise_in_python() noexcept;

@@ -1,5 +1,6 @@
 #include "engine.hpp"
 #include <deque>
+#include <dunlin/lib/node/spaces/sibling_rings.hpp>
 #include <dunlin/lib/space/turns/atomic_now.hpp>
 #include <dunlin/lib/store/store_fork.hpp>
 #include <dunlin/net/explain.hpp>
@@ -99,11 +100,14 @@ void engine::free_dropped(bool was_posted) {
     for (auto const& [object, destroy] : all) destroy(object);
 }
 
-void engine::call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk) {
-    uses_disk = uses_disk && may_block && nb::handle(may_block.load())().is(Py_True);
+void engine::call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool disk, bool in_loop) {
+    using blocks = locked_loop::blocks;
+    auto const patience = disk && may_block && nb::handle(may_block.load())().is(Py_True) ? blocks::as_needed
+                          : in_loop                                                       ? blocks::for_quick_commit
+                                                                                          : blocks::never;
     std::optional<access> locked(std::in_place, *this);
     locked->require_no_atomic();
-    std::optional<locked_loop::helper> here(std::in_place, loop_, std::move(has_ended), uses_disk);
+    std::optional<locked_loop::helper> here(std::in_place, loop_, std::move(has_ended), patience);
     begin();
     if (!here->run()) return;
     locked.reset();
@@ -113,55 +117,18 @@ void engine::call_here(std::function<void()> const& begin, std::function<bool()>
     without_unwinding([state] { PyEval_RestoreThread(state); });
 }
 
-/// A mark is a bytearray, which is empty once its request or its transaction has ended.
+void engine::follow(std::shared_ptr<sibling_rings> siblings) {
+    std::erase_if(followed_, [&](auto const& one) { return one == siblings || !one->is_following(); });
+    siblings->follow_folder();
+    followed_.push_back(std::move(siblings));
+}
+
+/// A mark is a bytearray, which is empty once its transaction has ended.
 static nb::object open_mark(PyObject* variable) {
     PyObject* found = nullptr;
     if (PyContextVar_Get(variable, nullptr, &found) < 0) throw nb::python_error();
     auto mark = nb::steal(found);
     return found && PyByteArray_Check(found) && PyByteArray_Size(found) ? mark : nb::object();
-}
-
-/// False if another thread has just emptied it.
-static bool set_mark(nb::handle mark) {
-    nb::ft_object_guard const locked(mark);
-    return PyByteArray_Size(mark.ptr()) && (*PyByteArray_AsString(mark.ptr()) = 1);
-}
-
-void engine::mark_request() {
-    if (auto const mark = open_mark(request_mark); !mark.is_valid() || !set_mark(mark)) ++unmarked_changes;
-}
-
-namespace {
-/// The spaces of the latest changes of unknown origin, each with the number of its last one.
-struct {
-    std::mutex mutex;
-    std::deque<std::pair<std::uint64_t, std::string>> latest;
-} unmarked;
-
-void note_unmarked_space(std::string_view name) {
-    constexpr std::size_t kept_max = 16'384;
-    std::lock_guard const locked(unmarked.mutex);
-    auto& all = unmarked.latest;
-    if (all.empty() || all.back().second != name) all.emplace_back(0, name);
-    all.back().first = ++engine::unmarked_changes;
-    if (all.size() > kept_max) all.pop_front();
-}
-} // namespace
-
-std::vector<std::string> engine::unmarked_spaces_since(std::uint64_t number) {
-    std::lock_guard const locked(unmarked.mutex);
-    std::set<std::string> found;
-    for (auto it = unmarked.latest.rbegin(); it != unmarked.latest.rend() && it->first > number; ++it)
-        found.insert(it->second);
-    return {found.begin(), found.end()};
-}
-
-void engine::add_space_of_request(std::string_view name) {
-    PyObject* found = nullptr;
-    if (!open_mark(request_mark).is_valid()) return note_unmarked_space(name);
-    if (PyContextVar_Get(request_spaces, nullptr, &found) < 0) throw nb::python_error();
-    if (auto const all = nb::steal(found); found && PySet_Check(found))
-        nb::borrow<nb::set>(all).add(nb::str(name.data(), name.size()));
 }
 
 void engine::mark_transaction(function_view<bool()> is_part) {
@@ -170,7 +137,8 @@ void engine::mark_transaction(function_view<bool()> is_part) {
     if (!is_part())
         throw_bad_call("a transaction can change only objects of transactional classes, through fields that it has "
                        "read itself, and while its function runs; change other objects afterwards, or in a job");
-    set_mark(mark);
+    nb::ft_object_guard const locked(mark); // another thread may be emptying it
+    if (PyByteArray_Size(mark.ptr())) *PyByteArray_AsString(mark.ptr()) = 1;
 }
 
 // ---- the lock
@@ -206,9 +174,11 @@ void engine::wait_for_atomic() {
 
 engine::access::access(engine& e) : engine_(e) {
     e.lock();
-    if (!e.atomic_ && e.interrupted_.empty()) return;
     std::unique_lock unless_it_fails(e.loop_, std::adopt_lock);
-    e.check_task();
+    if (e.atomic_ || !e.interrupted_.empty()) e.check_task();
+    if (!e.atomic_ && !e.depth_ && !e.has_ended_)
+        for (auto const& siblings : e.followed_) siblings->catch_up();
+    ++e.depth_;
     unless_it_fails.release();
 }
 
@@ -282,7 +252,10 @@ receipt engine::commit_atomic(std::uint64_t id) {
     std::unique_ptr<engine, void (*)(engine*)> const ends(this, [](engine* e) { e->end_atomic(); });
     if (atomic_->thread != std::this_thread::get_id())
         throw_bad_call("this atomic was undone, because it has begun on another thread; begin and end it on one");
-    return atomic_->scope->commit();
+    auto const before = turns().counts();
+    auto made = atomic_->scope->commit();
+    turns().require_kept_since(before);
+    return made;
 }
 
 void engine::undo_atomic(std::uint64_t id) {

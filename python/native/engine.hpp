@@ -7,11 +7,13 @@
 //     while it waits for the lock. In a free-threaded Python, "has the GIL" means that the thread is attached.
 //   - The GIL guards no data of this module. Constant snapshots need no lock, and all else has the engine's or its own.
 //   - An open atomic keeps all other threads out, also between calls. They wait for its end without the GIL.
+//   - Each access first takes what the other workers of the folder have, and each change is sealed before it returns.
 //   - Python has C++ objects only as `held`, which any thread may drop at any time.
 //   - An engine is never destroyed. A forked child closes the sockets and files of its parent's, and makes its own.
 //
 // Folder python/native/: the C++ half of the Python package. Read next: mailbox.hpp (calls that wait).
 #pragma once
+#include "marks.hpp"
 #include <dunlin/lib/call/function_view.hpp>
 #include <dunlin/lib/dynamic.hpp>
 #include <dunlin/lib/locked_loop.hpp>
@@ -21,6 +23,10 @@
 #include <nanobind/nanobind.h>
 #include <set>
 #include <thread>
+
+namespace dunlin {
+class sibling_rings;
+}
 
 namespace dunlin::python {
 
@@ -66,23 +72,13 @@ public:
     /// Destroys the object under the lock, now or soon. In a forked child, it stays.
     void dispose(void* object, void (*destroy)(void*));
     /// Calls `begin` under the lock, and runs what follows on this thread, until the call has ended or must wait. With
-    /// `uses_disk`, it also reads and commits, unless the thread has an event loop.
-    void call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool uses_disk);
+    /// `disk`, it also reads and commits. A thread with an event loop makes at most a quick commit, and only `in_loop`.
+    void call_here(std::function<void()> const& begin, std::function<bool()> has_ended, bool disk, bool in_loop);
+    /// These two need the lock.
+    open_turns& turns() { return loop_.turns(); }
+    void follow(std::shared_ptr<sibling_rings> siblings);
     /// A Python function that tells whether this thread may block.
     static inline constinit std::atomic<PyObject*> may_block = nullptr;
-    /// Notes that the running request may change something (python/dunlin/_middleware.py). Call it without the lock.
-    static void mark_change() {
-        if (request_mark) mark_request();
-    }
-    /// The same for the space in which it does so.
-    static void mark_space(std::string_view name) {
-        if (request_mark && !name.empty() && name != "main") add_space_of_request(name);
-    }
-    static void add_space_of_request(std::string_view name);
-    /// The spaces that were changed outside of any request since unmarked_changes had this value.
-    static std::vector<std::string> unmarked_spaces_since(std::uint64_t number);
-    static inline constinit std::atomic<PyObject*> request_mark = nullptr, request_spaces = nullptr; // ContextVars
-    static inline constinit std::atomic<std::uint64_t> unmarked_changes = 0;
     /// If the caller is in a transaction (python/dunlin/_attempt.py), notes a change that is part of it, and refuses
     /// any other. Call it without the lock.
     static void mark_transaction(function_view<bool()> is_part);
@@ -102,7 +98,10 @@ public:
     class access {
     public:
         explicit access(engine& e);
-        ~access() { engine_.loop_.unlock(); }
+        ~access() {
+            --engine_.depth_;
+            engine_.loop_.unlock();
+        }
         access(access const&) = delete;
         access& operator=(access const&) = delete;
 
@@ -110,19 +109,31 @@ public:
         void require_no_atomic() const;
         bool is_in_atomic() const { return engine_.atomic_.has_value(); }
 
-    private:
+    protected:
         engine& engine_;
     };
-    /// An access that changes fields. Their turn ends at once, but at most once in a millisecond.
+    /// An access that changes fields. Its end seals them, and throws if they are not kept.
     class change : access {
     public:
-        explicit change(engine& e) : access((mark_change(), e)) {
+        /// Sets `is_refused` if it ends with an exception, and has changed nothing.
+        change(engine& e, bool& is_refused)
+            : access(e), before_(e.turns().counts()), is_refused_(is_refused), statement_(e.loop_) {
             ++e.changes_;
-            locked_loop::is_changing = true;
         }
-        ~change() { locked_loop::is_changing = false; }
+        ~change() noexcept(false) {
+            engine_.turns().end_all();
+            if (std::uncaught_exceptions())
+                is_refused_ = engine_.turns().counts().touched == before_.touched;
+            else
+                engine_.turns().require_kept_since(before_);
+        }
         change(change const&) = delete;
         change& operator=(change const&) = delete;
+
+    private:
+        open_turns::tally before_;
+        bool& is_refused_;
+        locked_loop::statement statement_;
     };
 
     /// An atomic belongs to the task that has begun it. If another task of that thread uses a node, the first has
@@ -159,12 +170,13 @@ private:
     std::set<std::uint64_t> interrupted_;
     std::function<bool()> halts_program_;
     bool halts_all_ = false;
+    int depth_ = 0; // of the accesses of the thread that has the lock
+    std::vector<std::shared_ptr<sibling_rings>> followed_;
 
     engine();
     void lock();
     void wait_for_atomic();
     void check_task();
-    static void mark_request();
     // These two need the lock.
     bool is_open(std::uint64_t id) const;
     void end_atomic();
@@ -186,17 +198,17 @@ public:
         return {box_->of, std::move(above), std::move(other)};
     }
 
-    /// These two call f with the object. f must not use Python.
+    /// These two call f with the object. f must not use Python. It may set `is_declined` if it has done nothing.
     template <class F> auto read(F f) const {
         if (needs_no_lock(box_->value)) return f(box_->value);
         engine::access const locked(box_->of);
         return f(box_->value);
     }
-    template <class F> auto change(F f) const {
+    template <class F> auto change(F f, bool const& is_declined = false) const {
         if (engine::transaction_mark) [[unlikely]]
             engine::mark_transaction([this] { return is_in_transaction(); });
-        mark_space();
-        engine::change const locked(box_->of);
+        marks_at_end marking{*this, is_declined};
+        engine::change const locked(box_->of, marking.is_refused);
         if constexpr (std::same_as<T, dynamic_field>) {
             auto const moment = box_->value.hold_time();
             box_->value.refuse_revival();
@@ -205,9 +217,11 @@ public:
             return f(box_->value);
         }
     }
-    void mark_space() const {
-        if constexpr (std::same_as<T, dynamic_field>) engine::mark_space(box_->value.space_name());
-        if constexpr (std::same_as<T, dynamic_objects>) engine::mark_space(box_->value.space().name());
+    /// Empty for `main`, and for what belongs to no ordinary space.
+    std::string_view space_name() const {
+        if constexpr (std::same_as<T, dynamic_field>) return box_->value.space_name();
+        if constexpr (std::same_as<T, dynamic_objects>) return box_->value.space().name();
+        return {};
     }
     /// For the engine's thread, for code under an access, and for what never changes.
     T& get() const { return box_->value; }
@@ -226,6 +240,14 @@ private:
         box(engine& e, std::shared_ptr<void> above, T&& own) : of(e), node(std::move(above)), value(std::move(own)) {}
     };
     std::shared_ptr<box> box_;
+    struct marks_at_end {
+        held const& changed;
+        bool const& is_declined;
+        bool is_refused = false;
+        ~marks_at_end() noexcept(false) {
+            if (!is_refused && !is_declined && marks::variable) marks::note_change(changed.space_name());
+        }
+    };
 
     static std::shared_ptr<box> boxed(engine& e, std::shared_ptr<void>&& node, T&& value) {
         if constexpr (std::same_as<T, dynamic_field>)

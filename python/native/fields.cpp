@@ -411,7 +411,8 @@ void bind_counters(nb::class_<any_field>& c) {
         .def("spend", [](any_field const& f, std::int64_t n, double timeout) {
             auto const deadline = from_seconds(timeout);
             return operation(
-                f, [&](dynamic_field const& d, auto done) { d.spend(n, deadline, std::move(done)); }, holding(f));
+                       f, [&](dynamic_field const& d, auto done) { d.spend(n, deadline, std::move(done)); }, holding(f))
+                .as_change(f.space_name());
         });
 }
 } // namespace

@@ -61,6 +61,8 @@ void operation::state::fail(boost::system::error_code ec) {
 }
 
 void operation::state::finish(for_python result) {
+    turns.end_all();
+    after = turns.counts();
     value = std::move(result);
     has_ended = true;
     if (auto const who = std::exchange(waiter, std::nullopt)) who->first.put(later(who->second));
@@ -70,8 +72,7 @@ void operation::begin(run_by who, std::function<void()> const& start) const {
     auto& e = state_->its_engine();
     if (who != run_by::engine)
         return e.call_here(
-            start, [this] { return is_done(); }, who == run_by::caller_with_disk);
-    engine::mark_change(); // some of these calls do
+            start, [this] { return is_done(); }, who != run_by::caller, who == run_by::caller_with_commit);
     engine::access const locked(e);
     locked.require_no_atomic();
     start();
@@ -91,7 +92,9 @@ nb::object operation::result() const {
     state_->its_engine().require_own_process();
     auto const& s = own_state();
     if (!s.has_ended) throw_bad_call("this operation has not ended");
+    if (changed_space_ && (!s.failure || s.after.touched != s.before.touched)) marks::note_change(*changed_space_);
     if (s.failure) std::rethrow_exception(s.failure);
+    if (changed_space_ && s.after.unkept != s.before.unkept) open_turns::throw_unkept();
     return s.value();
 }
 

@@ -43,7 +43,7 @@ private:
 };
 
 /// Which thread works for an operation, see engine::call_here().
-enum class run_by : std::uint8_t { engine, caller, caller_with_disk };
+enum class run_by : std::uint8_t { engine, caller, caller_with_disk, caller_with_commit };
 
 class operation {
 public:
@@ -51,13 +51,14 @@ public:
     /// successful answer on the engine's thread, and returns a for_python.
     template <class T, class Start, class Convert>
     operation(held<T> const& of, Start start, Convert convert, run_by who = run_by::engine)
-        : state_(of.with(std::make_unique<state>(of.its_engine().executor()))) {
+        : state_(of.with(std::make_unique<state>(of.its_engine()))) {
         auto done = [kept = *state_, convert](auto failure, auto... value) {
             auto& s = *kept.get();
             s.fail(failure);
             s.finish(s.failure ? for_python() : convert(std::move(value)...));
         };
         begin(who, [&] {
+            own_state().before = own_state().turns.counts();
             start(of.get(), boost::asio::bind_cancellation_slot(
                                 own_state().signal.slot(),
                                 boost::asio::bind_executor(of.its_engine().executor(), std::move(done))));
@@ -75,23 +76,32 @@ public:
     bool has_ended(mailbox const& box, std::uint64_t token) const;
     bool is_done() const { return !state_ || own_state().has_ended; }
     nb::object result() const;
+    /// Its result() then marks the request, and throws if the change is not kept.
+    operation&& as_change(std::string_view space = {}) && {
+        changed_space_ = space;
+        return std::move(*this);
+    }
     void cancel() const;
 
 private:
     struct state {
+        open_turns& turns;
         stop_signal signal;
-        std::atomic<bool> has_ended = false; // after that, the next two do not change
+        open_turns::tally before;
+        std::atomic<bool> has_ended = false; // after that, the next three do not change
+        open_turns::tally after;
         std::exception_ptr failure;
         for_python value;
         std::optional<std::pair<mailbox, std::uint64_t>> waiter;
 
-        explicit state(any_io_executor executor) : signal(std::move(executor)) {}
+        explicit state(engine& e) : turns(e.turns()), signal(e.executor()) {}
         void fail(boost::system::error_code ec);
         void fail(std::exception_ptr const& thrown) { failure = thrown; }
         void finish(for_python result);
     };
     std::optional<held<std::unique_ptr<state>>> state_;
     nb::object result_; // if there is no state
+    std::optional<std::string> changed_space_;
 
     state& own_state() const { return *state_->get(); }
     void begin(run_by who, std::function<void()> const& start) const;

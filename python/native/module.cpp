@@ -86,5 +86,6 @@ NB_MODULE(_native, m) {
     bind_nodes(m);
     bind_transactions(m);
     bind_siblings(m);
+    bind_marks(m);
     bind_inspector(m);
 }

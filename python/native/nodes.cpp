@@ -145,6 +145,39 @@ bool must_keep_rights(node const& it) {
     });
 }
 
+/// True if all nodes of the cluster have their files on the disk of this one.
+bool is_one_machine(node const& it) {
+    auto const* const links = it.body()->members.links();
+    if (!links) return true;
+    auto const& view = links->roster.view();
+    auto const& context = it.body()->context;
+    auto const is_here = [&, self = it.id()](node_id const& n) {
+        if (n == self) return true;
+        auto const found = view.disks.find(n);
+        return context.has_file() && view.members.contains(n) && found != view.disks.end() &&
+               found->second == context.settings.disk();
+    };
+    return view.is_founded && std::ranges::all_of(view.members, is_here) && std::ranges::all_of(view.others, is_here) &&
+           std::ranges::all_of(links->roster.linked(), [&](auto const& one) { return is_here(one.first); });
+}
+
+/// Unlike node::space(), it opens nothing.
+std::optional<held<dynamic_objects>> held_space(any_node const& n, std::string const& name) {
+    engine::access const locked(n.its_engine());
+    auto const& all = n.get().body()->spaces.all();
+    auto const found = all.find(name);
+    if (found == all.end() || found->second->context().ended()) return std::nullopt;
+    return n.with(dynamic_objects(space(found->second, n.get().body())));
+}
+
+std::vector<std::string> named_spaces(node const& it) {
+    std::vector<std::string> all;
+    auto& spaces = it.body()->spaces;
+    for (auto const& [name, _] : spaces.all())
+        if (name != "main" && !name.starts_with("dunlin") && !spaces.is_shard(name)) all.push_back(name);
+    return all;
+}
+
 void bind_life(nb::class_<any_node>& c) {
     c.def("start", start_node)
         .def("stop", stop_node)
@@ -157,6 +190,9 @@ void bind_life(nb::class_<any_node>& c) {
         .def("leave", leave_cluster)
         .def("is_live", [](any_node const& n) { return live_answer(n.read(std::mem_fn(&node::readiness))).ok; })
         .def("meet", meet_node)
+        .def("is_one_machine", [](any_node const& n) { return n.read(is_one_machine); })
+        .def("held_space", held_space)
+        .def("named_spaces", [](any_node const& n) { return n.read(named_spaces); })
         .def("must_keep_rights", [](any_node const& n) { return outside_atomics(n, must_keep_rights); })
         .def("would_leave_with_disk",
              [](any_node const& n) {
@@ -293,17 +329,19 @@ void bind_jobs(nb::module_& m) {
                                      each = in_ms(period)](job_queue const& it, auto done) {
                      it.remind(id, at, bytes, each, std::move(done));
                  };
-                 return operation(q, start, holding(q));
+                 return operation(q, start, holding(q)).as_change();
              })
         .def("cancel",
              [](any_queue const& q, std::string const& id) {
                  return operation(
-                     q, [&](job_queue const& it, auto done) { it.cancel(id, std::move(done)); }, holding(q));
+                            q, [&](job_queue const& it, auto done) { it.cancel(id, std::move(done)); }, holding(q))
+                     .as_change();
              })
         .def("retry",
              [](any_queue const& q, std::string const& id) {
                  return operation(
-                     q, [&](job_queue const& it, auto done) { it.retry(id, std::move(done)); }, holding(q));
+                            q, [&](job_queue const& it, auto done) { it.retry(id, std::move(done)); }, holding(q))
+                     .as_change();
              })
         .def("failed",
              [](any_queue const& q, std::size_t limit) {

@@ -105,11 +105,9 @@ template <class T> for_python as_written(held<T> const& of, dynamic_type type, w
 }
 
 template <class T, class Make, class Convert> nb::object writing(held<T> const& of, Make make, Convert convert) {
-    engine::mark_change();
-    of.mark_space();
     if (engine::transaction_mark && !std::same_as<T, query_scope>)
         engine::mark_transaction([] { return false; }); // see note_write()
-    return nb::cast(spawning(of, make, convert));
+    return nb::cast(spawning(of, make, convert).as_change(of.space_name()));
 }
 
 /// Returns the result if nothing must wait, and otherwise an operation. With `sought`, it is get_or_create().
@@ -118,9 +116,15 @@ template <class T> nb::object write_one(held<T> const& of, dynamic_type type, st
                                         nb::handle sought) {
     auto r = request_of(type, how, key, states, life);
     if (!sought.is_none()) service::share_life(r);
-    if constexpr (std::same_as<T, dynamic_objects>)
-        if (auto done = of.change([&](T const& all) { return service::in_space::write_at_once(all.space(), r); }))
-            return as_written(of, type, std::move(*done))();
+    if constexpr (std::same_as<T, dynamic_objects>) {
+        bool must_wait = false;
+        auto const at_once = [&](T const& all) {
+            auto done = service::in_space::write_at_once(all.space(), r);
+            must_wait = !done;
+            return done;
+        };
+        if (auto done = of.change(at_once, must_wait)) return as_written(of, type, std::move(*done))();
+    }
     auto const get = sought.is_none() ? nullptr : getter_of(type, sought);
     auto const make = [&](query_scope const& in) {
         return get ? service::write_unless_found(in, std::move(r), std::bind_front(get, in))

@@ -71,6 +71,9 @@ void bind_siblings(nb::module_& m) {
         n.read([&](node const& it) { it.body()->spaces.at("main")->features().attach(made); });
         return n.with(made);
     });
+    m.def("follow_siblings", [](held<node> const& n) {
+        n.read([&](node const& it) { n.its_engine().follow(it.body()->spaces.siblings()); });
+    });
     m.def("linked", [](held<node> const& n) {
         return n.read([](node const& it) {
             std::vector<std::string> all;

@@ -68,7 +68,7 @@ std::optional<any_field> object_at_once(any_space const& s, dynamic_type type, s
     engine::access const locked(s.its_engine());
     auto const& all = s.get();
     if (locked.is_in_atomic()) return s.with(all.open_now(type, key));
-    auto found = all.space().synced() && is_plain_key(key) ? all.local(type, key) : dynamic_ref();
+    auto found = all.space().body()->is_current() && is_plain_key(key) ? all.local(type, key) : dynamic_ref();
     return found ? std::optional(s.with(std::move(found))) : std::nullopt;
 }
 
@@ -101,7 +101,7 @@ std::vector<std::optional<any_field>> objects_at_once(any_space const& s, dynami
     auto const& all = s.get();
     if (locked.is_in_atomic()) {
         for (std::size_t k = 0; k < keys.size(); ++k) found[k] = s.with(all.open_now(type, keys[k]));
-    } else if (all.space().synced() && std::ranges::all_of(keys, is_plain_key)) {
+    } else if (all.space().body()->is_current() && std::ranges::all_of(keys, is_plain_key)) {
         auto place = found.begin();
         for (auto& one : all.local_many(type, keys)) {
             if (one) *place = s.with(std::move(one));
@@ -122,7 +122,13 @@ nb::list instances_at_once(nb::pointer_and_handle<any_space> s, nb::type_object 
 
 operation saving(held<receipt> const& r, bool may_block) {
     auto const start = [](receipt const& made, auto done) { made.saved(std::move(done)); };
-    return {r, start, may_block ? run_by::caller_with_disk : run_by::caller};
+    return {r, start, may_block ? run_by::caller_with_commit : run_by::caller};
+}
+
+/// Like seal().saved(True), for each answer of a web application.
+operation saving_all(any_space const& s) {
+    auto const start = [](dynamic_objects& all, auto done) { all.seal_all().saved(std::move(done)); };
+    return {s, start, run_by::caller_with_commit};
 }
 
 void bind_objects(nb::module_& m) {
@@ -170,6 +176,7 @@ void bind_objects(nb::module_& m) {
                  return operation(s, [&](auto& all, auto done) { all.space().drop(how, std::move(done)); });
              })
         .def("seal", [](any_space const& s) { return outside_atomic(s, std::mem_fn(&dynamic_objects::seal_all)); })
+        .def("save", saving_all)
         .def("push", [](any_space const& s) { s.read([](auto& all) { all.space().body()->push(); }); })
         .def("reach",
              [](any_space const& s, std::string const& token, double timeout) {
@@ -204,12 +211,6 @@ void bind_objects(nb::module_& m) {
         .def("undo", &python_atomic::undo)
         .def("interrupt", &python_atomic::interrupt);
     m.def("ask_before_blocking", [](nb::callable may_block) { engine::may_block = may_block.release().ptr(); });
-    m.def("mark_changes_in", [](nb::object mark, nb::object spaces) {
-        engine::request_spaces = spaces.release().ptr();
-        engine::request_mark = mark.release().ptr();
-    });
-    m.def("unmarked_changes", [] { return engine::unmarked_changes.load(); });
-    m.def("unmarked_spaces_since", engine::unmarked_spaces_since);
     m.def("lock_acquisitions", [] { return engine::current().count_accesses(); });
     m.def("is_in_atomic", [] { return engine::current().open_atomic_id() != 0; });
     m.def("undo_atomic", [] { engine::current().undo_atomic(0); });

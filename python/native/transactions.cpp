@@ -57,7 +57,7 @@ void bind_calls(nb::module_& m) {
             auto const start = [&](shared_call const& one, auto done) {
                 boost::asio::co_spawn(c.its_engine().executor(), end_attempt(one, result), std::move(done));
             };
-            engine::mark_change();
+            marks::note_change();
             return operation(c, start, run_by::caller_with_disk);
         },
         nb::arg().none());

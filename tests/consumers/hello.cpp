@@ -29,7 +29,7 @@ boost::asio::awaitable<void> greet(dunlin::node& node) {
 
 int main() {
     boost::asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     int status = 1;
     boost::asio::co_spawn(io, greet(node), [&](std::exception_ptr failed) { status = failed ? 1 : 0; });
     io.run();

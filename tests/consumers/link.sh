@@ -268,7 +268,7 @@ gateway() { # PREFIX
 free_ports() {
     local port ports=()
     for name in first second; do
-        DUNLIN_LISTEN=127.0.0.1:0 build/app >"$name" &
+        DUNLIN_DATA=:memory: DUNLIN_LISTEN=127.0.0.1:0 build/app >"$name" &
         wait_for 'knows of 1 visits' "$name"
         ports+=("$(sed -n 's/ knows.*//p; q' "$name")")
     done

@@ -82,7 +82,7 @@ void cluster::check_alone(std::size_t i) {
     auto copy = folder_ / "alone";
     std::filesystem::remove_all(copy);
     std::filesystem::create_directory(copy);
-    for (auto ending : {".db", ".db-wal", ".db.identity"})
+    for (auto ending : {".db", ".db-wal", ".db.ring", ".db.identity"})
         if (std::filesystem::exists(file(i, ending)))
             std::filesystem::copy(file(i, ending), copy / (std::string("n") + ending));
     auto data = (copy / "n.db").string();

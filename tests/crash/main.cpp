@@ -6,11 +6,13 @@
 namespace {
 
 constexpr char const* usage =
-    R"(dunlin_crash [--rounds N] [--faults N] [--nodes N] [--seed S] [--only rounds|faults|networks]
+    R"(dunlin_crash [--rounds N] [--faults N] [--nodes N] [--seed S] [--only rounds|threads|faults|networks]
 
 rounds    N times (8): nodes (3) as processes under load on loopback, `kill -9` of one, two or all at a random moment.
           Each that was killed is looked at alone before it starts again: what it confirmed as saved is there, nothing
           that nobody attempted, no change half; every few rounds all are equal.
+threads   N times (--rounds): `kill -9` of a threaded_node while it starts, or its threads make changes. Each change
+          that had returned is there, although nobody waited for the disk.
 faults    N times (8) a write or a sync of a node's file that fails (LD_PRELOAD): it goes on, says so, and after a
           restart all that was confirmed is there.
 networks  five nodes in network namespaces of their own; narrow links with loss and delay, cuts; kills meanwhile.
@@ -26,6 +28,7 @@ bool number(char const* text, long& n) {
 
 int main(int argc, char** argv) {
     if (argc > 1 && !std::strcmp(argv[1], "node")) return crash::run_node(argc, argv);
+    if (argc == 4 && !std::strcmp(argv[1], "threaded")) return crash::run_threads(argv[2], argv[3]);
     long rounds = 8, faults = 8, nodes = 3, seed = long(::getpid());
     std::string only;
     for (int k = 1; k < argc; k += 2) {
@@ -49,6 +52,7 @@ int main(int argc, char** argv) {
         auto wants = [&](char const* what) { return only.empty() || only == what; };
         if (wants("rounds"))
             crash::kill_at_random(folder.path / "rounds", rounds, std::size_t(nodes), std::uint64_t(seed));
+        if (wants("threads")) crash::kill_threads(folder.path / "threads", rounds, std::uint64_t(seed));
         if (wants("faults")) crash::fail_calls(folder.path / "faults", faults, std::uint64_t(seed));
         if (wants("networks")) crash::cut_networks(folder.path / "networks", std::uint64_t(seed));
         return 0;

@@ -174,6 +174,7 @@ struct over_file {
         each_series(spans, bytes, [&](std::uint32_t n, series const& one) {
             if (n == f.space) body->recovery().replay(1, one);
         });
+        body->recovery().end_replay();
         body->recovery().start([this] { started = true; });
         f.poll();
     }

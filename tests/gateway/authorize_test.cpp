@@ -145,7 +145,7 @@ TEST(gateway_authorize, replaces_the_token_only_if_the_options_say_so) {
     EXPECT_EQ(g.patch("/v1/main/cart/ada", add, ada).status(), 401);
     EXPECT_EQ(g.patch("/v1/main/cart/ada", add, "Authorization: Bearer 0123456789abcdef\r\n").status(), 403);
     asio::io_context io;
-    dunlin::node node(io.get_executor(), dunlin::options());
+    dunlin::node node(io.get_executor(), dunlin::options().data(":memory:"));
     dunlin::gateway open(node, dunlin::gateway_options().listen("127.0.0.1:0").behind_tls_proxy().anonymous());
     EXPECT_THROW(open.start(), boost::system::system_error);
 }

@@ -89,7 +89,7 @@ class running {
 
 public:
     explicit running(dunlin::gateway_options o = dunlin::gateway_options(),
-                     dunlin::options const& of_node = dunlin::options())
+                     dunlin::options const& of_node = dunlin::options().data(":memory:"))
         : node_(io_.get_executor(), of_node) {
         thread_ = std::thread([this] { io_.run(); });
         run(start(std::move(o.listen("127.0.0.1:0"))));

@@ -13,7 +13,9 @@ using dunlin::awaitable, gateway_test::browser, gateway_test::page;
 /// A node that has a name and a gateway, and that listens for other nodes.
 struct served : gateway_test::running {
     explicit served(dunlin::gateway_options o = dunlin::gateway_options())
-        : running(std::move(o), dunlin::options().name("node1").listen("127.0.0.1:0").memory(std::size_t(2) << 30)) {}
+        : running(std::move(o),
+                  dunlin::options().data(":memory:").name("node1").listen("127.0.0.1:0").memory(std::size_t(2) << 30)) {
+    }
     std::string inspector() const { return "http://" + address() + "/inspector"; }
 };
 
@@ -328,7 +330,7 @@ TEST_F(heavy_inspector, an_alarm_that_has_ended_looks_ended) {
 }
 
 TEST_F(heavy_inspector, shows_voters_owners_and_queues_once_there_are_decisions) {
-    gateway_test::running s(dunlin::gateway_options(), dunlin::options().name("<i>node1"));
+    gateway_test::running s(dunlin::gateway_options(), dunlin::options().data(":memory:").name("<i>node1"));
     browser b;
     b.resize(1280, 900);
     b.open("http://" + s.address() + "/inspector");

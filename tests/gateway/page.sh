@@ -8,7 +8,7 @@ trap 'kill "$server" 2>/dev/null; wait "$server" 2>/dev/null; rm -rf "$work"' EX
 cd "$work"
 
 mkfifo said
-"$program" 127.0.0.1:0 >said &
+DUNLIN_DATA=:memory: "$program" 127.0.0.1:0 >said &
 server=$!
 read -r url <said || { echo "$program did not start" >&2; exit 1; }
 

@@ -15,7 +15,7 @@ work=$(mktemp -d "${TMPDIR:-/tmp}/dunlin-schemathesis-XXXXXX")
 trap 'kill "$server" 2>/dev/null; rm -rf "$work"' EXIT
 cd "$work"
 mkfifo said
-"$program" 127.0.0.1:0 >said &
+DUNLIN_DATA=:memory: "$program" 127.0.0.1:0 >said &
 server=$!
 read -r url <said
 

@@ -216,8 +216,9 @@ TEST(gateway_server, another_node_knows_the_first_answer_once_there_are_copies) 
 }
 
 TEST(gateway_server, a_spend_waits_for_its_rights_if_the_request_asks) {
-    running first(dunlin::gateway_options(), dunlin::options().listen("127.0.0.1:0"));
-    running second(dunlin::gateway_options(), dunlin::options().listen("127.0.0.1:0").join(first.node().address()));
+    running first(dunlin::gateway_options(), dunlin::options().data(":memory:").listen("127.0.0.1:0"));
+    running second(dunlin::gateway_options(),
+                   dunlin::options().data(":memory:").listen("127.0.0.1:0").join(first.node().address()));
     auto const deposit = first.patch(home, R"({"op":"deposit","path":"/coins","value":100})");
     auto const token = deposit.text.substr(deposit.text.find("Dunlin-Token: ") + 14);
     auto const waiting = home + "?wait=rights&reach=" + token.substr(0, token.find('\r'));

@@ -24,8 +24,8 @@ dunlin::awaitable<bool> may(dunlin::access a) {
 }
 
 struct two_nodes {
-    running holder{{}, dunlin::options().listen("127.0.0.1:0")};
-    running front{{}, dunlin::options().listen("127.0.0.1:0").join(holder.run(address()))};
+    running holder{{}, dunlin::options().data(":memory:").listen("127.0.0.1:0")};
+    running front{{}, dunlin::options().data(":memory:").listen("127.0.0.1:0").join(holder.run(address()))};
     dunlin::shard_options const terms = dunlin::shard_options().shards(4).copies(1);
 
     dunlin::awaitable<std::string> address() { co_return holder.node().address(); }

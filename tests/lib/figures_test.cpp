@@ -49,7 +49,7 @@ TEST(threads_figures, of_a_space_on_another_executor_come_to_the_node) {
     std::optional<dunlin::node> node;
     std::optional<dunlin::space> space;
     home.call([&] {
-        node.emplace(home.io.get_executor());
+        node.emplace(home.io.get_executor(), dunlin::options().data(":memory:"));
         space.emplace(node->space("far", elsewhere.io.get_executor()));
     });
     elsewhere.run([&]() -> boost::asio::awaitable<void> {

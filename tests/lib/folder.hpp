@@ -1,11 +1,14 @@
 // A temporary folder for one test, in TMPDIR. The destructor deletes it.
 #pragma once
+#include <dunlin/lib/options.hpp>
 #include <filesystem>
 #include <stdexcept>
 #include <stdlib.h>
 #include <string>
 
 namespace dunlin::test {
+
+inline dunlin::options in_memory() { return dunlin::options().data(":memory:"); }
 
 struct temporary_folder {
     std::filesystem::path path;

@@ -39,11 +39,12 @@ template <class T, class Holds> asio::awaitable<void> until(dunlin::ref<T> r, Ho
 
 TEST(links, carry_changes_both_ways) {
     asio::io_context io;
-    dunlin::node a{io.get_executor(), dunlin::options().listen("127.0.0.1:0").name("a")};
+    dunlin::node a{io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0").name("a")};
     a.on_alarm([](std::string const& t) { std::cerr << "a: " << t << "\n"; });
     run(io, [&]() -> asio::awaitable<void> {
         co_await a.start();
-        dunlin::node b{io.get_executor(), dunlin::options().listen("127.0.0.1:0").join(a.address()).name("b")};
+        dunlin::node b{io.get_executor(),
+                       dunlin::options().data(":memory:").listen("127.0.0.1:0").join(a.address()).name("b")};
         b.on_alarm([](std::string const& t) { std::cerr << "b: " << t << "\n"; });
         dunlin::ref<tally> at_a = co_await a.open<tally>("t");
         at_a->hits += 3;
@@ -86,12 +87,13 @@ TEST(links, confirm_durable_copies) {
 
 TEST(links, break_off_when_a_node_is_destroyed_and_its_executor_runs_on) {
     asio::io_context io;
-    dunlin::node a{io.get_executor(), dunlin::options().listen("127.0.0.1:0").name("a")};
+    dunlin::node a{io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0").name("a")};
     run(io, [&]() -> asio::awaitable<void> {
         co_await a.start();
         dunlin::ref<tally> at_a = co_await a.open<tally>("t");
         for (int k = 1; k <= 3; ++k) {
-            dunlin::node b{io.get_executor(), dunlin::options().listen("127.0.0.1:0").join(a.address()).name("b")};
+            dunlin::node b{io.get_executor(),
+                           dunlin::options().data(":memory:").listen("127.0.0.1:0").join(a.address()).name("b")};
             dunlin::ref<tally> at_b = co_await b.open<tally>("t");
             at_b->hits += 1;
             b.seal();

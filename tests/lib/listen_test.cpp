@@ -18,10 +18,10 @@ struct start_result {
     std::string address;
 };
 
-start_result try_start(dunlin::options const& o) {
+start_result try_start(dunlin::options o) {
     asio::io_context io;
     start_result r;
-    dunlin::node node{io.get_executor(), o};
+    dunlin::node node{io.get_executor(), o.data(":memory:")};
     auto work = [&]() -> asio::awaitable<void> {
         auto [ec] = co_await node.start(asio::as_tuple(asio::deferred));
         r.error = ec;
@@ -95,10 +95,10 @@ TEST(listening, with_a_key_that_cannot_be_read_starts_nothing) {
 
 TEST(listening, on_a_taken_port_is_one_clear_error) {
     asio::io_context io;
-    dunlin::node first{io.get_executor(), dunlin::options().listen("127.0.0.1:0")};
+    dunlin::node first{io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0")};
     auto work = [&]() -> asio::awaitable<void> {
         co_await first.start();
-        dunlin::node second{io.get_executor(), dunlin::options().listen(first.address())};
+        dunlin::node second{io.get_executor(), dunlin::options().data(":memory:").listen(first.address())};
         auto [ec] = co_await second.start(asio::as_tuple(asio::deferred));
         EXPECT_EQ(ec, boost::system::errc::address_in_use);
         co_await second.stop();

@@ -72,7 +72,7 @@ TEST(messages, of_addresses_name_the_option_and_the_text) {
                      {"options.join '" + std::string(bad) + "'"});
     }
     expect_error(options().listen("127.0.0.1:0").announce("bar"), net_error::bad_address, {"options.announce 'bar'"});
-    expect_error(options().listen("0.0.0.0:0"), node_errc::refused_listen,
+    expect_error(options().data(":memory:").listen("0.0.0.0:0"), node_errc::refused_listen,
                  {"options.listen '0.0.0.0:0'", "dunlin key new"});
 }
 
@@ -103,7 +103,7 @@ TEST(messages, of_a_misspelt_variable_come_once) {
     ::setenv("DUNLIN_PORT", "tcp://10.0.0.1:7700", 1);
     words lines;
     for (int k = 0; k < 2; ++k) {
-        auto r = start(options::from_env());
+        auto r = start(options::from_env().data(":memory:"));
         EXPECT_FALSE(r.error) << r.error.message();
         lines.insert(lines.end(), r.lines.begin(), r.lines.end());
     }
@@ -113,9 +113,17 @@ TEST(messages, of_a_misspelt_variable_come_once) {
     expect_words(lines[0], {"DUNLIN_DTA", "DUNLIN_DATA?"});
 }
 
+TEST(messages, of_a_node_without_data_or_join_name_both_remedies) {
+    ::setenv("DUNLIN_DATA", "", 1);
+    auto const forgotten = options::from_env();
+    ::unsetenv("DUNLIN_DATA");
+    for (auto const& o : {options(), forgotten, options().listen("127.0.0.1:0"), options().data(":memory:").data("")})
+        expect_error(o, node_errc::bad_option, {"DUNLIN_DATA", "data=\":memory:\""});
+}
+
 TEST(messages, of_key_files_name_the_file) {
     dunlin::test::temporary_folder folder;
-    auto with = [](std::string const& file) { return options().key_file(file); };
+    auto with = [](std::string const& file) { return options().data(":memory:").key_file(file); };
     auto missing = folder.file("missing"), no_folder = folder.file("no/key"), path = folder.path.string();
     expect_error(with(missing), net_error::key_unreadable, {"options.key_file '" + missing + "'", "no such file"});
     expect_error(with(no_folder), net_error::key_unreadable, {no_folder, "no folder '" + folder.file("no") + "'"});
@@ -150,7 +158,7 @@ TEST(messages, of_a_key_that_every_user_can_read_are_one_warning) {
     // Docker Swarm and Kubernetes let every user read a secret, and the file belongs to another user.
     auto file = write_file(folder.file("secret"), new_key(), 0444);
     ASSERT_EQ(::chown(file.c_str(), 12345, 12345), 0);
-    auto r = start(options().key_file(file));
+    auto r = start(options().data(":memory:").key_file(file));
     EXPECT_FALSE(r.error) << r.error.message();
     ASSERT_EQ(r.lines.size(), 1u);
     expect_words(r.lines[0], {"warning", file, "chmod o-rwx"});
@@ -176,7 +184,7 @@ TEST(messages, of_data_that_is_no_path_say_so_and_nothing_is_made) {
 
 TEST(messages, of_names_and_keys_name_them) {
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     boost::system::error_code error;
     auto take = [&](boost::system::error_code ec, auto) { error = ec; };
     node.open<greeting>("a\nb\xff", take);
@@ -199,7 +207,7 @@ TEST(messages, of_what_is_taken_name_it) {
     while (!ready) io.run_one();
     expect_error(options().data(file), store_errc::locked, {"options.data '" + file + "'", "another process"});
     auto in_use = boost::system::error_code(EADDRINUSE, boost::system::system_category());
-    expect_error(options().listen(first.address()), in_use,
+    expect_error(options().data(":memory:").listen(first.address()), in_use,
                  {"options.listen '" + first.address() + "'", "another port"});
 }
 
@@ -264,7 +272,7 @@ std::pair<words, words> lines_of_two(std::string const& key_a, std::string const
                                      std::string const& option = "join") {
     asio::io_context io;
     words a_wrote, b_wrote;
-    dunlin::node a{io.get_executor(), options().listen("127.0.0.1:0").key_file(key_a)};
+    dunlin::node a{io.get_executor(), options().data(":memory:").listen("127.0.0.1:0").key_file(key_a)};
     a.body()->context.alarms.write_line = [&](std::string const& line) { a_wrote.push_back(line); };
     bool ready = false;
     a.start([&](boost::system::error_code) { ready = true; });

@@ -34,7 +34,7 @@ template <class F> void run(asio::io_context& io, F f) {
 
 TEST(node, serves_reads_and_writes_from_memory) {
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     run(io, [&]() -> asio::awaitable<void> {
         dunlin::ref<player> alice = co_await node.open<player>("alice");
         EXPECT_FALSE(alice.exists());
@@ -68,13 +68,13 @@ TEST(node, keeps_its_state_in_one_file_across_starts) {
             EXPECT_TRUE(r.is_saved());
             if (round % 2) co_await node.stop();
         });
-        if (round % 2 == 0) node = dunlin::node{io.get_executor()};
+        if (round % 2 == 0) node = dunlin::node{io.get_executor(), dunlin::options().data(":memory:")};
     }
 }
 
 TEST(node, undoes_an_atomic_that_throws_or_says_no) {
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     run(io, [&]() -> asio::awaitable<void> {
         dunlin::ref<player> alice = co_await node.open<player>("alice");
         dunlin::ref<player> bob = co_await node.open<player>("bob");
@@ -114,7 +114,7 @@ TEST(node, undoes_an_atomic_that_throws_or_says_no) {
 
 TEST(node, tells_a_watch_the_present_state_and_then_whole_entries) {
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     run(io, [&]() -> asio::awaitable<void> {
         dunlin::ref<player> alice = co_await node.open<player>("alice");
         auto changes = alice.watch();
@@ -198,7 +198,7 @@ TEST(node, lists_the_objects_of_a_type_page_by_page) {
     for (bool file : {false, true}) {
         temporary_folder f;
         asio::io_context io;
-        dunlin::options o;
+        auto o = dunlin::options().data(":memory:");
         if (file) o.data(f.file());
         dunlin::node node{io.get_executor(), o};
         run(io, [&]() -> asio::awaitable<void> {

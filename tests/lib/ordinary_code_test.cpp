@@ -119,7 +119,7 @@ TEST(ordinary_code, random_loops_and_snapshots_outlast_the_changes_of_two_nodes)
 
 struct ordinary_node : testing::Test {
     boost::asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     dunlin::ref<satchel> s = node.local<satchel>("a");
 };
 

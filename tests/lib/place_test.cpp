@@ -215,3 +215,20 @@ TEST(place, of_a_file_that_was_being_moved_aside_is_its_own_again) {
         EXPECT_FALSE(fs::exists(file + ".damaged-1-wal.moving"));
     }
 }
+
+TEST(place, of_a_ring_that_was_deleted_gets_a_new_one) {
+    temporary_folder const f;
+    {
+        keeper k(f.file());
+        ASSERT_FALSE(k.write("first"));
+        for (auto const* const end : {"", "-wal", ".ring"}) ASSERT_TRUE(fs::remove(f.file() + end));
+        ASSERT_FALSE(k.write("second"));
+        k.home.run([&]() -> asio::awaitable<void> {
+            dunlin::ref<note> const x = co_await k.node->open<note>("third");
+            x->n += 1;
+        });
+    }
+    keeper again(f.file());
+    EXPECT_EQ(again.read("third"), 1) << "the node has ended before its next commit";
+    again.stop();
+}

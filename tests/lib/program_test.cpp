@@ -139,7 +139,7 @@ TEST_F(program_of_dunlin, shows_objects_of_any_size_and_with_any_field) {
     auto guard = boost::asio::make_work_guard(io);
     std::thread thread([&] { io.run(); });
     auto on_node = [&](auto work) { return boost::asio::co_spawn(io, std::move(work), boost::asio::use_future).get(); };
-    dunlin::node node(io.get_executor(), dunlin::options().listen("127.0.0.1:0"));
+    dunlin::node node(io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0"));
     auto fill = [&]() -> dunlin::awaitable<void> {
         dunlin::ref<failure_report> f = co_await node.open<failure_report>("f");
         f->error = "no coffee [in the machine]";

@@ -141,6 +141,7 @@ struct space {
         body->recovery().found(held);
         for (auto& row : held.replay)
             each_series(row.spans, row.bytes, [&](auto, series const& s) { body->recovery().replay(row.row, s); });
+        body->recovery().end_replay();
         body->own(writer);
         bool started = false;
         body->recovery().start([&] { started = true; });

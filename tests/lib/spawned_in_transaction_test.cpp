@@ -14,7 +14,7 @@ DUNLIN_OBJECT(voucher, worth, rule)
 
 TEST(a_coroutine_of_the_node, stays_outside_of_the_transaction_in_whose_handler_it_begins) {
     boost::asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     int ended = 0;
     auto const count = [&](std::exception_ptr const& thrown, auto const&) { ended += !thrown; };
     auto const undone = [&](dunlin::transaction) -> dunlin::awaitable<bool> {

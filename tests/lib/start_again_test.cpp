@@ -41,11 +41,11 @@ TEST(starting_again, works_when_the_port_is_free) {
     dunlin::test::temporary_folder f;
     asio::io_context io;
     for (auto data : {std::string(), f.file()}) {
-        dunlin::node first{io.get_executor(), dunlin::options().listen("127.0.0.1:0")};
+        dunlin::node first{io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0")};
         std::optional<dunlin::node> second;
         auto work = [&]() -> asio::awaitable<void> {
             co_await first.start();
-            auto o = dunlin::options().listen(first.address());
+            auto o = dunlin::options().data(":memory:").listen(first.address());
             if (!data.empty()) o.data(data);
             second.emplace(io.get_executor(), o);
             co_await take_over(first, *second, boost::system::errc::address_in_use);

@@ -75,7 +75,7 @@ TEST(stopping, keeps_all_that_busy_sessions_have_written) {
 
 TEST(stopping, refuses_what_comes_later) {
     temporary_folder f;
-    for (auto& o : {dunlin::options().data(f.file()), dunlin::options()}) {
+    for (auto& o : {dunlin::options().data(f.file()), dunlin::options().data(":memory:")}) {
         on_thread home;
         std::optional<dunlin::node> node;
         home.call([&] { node.emplace(home.io.get_executor(), o); });
@@ -121,8 +121,8 @@ TEST(stopping, confirms_what_was_accepted) {
         dunlin::ref<tally> t = co_await node->open<tally>("t");
         t->n += 100;
         auto receipt = node->seal();
-        auto stopping =
-            asio::co_spawn(home.io, [&]() -> asio::awaitable<void> { co_await node->stop(); }, asio::use_future);
+        auto stopping = asio::co_spawn(
+            home.io, [&]() -> asio::awaitable<void> { co_await node->stop(); }, asio::use_future);
         co_await receipt.saved();
         EXPECT_TRUE(receipt.is_saved());
     });

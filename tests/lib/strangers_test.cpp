@@ -54,7 +54,7 @@ struct keyed_node {
         auto file = folder.file("key");
         std::ofstream(file) << key.text() << "\n";
         ::chmod(file.c_str(), 0600);
-        node.emplace(io.get_executor(), dunlin::options().listen("127.0.0.1:0").key_file(file));
+        node.emplace(io.get_executor(), dunlin::options().data(":memory:").listen("127.0.0.1:0").key_file(file));
         node->on_alarm([this](std::string const& text) { alarms.push_back(text); });
         until([this]() -> awaitable<void> { co_await node->start(); });
     }

@@ -69,7 +69,7 @@ void wait_for_ever() { std::latch(1).wait(); }
 
 void change_a_space_beside_an_atomic() {
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     dunlin::ref<tally> one = node.local<tally>("one"), two = node.local<tally>("two");
     std::latch inside(1);
     std::thread other([&] {
@@ -137,7 +137,7 @@ TEST(threads_check, never_reports_a_strand_that_moves_between_four_threads) {
     for (bool in_turn : {true, false}) {
         asio::io_context io;
         auto strand = asio::make_strand(io);
-        dunlin::node node{strand};
+        dunlin::node node{strand, dunlin::options().data(":memory:")};
         std::set<std::thread::id> seen;
         int left = 8;
         for (int k = 0; k < 8; ++k)
@@ -153,7 +153,7 @@ TEST(threads_check, never_reports_a_strand_that_moves_between_four_threads) {
 
 TEST(threads_check, never_reports_one_thread_after_the_other) {
     asio::io_context io;
-    auto node = std::make_unique<dunlin::node>(io.get_executor());
+    auto node = std::make_unique<dunlin::node>(io.get_executor(), dunlin::options().data(":memory:"));
     dunlin::ref<tally> one = node->local<tally>("one");
     one->hits += 1; // on the main thread, before any thread runs the executor
     for (int k = 0; k < 3; ++k)
@@ -184,7 +184,7 @@ TEST(threads_check, never_reports_a_stop_from_another_thread) {
 
 TEST(threads_check, a_stop_that_a_destructor_overtakes_says_so) {
     asio::io_context io;
-    auto node = std::make_unique<dunlin::node>(io.get_executor());
+    auto node = std::make_unique<dunlin::node>(io.get_executor(), dunlin::options().data(":memory:"));
     boost::system::error_code told;
     node->stop([&](boost::system::error_code ec) { told = ec; });
     node.reset();

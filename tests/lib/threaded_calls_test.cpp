@@ -137,7 +137,7 @@ TEST(a_plain_transaction, keeps_the_sum_and_pushes_one_job_for_each_commit) {
 }
 
 TEST(a_plain_transaction, runs_without_the_lock_and_again_after_a_conflict) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     db.create<wallet>(7, with_coins(1));
     std::vector<std::string> runs;
     auto const result = db.transact([&, note = std::string("a note that it moves away")]() mutable {
@@ -155,7 +155,7 @@ TEST(a_plain_transaction, runs_without_the_lock_and_again_after_a_conflict) {
 
 TEST(a_plain_transaction, stores_what_its_first_run_has_moved) {
     inbox<std::string> sent;
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const mails = db.queue("mails");
     mails.work([&](dunlin::queued_job const& job) { sent.put(job.payload); });
     db.create<ticket>("a", [](ticket& t) { t.number = 1; });
@@ -179,7 +179,7 @@ TEST(a_plain_transaction, stores_what_its_first_run_has_moved) {
 }
 
 TEST(a_plain_transaction, creates_the_rows_that_its_first_run_has_moved) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     db.create<ticket>("a", [](ticket& t) { t.number = 1; });
     std::vector<int> numbers{2, 3};
     int runs = 0;
@@ -193,7 +193,7 @@ TEST(a_plain_transaction, creates_the_rows_that_its_first_run_has_moved) {
 }
 
 TEST(a_lookup, does_not_cut_a_number_to_its_field) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     db.create<ticket>("a", [](ticket& t) { t.number = 1; });
     auto const too_large = (std::int64_t(1) << 32) + 1;
     EXPECT_TRUE(db.find(&ticket::number, std::int64_t(1)));
@@ -207,7 +207,7 @@ TEST(a_lookup, does_not_cut_a_number_to_its_field) {
 }
 
 TEST(a_second_bound, narrows_a_query_and_never_widens_it) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     for (int k = -2; k < 10; ++k) db.create<wallet>(k + 5, with_coins(k));
     auto const by_coins = db.all<wallet>().order_by(&wallet::coins);
     EXPECT_EQ(by_coins.at_least(8).at_least(-1).count(), 2U);
@@ -216,7 +216,7 @@ TEST(a_second_bound, narrows_a_query_and_never_widens_it) {
 }
 
 TEST(a_plain_transaction, is_joined_by_each_call) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const rich = db.all<wallet>().where(the(&wallet::coins) > 5).order_by(&wallet::coins);
     db.create<wallet>("gone", with_coins(9));
     for (bool const commits : {false, true}) {
@@ -243,7 +243,7 @@ TEST(a_plain_transaction, is_joined_by_each_call) {
 }
 
 TEST(a_plain_transaction, refuses_what_it_could_not_undo) {
-    threaded_node const db, other;
+    threaded_node const db(dunlin::test::in_memory()), other(dunlin::test::in_memory());
     auto const mails = db.queue("mails");
     db.change<hall>("h", add_guest);
     auto const before = db.create<wallet>(1, with_coins(5));
@@ -270,7 +270,7 @@ TEST(a_plain_transaction, refuses_what_it_could_not_undo) {
 }
 
 TEST(a_plain_transaction, is_joined_by_the_functions_of_its_calls_and_by_coroutines) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     db.create<wallet>(1, with_coins(5));
     for (bool const commits : {false, true}) {
         std::vector<dunlin::snapshot<wallet>> steps;
@@ -293,7 +293,7 @@ TEST(a_plain_transaction, is_joined_by_the_functions_of_its_calls_and_by_corouti
 }
 
 TEST(a_plain_transaction, fails_if_its_node_is_destroyed_meanwhile) {
-    auto owned = std::make_unique<threaded_node>();
+    auto owned = std::make_unique<threaded_node>(dunlin::test::in_memory());
     auto const& db = *owned;
     auto const stops = db.watch<hall>();
     std::latch has_begun(1);
@@ -310,7 +310,7 @@ TEST(a_plain_transaction, fails_if_its_node_is_destroyed_meanwhile) {
 }
 
 TEST(a_plain_transaction, with_an_id_takes_effect_once) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     db.create<wallet>(1, with_coins(0));
     for (int k = 0; k < 2; ++k)
         EXPECT_EQ(db.transact_once("order 5", [&] { return (db.get<wallet>(1)->coins += 5).value(); }), 5);
@@ -323,7 +323,7 @@ TEST(a_plain_transaction, with_an_id_takes_effect_once) {
 
 TEST(a_threaded_atomic, makes_all_its_changes_and_jobs_or_none) {
     inbox<std::string> sent;
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const mails = db.queue("mails");
     mails.work([&](dunlin::queued_job const& job) { sent.put(job.payload); }, dunlin::job_options().concurrency(1));
     db.change<hall>("a", add_guest), db.change<hall>("gone", add_guest);
@@ -380,7 +380,7 @@ TEST(a_threaded_atomic, works_offline_on_a_node_that_has_data) {
 
 TEST(a_threaded_change, that_returns_its_new_false_warns_or_keeps_it) {
     inbox<std::string> alarms;
-    threaded_node const db({}, alarms_to(alarms));
+    threaded_node const db(dunlin::test::in_memory(), alarms_to(alarms));
     db.change<hall>("h", [](hall& h) { h.guests += 1, h.is_open = true; });
     EXPECT_FALSE(db.change<hall>("h", [](hall& h) { return h.is_open = false, h.is_open.value(); }));
     EXPECT_NE(alarms.take().find("hall.is_open"), std::string::npos);
@@ -391,7 +391,7 @@ TEST(a_threaded_change, that_returns_its_new_false_warns_or_keeps_it) {
 // ---- queries
 
 TEST(a_threaded_query, gives_snapshots_of_any_number_of_objects) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     std::vector<int> numbers(1200);
     std::iota(numbers.begin(), numbers.end(), 0);
     auto const fill = [](gamer& g, int k) {
@@ -418,7 +418,7 @@ TEST(a_threaded_query, gives_snapshots_of_any_number_of_objects) {
 }
 
 TEST(a_threaded_loop, gives_each_object_once_also_if_it_moves_them_ahead) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     for (int k = 0; k < 1500; ++k) db.change<hall>(k, add_guest);
     for (int steps = 0; auto const& one : db.all<hall>().order_by(&hall::guests)) {
         db.change<hall>(one.key(), add_guest);
@@ -428,7 +428,7 @@ TEST(a_threaded_loop, gives_each_object_once_also_if_it_moves_them_ahead) {
 }
 
 TEST(a_temporary_snapshot, lasts_for_a_loop_over_its_vector) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     std::vector<std::string> const keys(20, "a key that is too long to be stored inline");
     db.change<hall>(keys[0], add_guest);
     db.create<tour>(1, [&](tour& t) { t.halls = keys, t.next = 1; });
@@ -444,7 +444,7 @@ TEST(a_temporary_snapshot, lasts_for_a_loop_over_its_vector) {
 // ---- watches and jobs
 
 TEST(a_threaded_watch, waits_until_a_change_a_limit_a_request_or_the_stop) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const one = db.watch<hall>("h"), all = db.watch<hall>();
     auto const rows = db.all<hall>().order_by(&hall::guests).watch();
     EXPECT_EQ(one.next().value().key(), "h");
@@ -463,7 +463,7 @@ TEST(a_threaded_watch, waits_until_a_change_a_limit_a_request_or_the_stop) {
 }
 
 TEST(a_threaded_watch, loses_no_change_to_a_limit) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const all = db.watch<hall>();
     std::jthread const writer([&] {
         for (int k = 0; k < 200; ++k) db.change<hall>(k, add_guest), db.saved();
@@ -477,7 +477,7 @@ TEST(a_threaded_watch, loses_no_change_to_a_limit) {
 
 TEST(a_subscription, may_call_the_node_goes_on_after_an_exception_and_ends_with_its_handle) {
     inbox<std::string> seen, alarms;
-    threaded_node const db({}, alarms_to(alarms));
+    threaded_node const db(dunlin::test::in_memory(), alarms_to(alarms));
     auto shown = db.watch<hall>([&](dunlin::snapshot<hall> const& now) {
         if (now.key() == "bad") throw std::runtime_error("of the program");
         db.saved();
@@ -502,7 +502,7 @@ TEST(a_subscription, reports_each_object_also_if_too_many_have_changed_and_its_f
     constexpr std::size_t many = 20'000; // more than a watch remembers of erased objects
     inbox<std::pair<std::string, bool>> seen;
     std::mutex is_slow;
-    threaded_node const db({}, [](dunlin::node& n) { n.on_alarm([](std::string const&) {}); });
+    threaded_node const db(dunlin::test::in_memory(), [](dunlin::node& n) { n.on_alarm([](std::string const&) {}); });
     auto const shown = db.watch<hall>([&](dunlin::snapshot<hall> const& now) {
         std::lock_guard const locked(is_slow);
         seen.put({now.key(), now.exists()});
@@ -530,7 +530,7 @@ TEST(a_subscription, can_end_itself_amid_many_changes) {
     std::atomic<int> calls = 0;
     std::latch is_set(1), has_ended(1);
     {
-        threaded_node const db;
+        threaded_node const db(dunlin::test::in_memory());
         dunlin::subscription own;
         own = db.watch<hall>([&](dunlin::snapshot<hall> const&) {
             is_set.wait();
@@ -548,7 +548,7 @@ TEST(a_subscription, can_end_itself_amid_many_changes) {
 
 TEST(the_captures_of_a_function, may_call_the_node_when_they_are_destroyed) {
     inbox<bool> erased;
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const session = [&] {
         db.change<hall>("session", add_guest);
         return std::shared_ptr<void>(nullptr, [&](void*) { erased.put(db.erase<hall>("session")); });
@@ -568,7 +568,7 @@ TEST(the_captures_of_a_function, may_call_the_node_when_they_are_destroyed) {
 
 TEST(two_subscriptions, can_end_each_other) {
     std::latch are_called(2), have_ended(2);
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     std::array<dunlin::subscription, 2> both;
     for (std::size_t const k : {0U, 1U})
         both.at(k) = db.watch<hall>([&, k](dunlin::snapshot<hall> const&) {
@@ -584,7 +584,7 @@ TEST(two_subscriptions, can_end_each_other) {
 
 TEST(a_subscription, follows_a_sharded_object) {
     inbox<int> levels;
-    threaded_node const db({}, [](dunlin::node& n) { n.sharded("probes").declare<probe>(); });
+    threaded_node const db(dunlin::test::in_memory(), [](dunlin::node& n) { n.sharded("probes").declare<probe>(); });
     db.create<probe>("p", [](probe& p) { p.level = 1; });
     auto const shown = db.watch<probe>("p", [&](dunlin::snapshot<probe> const& now) { levels.put(now->level); });
     EXPECT_EQ(levels.take(), 1);
@@ -597,7 +597,7 @@ TEST(a_threaded_job, may_block_beside_others_and_the_destructor_waits_for_it) {
     std::latch all_run(4);
     std::atomic<int> ended = 0;
     {
-        threaded_node const db;
+        threaded_node const db(dunlin::test::in_memory());
         auto const jobs = db.queue("jobs");
         auto const stops = db.watch<gamer>("nobody");
         stops.next();
@@ -617,7 +617,7 @@ TEST(a_threaded_job, may_block_beside_others_and_the_destructor_waits_for_it) {
 TEST(heavy_threaded_job, is_awaited_by_each_thread_that_stops_the_node) {
     std::latch runs(1), may_end(1);
     std::counting_semaphore<2> has_returned(0);
-    threaded_node const db(dunlin::options().stop_grace(1ms));
+    threaded_node const db(dunlin::options().data(":memory:").stop_grace(1ms));
     auto const jobs = db.queue("jobs");
     jobs.work([&](dunlin::queued_job const&) {
         runs.count_down();
@@ -638,7 +638,7 @@ TEST(a_threaded_job, that_throws_is_set_aside_and_can_be_retried) {
     inbox<std::string> alarms;
     std::binary_semaphore is_done(0);
     std::atomic<int> runs = 0;
-    threaded_node const db({}, alarms_to(alarms));
+    threaded_node const db(dunlin::test::in_memory(), alarms_to(alarms));
     auto const jobs = db.queue("jobs");
     auto const fail_once = [&](dunlin::queued_job const&) {
         if (!runs++) throw std::runtime_error("no printer");
@@ -664,7 +664,7 @@ TEST(the_code_of_a_program, has_its_signals_on_each_thread) {
     };
     inbox<std::string> masks;
     std::thread([&] {
-        threaded_node const db;
+        threaded_node const db(dunlin::test::in_memory());
         sigset_t later;
         sigemptyset(&later), sigaddset(&later, SIGUSR1);
         pthread_sigmask(SIG_BLOCK, &later, nullptr);
@@ -698,7 +698,7 @@ TEST(a_live_handle, throws_outside_of_the_lock_and_can_be_destroyed_anywhere) {
         dunlin::job_queue jobs;
         std::shared_ptr<dunlin::watch<hall>> changes;
     };
-    std::optional<threaded_node> db(std::in_place);
+    std::optional<threaded_node> db(std::in_place, dunlin::test::in_memory());
     db->change<hall>("h", add_guest);
     auto const escaped = db->run([](dunlin::node& n) {
         auto const live = n.open_now<hall>("h");
@@ -734,7 +734,7 @@ TEST(a_live_handle, throws_outside_of_the_lock_and_can_be_destroyed_anywhere) {
 }
 
 TEST(a_watch_in_run, lives_as_long_as_its_call) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     std::jthread const writer([&](std::stop_token const& stop) {
         while (!stop.stop_requested()) db.change<hall>("h", add_guest), db.saved();
     });

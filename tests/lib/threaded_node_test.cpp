@@ -109,8 +109,8 @@ TEST(threaded_node, waits_for_the_changes_of_named_spaces_too) {
 }
 
 TEST(threaded_node, undoes_what_fails_and_never_waits_for_itself) {
-    EXPECT_TRUE(error_from([] { threaded_node const db(dunlin::options().listen("no address")); }));
-    threaded_node const db;
+    EXPECT_TRUE(error_from([] { threaded_node const db(dunlin::options().data(":memory:").listen("no address")); }));
+    threaded_node const db(dunlin::test::in_memory());
     EXPECT_FALSE(db.change<satchel>("a", [](satchel& s) { return s.uses += 1, false; }));
     EXPECT_EQ(error_from([&] { db.change<satchel>("a", [&](satchel& s) { s.uses += 1, db.saved(); }); }),
               node_errc::bad_call);
@@ -125,7 +125,7 @@ TEST(threaded_node, undoes_what_fails_and_never_waits_for_itself) {
 }
 
 TEST(threaded_node, runs_a_coroutine_here_and_lets_no_live_ref_out) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const seen =
         db.run([caller = std::this_thread::get_id()](dunlin::node& n) -> dunlin::awaitable<dunlin::ref<satchel>> {
             EXPECT_EQ(std::this_thread::get_id(), caller);
@@ -138,7 +138,7 @@ TEST(threaded_node, runs_a_coroutine_here_and_lets_no_live_ref_out) {
 }
 
 TEST(threaded_node, has_the_rules_and_queries_also_for_inherited_and_renamed_fields) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const bag = db.create<satchel>([](satchel& s) { s.uses += 1; });
     std::atomic<int> taken = 0;
     on_four_threads([&](unsigned) {
@@ -167,7 +167,7 @@ TEST(threaded_node, has_the_rules_and_queries_also_for_inherited_and_renamed_fie
 }
 
 TEST(threaded_node, the_rules_take_completion_tokens) {
-    threaded_node const db({}, [](dunlin::node& n) { n.sharded("s").declare<satchel>(); });
+    threaded_node const db(dunlin::test::in_memory(), [](dunlin::node& n) { n.sharded("s").declare<satchel>(); });
     auto const later = boost::asio::deferred;
     auto const use = [](satchel& s) { s.uses += 1; };
     EXPECT_EQ(db.run([&](dunlin::node& n) { return n.create<satchel>("a", use, later); })->uses, 1);
@@ -183,7 +183,7 @@ TEST(threaded_node, the_rules_take_completion_tokens) {
 }
 
 TEST(threaded_node, goes_on_after_a_handler_has_thrown_and_ends_waiting_calls) {
-    std::optional<threaded_node> db(std::in_place);
+    std::optional<threaded_node> db(std::in_place, dunlin::test::in_memory());
     std::promise<void> third, waits;
     db->run([&](dunlin::node& n) {
         for (int k = 0; k < 2; ++k) boost::asio::post(n.executor(), [] { throw std::logic_error("of the program"); });

@@ -131,7 +131,7 @@ TEST(threads_spaces, write_save_list_and_watch_beside_each_other) {
     for (bool file : {true, false}) {
         temporary_folder f;
         place a, b;
-        dunlin::options o;
+        auto o = dunlin::options().data(":memory:");
         if (file) o.data(f.file("n.db")).memory(64 << 10);
         two_places n(a, b, o);
         // The test does not call start(). The first open() in `shop` starts the node, from the second executor.
@@ -198,7 +198,7 @@ TEST(threads_spaces, are_linked_to_a_peer_with_the_same_two) {
 
 TEST(threads_spaces, tell_a_peers_space_what_is_not_kept) {
     place a, b, c, d;
-    two_places n(a, b, dunlin::options().listen("127.0.0.1:0").name("n"));
+    two_places n(a, b, dunlin::options().data(":memory:").listen("127.0.0.1:0").name("n"));
     n.start();
     std::string address;
     a.call([&] { address = n.node->address(); });
@@ -234,7 +234,7 @@ TEST(threads_spaces, may_write_while_the_node_is_stopped_or_destroyed_elsewhere)
         for (bool linked : {false, true}) {
             temporary_folder f;
             place a, b;
-            dunlin::options o;
+            auto o = dunlin::options().data(":memory:");
             o.data(f.file("n.db"));
             if (linked) o.listen("127.0.0.1:0");
             two_places n(a, b, o);

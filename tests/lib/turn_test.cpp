@@ -36,19 +36,14 @@ TEST_F(changed_objects, are_in_the_turn_once) {
     of(a).lit += 1;
     of(b).colour = "red";
     of(c).lit += 1;
-    EXPECT_TRUE(all.makes_entry());
     EXPECT_EQ(all.take({nullptr, &c, &a}), (objects{&c, &a, &b}));
     EXPECT_TRUE(all.empty());
 }
 
-TEST_F(changed_objects, are_said_when_the_turn_ends_or_at_the_next_commit) {
+TEST_F(changed_objects, are_said_when_the_turn_ends) {
     EXPECT_TRUE(all.plan_end());
     EXPECT_FALSE(all.plan_end()) << "its end is posted already";
-    all.end_has_come(true);
-    EXPECT_TRUE(all.ends_at_commit());
-    EXPECT_TRUE(all.plan_end()) << "more was changed";
-    EXPECT_FALSE(all.ends_at_commit());
-    all.end_has_come(false);
+    all.end_has_come();
     all.begin_atomic();
     EXPECT_FALSE(all.plan_end()) << "an atomic ends when its function returns";
     all.end_atomic();

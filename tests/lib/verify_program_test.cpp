@@ -68,7 +68,7 @@ struct verify_program : testing::Test {
 };
 
 TEST_F(verify_program, tells_equal_different_and_not_compared_apart) {
-    auto a = started(dunlin::options().listen("127.0.0.1:0"));
+    auto a = started(dunlin::options().data(":memory:").listen("127.0.0.1:0"));
     a.on_alarm([](std::string const&) {});
     EXPECT_EQ(verify(a), 1) << printed;
     EXPECT_TRUE(has_printed("linked to no peer")) << printed;

@@ -54,7 +54,7 @@ TEST(waiting, is_answered_with_stopped_when_the_node_is_destroyed) {
         for (bool run_first : {true, false}) {
             temporary_folder f;
             asio::io_context io;
-            dunlin::options o;
+            auto o = dunlin::options().data(":memory:");
             if (file) o.data(f.file("n.db"));
             std::optional<dunlin::node> node(std::in_place, io.get_executor(), o);
             answers a;
@@ -135,7 +135,7 @@ TEST(waiting, for_start_of_a_node_that_is_destroyed_or_stopped_meanwhile_ends) {
 
 TEST(waiting, takes_any_token_and_runs_handlers_on_their_own_executor) {
     asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     auto strand = asio::make_strand(io);
     int calls = 0;
     auto counts = [&](error_code ec, dunlin::ref<note> const& n) {

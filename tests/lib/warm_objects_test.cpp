@@ -33,7 +33,7 @@ DUNLIN_OBJECT(passing_chore, urgency, day, hours, notes, by, ends)
 namespace {
 
 TEST(kept_snapshots, serve_each_read_until_their_object_changes) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     db.change<crew>("a", [](crew& c) { c.size = 1; });
     auto const first = db.get<crew>("a");
     EXPECT_EQ(&*db.get<crew>("a"), &*first);
@@ -50,7 +50,7 @@ TEST(kept_snapshots, serve_each_read_until_their_object_changes) {
 }
 
 TEST(kept_snapshots, count_as_memory) {
-    threaded_node const db;
+    threaded_node const db(dunlin::test::in_memory());
     auto const memory = [&] { return db.run([](dunlin::node& n) { return n.stats().spaces.at(0).memory_bytes; }); };
     db.change<chore>("a", [](chore& c) { c.notes = std::string(100'000, 'x'); });
     auto const alone = memory();

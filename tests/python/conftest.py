@@ -66,6 +66,13 @@ def _alone(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     for name in [name for name in os.environ if name.startswith("DUNLIN_")]:
         monkeypatch.delenv(name)
+    monkeypatch.setenv("DUNLIN_DATA", ":memory:")
+
+
+@pytest.fixture
+def no_data_variable(_alone, monkeypatch):
+    """For programs that choose their folder themselves."""
+    monkeypatch.delenv("DUNLIN_DATA")
 
 
 @contextlib.contextmanager
@@ -93,7 +100,7 @@ def _own_classes_of_module():
 
 @pytest.fixture
 def node():
-    with dunlin.Node() as started:
+    with dunlin.Node(data=":memory:") as started:
         yield started
 
 

@@ -39,12 +39,16 @@ install_hosts() {
     "$environment/bin/pip" install -q --disable-pip-version-check ${DUNLIN_NO_INSTALL:+--no-index} -r tests/python/hosts/requirements.txt
 }
 
+pip_install() { CMAKE_BUILD_PARALLEL_LEVEL=$jobs "$environment/bin/pip" install -q --disable-pip-version-check "$@" .; }
+
+# install_linked PRESET FOLDER [PIP-ARGUMENTS...]: compiles only the module, in FOLDER, and links the libraries of that preset.
+install_linked() {
+    pip_install --no-build-isolation --config-settings=build-dir="$2" --config-settings=cmake.define.DUNLIN_BUILD="$top/build/$1" \
+        --config-settings=cmake.define.CMAKE_CXX_COMPILER_LAUNCHER="$launcher" "${@:3}"
+}
+
 install_package() {
-    local quick=(--no-build-isolation --config-settings=build-dir="$environment/build"
-        --config-settings=cmake.define.DUNLIN_BUILD="$top/build/quick"
-        --config-settings=cmake.define.CMAKE_CXX_COMPILER_LAUNCHER="$launcher")
-    if [ "$1" = whole ]; then quick=(); fi
-    CMAKE_BUILD_PARALLEL_LEVEL=$jobs "$environment/bin/pip" install -q --disable-pip-version-check ${quick[@]+"${quick[@]}"} .
+    if [ "$1" = whole ]; then pip_install; else install_linked quick "$environment/build"; fi
 }
 
 routine_targets=(routine_service dunlin dunlin_faults)

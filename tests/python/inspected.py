@@ -12,7 +12,7 @@ from uuid import UUID
 import dunlin
 
 MARKUP = '<img src=x onerror="throw 1">/ü?#%'
-node = dunlin.Node()
+node = dunlin.Node(data=os.environ.get("DUNLIN_DATA", ":memory:"))
 side = node.space("side")
 mail = node.queue("mail")
 

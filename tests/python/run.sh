@@ -9,6 +9,7 @@ check 'pip has brought the command' env PATH=/nowhere "$environment/bin/dunlin" 
 if [ "$1" = hosts ]; then
     check 'the hosts are installed' install_hosts
     run_pytest hosts tests/python/hosts
+    DUNLIN_SEED=2 DUNLIN_KILL_SECONDS=30 run_pytest kills tests/python/test_kills.py
     built quick "${routine_targets[@]}"
     check 'a short routine' "${routine[@]}" --seconds 40 --seed 1 --only leave rolling_restart fewer_workers reload script
     return

@@ -14,7 +14,7 @@ from pathlib import Path
 import dunlin
 import pydantic
 import pytest
-from conftest import TOP, eventually, run_script
+from conftest import TOP, eventually, free_port, run_script
 from fastapi import FastAPI
 
 
@@ -101,6 +101,7 @@ def test_a_client_without_cookies_reads_its_writes_at_any_worker(site, space):
 @sites
 @pytest.mark.parametrize("way", ["cookie", "dunlin_token"])
 def test_a_client_with_its_token_reads_its_writes_on_another_machine(pair, site, way):
+    await_members(pair[0])
     first, second = (site(node, timeout=60) for node in pair)
     for count in range(1, 100):
         headers = first("POST")[1]
@@ -111,37 +112,30 @@ def test_a_client_with_its_token_reads_its_writes_on_another_machine(pair, site,
 @sites
 def test_a_token_that_never_arrives_costs_one_wait_and_no_answer(site, caplog):
     with dunlin.Node(data="state", listen="127.0.0.1:0") as node, dunlin.Node(data="lost", join=node.address) as lost:
+        await_members(node)
         node.reach(site(lost)("POST")[1]["dunlin-token"], 60)
         node.stop()
-        token = site(lost, saved=True)("POST")[1]["dunlin-token"]
+        token = site(lost)("POST")[1]["dunlin-token"]
         lost.stop()
         node.start()
         call = site(node, timeout=0.01)
         assert "Max-Age=0" in call("GET", cookie=f"dunlin-token={token}")[1]["set-cookie"]
         assert caplog.text.count("has not arrived") == 1
-        Path("state/written").write_bytes(b"\xff" * 80 + f"{dunlin._waiting.steady_time():.0f} {token}".ljust(80).encode())
         for bad in "", "x", "é\r\n", "A" * 10_000:
             answer, headers = call("GET", dunlin_token=bad)
             assert answer == 1 and "set-cookie" not in headers
-        assert caplog.text.count("has not arrived") == 2
+        assert caplog.text.count("has not arrived") == 1
 
 
 @sites
 def test_the_cookie_of_another_application_costs_no_wait_and_stays(pair, site, caplog):
-    with dunlin.Node() as other:
-        cookie = site(other)("POST")[1]["set-cookie"].split(";")[0]
+    with dunlin.Node(data=":memory:") as other:
+        site(other)("POST")
+        cookie = f"dunlin-token={other.receipt().token}"
+    await_members(pair[0])
     for node in pair:
         assert site(node, timeout=20)("GET", cookie=cookie)[1].get("set-cookie") is None
     assert "has not arrived" not in caplog.text
-
-
-@sites
-def test_requests_go_on_if_the_folder_takes_no_notes(site, caplog):
-    Path("state/written").mkdir(parents=True)
-    with dunlin.Node(data="state") as node:
-        call = site(node)
-        assert "dunlin-token" in call("POST")[1] and call("GET")[0] == 1
-    assert "may not read their own writes" in caplog.text
 
 
 def test_an_answer_that_has_waited_for_the_disk_outlasts_a_kill():
@@ -153,7 +147,7 @@ def test_an_answer_that_has_waited_for_the_disk_outlasts_a_kill():
         def app(environ, start_response):
             node.open(Page, "home").visits += 1
             start_response("200 OK", [])
-        dunlin.WsgiMiddleware(app, node, saved=True)({}, lambda *_: os._exit(0))
+        dunlin.WsgiMiddleware(app, node)({}, lambda *_: os._exit(0))
     """
     run_script(script)
     assert run_script('print(dunlin.Node(data="state").open(Page, "home").visits)') == "1"
@@ -223,50 +217,52 @@ def test_a_route_that_writes_and_raises_waits_too(pair, kind, monkeypatch, caplo
     first, second = pair
     await_members(first)
     writes_and_raises(kind, first, replicated=True)
-    assert second.get(Line, "one").count == 1 and Path("a/written").read_text().strip()
+    assert second.get(Line, "one").count == 1
     second.stop()
-    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    monkeypatch.setattr("dunlin._gate._REPLICATE_WITHIN", 0.1)
     writes_and_raises(kind, first, replicated=True)
     assert "its changes are not confirmed" in caplog.text
 
 
 @sites
-@pytest.mark.parametrize(
-    ("options", "variables", "waits"),
-    [
-        ({"replicated": True}, {}, True),
-        ({}, {"DUNLIN_REPLICATED": "1"}, True),
-        ({"replicated": False}, {"DUNLIN_REPLICATED": "1"}, False),
-        ({"saved": True}, {"DUNLIN_DISPOSABLE": "1"}, False),
-    ],
-)
-def test_an_answer_can_wait_for_a_second_machine(pair, site, monkeypatch, options, variables, waits):
+@pytest.mark.parametrize("waits", [False, True])
+def test_an_answer_can_wait_for_a_second_machine(pair, site, monkeypatch, waits):
     first, second = pair
-    for name, value in variables.items():
-        monkeypatch.setenv(name, value)
-    call = site(first, **options)
+    call = site(first, replicated=waits)
     await_members(first)
     call("POST")
     second.stop()
-    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    monkeypatch.setattr("dunlin._gate._REPLICATE_WITHIN", 0.1)
     with pytest.raises(dunlin.TimedOut) if waits else contextlib.nullcontext():
         call("POST")
     assert call("GET")[0] == 2
 
 
 @sites
-def test_the_workers_of_the_only_machine_need_no_second_one(site, monkeypatch):
-    monkeypatch.setenv("DUNLIN_REPLICATED", "1")
+def test_on_a_disposable_machine_it_does_so_by_default(site, monkeypatch):
+    address = f"127.0.0.1:{free_port()}"
+    with dunlin.Node(data="a", listen=address) as lasting, dunlin.Node(data="b", join=address, disposable=True) as node:
+        call = site(node)
+        await_members(node)
+        call("POST")
+        lasting.stop()
+        monkeypatch.setattr("dunlin._gate._SAVE_WITHIN", 0.1)
+        with pytest.raises(dunlin.TimedOut):
+            call("POST")
+        lasting.start()
+
+
+@sites
+def test_the_workers_of_the_only_machine_need_no_second_one(site):
     with dunlin.Node(data="state") as first, dunlin.Node(data="state"):
-        site(first)("POST")
+        site(first, replicated=True)("POST")
         asyncio.run(first.receipt().areplicated())
     node = dunlin.Node(data="state")
-    call = site(node)
+    call = site(node, replicated=True)
     with dunlin.fresh_nodes():
         call("POST")
-    monkeypatch.setenv("DUNLIN_REPLICATED", "yes")
-    with pytest.raises(dunlin.BadValue, match="DUNLIN_REPLICATED 'yes' is not 0 or 1"):
-        site(node)("GET")
+    with pytest.raises(dunlin.BadValue, match="replicated='yes': pass True or False"):
+        site(node, replicated="yes")("GET")
 
 
 def test_the_wait_for_a_second_machine_covers_the_spaces_of_the_request(pair, monkeypatch):
@@ -286,7 +282,7 @@ def test_the_wait_for_a_second_machine_covers_the_spaces_of_the_request(pair, mo
     first.space("tenant").receipt().copies(2, 60)
     wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
     second.stop()
-    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    monkeypatch.setattr("dunlin._gate._REPLICATE_WITHIN", 0.1)
     with pytest.raises(dunlin.TimedOut):
         wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
     wrapped({"REQUEST_METHOD": "GET"}, lambda *_: None)
@@ -313,7 +309,7 @@ def test_the_wait_for_a_second_machine_covers_shards(pair, monkeypatch):
     wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
     first.receipt().replicated(60)
     second.stop()
-    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    monkeypatch.setattr("dunlin._gate._REPLICATE_WITHIN", 0.1)
     with pytest.raises(dunlin.TimedOut):
         wrapped({"REQUEST_METHOD": "POST"}, lambda *_: None)
     first.receipt().copies(1, 60)
@@ -372,7 +368,7 @@ def test_the_wait_for_a_second_machine_covers_each_route_into_a_shard(pair_with_
     first.receipt().copies(2, 60)
     wrapped({"REQUEST_METHOD": "POST", "PATH_INFO": route}, lambda *_: None)
     second.stop()
-    monkeypatch.setattr("dunlin._middleware._REPLICATE_WITHIN", 0.1)
+    monkeypatch.setattr("dunlin._gate._REPLICATE_WITHIN", 0.1)
     monkeypatch.setattr("dunlin._receipt.Receipt._replicated", lambda self: self._on_disks(2, 0.1))
     with pytest.raises(dunlin.Error, match="1 of 2 copies"):
         wrapped({"REQUEST_METHOD": "POST", "PATH_INFO": route}, lambda *_: None)

@@ -17,6 +17,7 @@ import pytest
 from conftest import TOP, eventually, free_port, listens
 from dunlin import _native
 
+pytestmark = pytest.mark.usefixtures("no_data_variable")
 AUDIT = '''
 import dunlin
 from main import app
@@ -144,7 +145,7 @@ def follow_the_specification(servers):
     first = ada.expect(201, "POST", "/articles", article=post("Hello, world", "b", "a"))
     assert (first["slug"], first["tagList"], first["author"]["username"]) == ("hello-world", ["a", "b"], "eve")
     second = ada.expect(201, "POST", "/articles", article=post("Hello, world", "a"))["slug"]
-    bob.headers["Cookie"] = ada.headers["Cookie"]
+    bob.headers["Cookie"] = ada.headers.get("Cookie", "")
     assert bob.slugs("") == bob.slugs("?tag=a&author=eve") == ([second, "hello-world"], 2)
     assert bob.slugs("?offset=1&limit=1") == (["hello-world"], 2)
     assert bob.slugs("/feed") == bob.slugs("?author=nobody") == ([], 0)
@@ -160,7 +161,7 @@ def follow_the_specification(servers):
     bob.expect(404, "DELETE", f"/articles/{second}/comments/{number}")
     bob.expect(204, "DELETE", f"/articles/hello-world/comments/{number}")
     bob.expect(403, "PUT", "/articles/hello-world", article={"title": "Mine"})
-    ada.headers["Cookie"] = bob.headers["Cookie"]
+    ada.headers["Cookie"] = bob.headers.get("Cookie", "")
     assert ada.expect(200, "PUT", "/articles/hello-world", article={"title": "Bye", "tagList": ["c"]})["tagList"] == ["c"]
     assert [one["body"] for one in ada.expect(200, "GET", "/articles/bye/comments")] == ["two"]
     ada.expect(404, "GET", "/articles/hello-world")

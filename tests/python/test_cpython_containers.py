@@ -48,7 +48,7 @@ class Containers(dunlin.Object):
     a_set: dunlin.Set[int]
 
 
-NODE, KEYS = dunlin.Node(), map(str, itertools.count())
+NODE, KEYS = dunlin.Node(data=":memory:"), map(str, itertools.count())
 
 
 class List(dunlin.List):

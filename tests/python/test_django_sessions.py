@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from conftest import eventually, free_port, listens
 
+pytestmark = pytest.mark.usefixtures("no_data_variable")
 SETTINGS = """
 from pathlib import Path
 BASE_DIR, SECRET_KEY, ROOT_URLCONF, ALLOWED_HOSTS = Path(__file__).parent, "for tests", "urls", ["*"]
@@ -112,7 +113,7 @@ def test_log_ins_and_log_outs_hold_at_once_and_beat_a_concurrent_save(worker):
         b.send("s.save()")
         assert a(f"Store({key!r}).flush()") is None
         assert b.result() in (None, "UpdateError: ")
-        assert [one("engine._node().catch_up(60); engine._node().all(DjangoSession).count()") for one in (a, b)] == [0, 0]
+        assert [one("engine._node().all(DjangoSession).count()") for one in (a, b)] == [0, 0]
         assert (b("s.save()"), b(f"user({key!r})")) == ("UpdateError: ", None)
         a, b = b, a
 
@@ -138,28 +139,22 @@ def test_a_log_out_holds_although_its_erase_never_arrives(worker, fault):
     assert b(f"user({goes!r}), user({stays!r}), user(log_in())") == (None, "ada", "ada")
 
 
-def test_a_log_out_covers_a_log_in_that_has_not_arrived(worker, capfd):
-    """Two nodes without a link share the board and the tombstones."""
+def test_a_log_out_covers_a_log_in_that_has_not_arrived(worker):
+    """Two nodes without a link share the tombstones."""
     a, b = worker(DUNLIN_DATA="cut"), worker()
     stays, late = b("log_in()"), a("log_in()")
-    with (FOLDER / "written").open("ab") as board:
-        board.write(Path("cut/written").read_bytes())
     Path("cut/logged-out").symlink_to(FOLDER.absolute() / "logged-out")
-    assert b(f"{NO_ROOM}; engine.USUAL_WAIT = 0.05; s = Store({late!r}); s.get('user'), s.flush(), user({stays!r})") == (None, None, "ada")
+    assert b(f"s = Store({late!r}); s.get('user'), s.flush(), user({stays!r})") == (None, None, "ada")
     assert a(f"user({late!r})") is None
-    log = capfd.readouterr().err
-    assert log.count("has not arrived") == 1
-    assert late not in log
 
 
-def test_a_log_out_covers_a_log_in_that_is_too_old_for_the_board(worker):
-    a, b = worker(DUNLIN_DATA="cut"), worker()
+def test_a_log_out_needs_no_room_for_a_log_in_of_a_paused_worker(worker):
+    a, b = worker(DUNLIN_PUSH_DELAY="100"), worker()
     b("log_in()")
-    late = a("board = dunlin._board; then = board.steady_time() - 2 * board.TOKEN_LIFE; board.steady_time = lambda: then; log_in()")
-    with (FOLDER / "written").open("ab") as board:
-        board.write(Path("cut/written").read_bytes())
-    Path("cut/logged-out").symlink_to(FOLDER.absolute() / "logged-out")
-    assert b(f"Store({late!r}).flush()") is None
+    late = a("log_in()")
+    a.send_signal(signal.SIGSTOP)
+    assert b(f"{NO_ROOM}; Store({late!r}).flush()") is None
+    a.send_signal(signal.SIGCONT)
     assert a(f"user({late!r})") is None
 
 
@@ -180,16 +175,13 @@ def test_a_log_out_before_its_log_in_has_arrived_reaches_other_machines(worker):
     assert a(f"s.cycle_key(); s.get('user'), user({late!r}), user({stays!r})") == (None, None, "ada")
 
 
-@pytest.mark.parametrize(
-    ("setting", "variable", "waits"), [(None, "", False), (None, "1", True), (True, "", True), (False, "1", False)]
-)
-def test_a_log_in_can_wait_for_a_second_machine(worker, setting, variable, waits):
-    Path("settings.py").write_text(f"{SETTINGS}DUNLIN_SESSION_REPLICATED = {setting}")
+@pytest.mark.parametrize("waits", [False, True])
+def test_a_log_in_on_a_disposable_machine_waits_for_a_second_one(worker, waits):
     address = f"127.0.0.1:{free_port()}"
-    a = worker(DUNLIN_DATA="a", DUNLIN_LISTEN=address, DUNLIN_REPLICATED=variable)
-    first = a("log_in()")
-    b = worker(DUNLIN_DATA="b", DUNLIN_JOIN=address)
-    eventually(lambda: b(f"user({first!r})") == "ada")
+    b = worker(DUNLIN_DATA="b", DUNLIN_LISTEN=address)
+    first = b("log_in()")
+    a = worker(DUNLIN_DATA="a", DUNLIN_JOIN=address, DUNLIN_DISPOSABLE=str(int(waits)))
+    eventually(lambda: a(f"user({first!r})") == "ada")
     eventually(lambda: a("sum(one['member'] for one in engine._node().status()['roster'])") == 2)
     assert a("user(log_in())") == "ada"
     b.send_signal(signal.SIGSTOP)
@@ -266,18 +258,6 @@ def test_the_second_of_two_concurrent_log_outs_succeeds_and_keeps_the_tombstone(
     until = tombstones()[0].stat().st_mtime
     assert not a("second.erase()")
     assert tombstones()[0].stat().st_mtime == until
-
-
-def test_a_log_out_covers_a_late_log_in_whose_worker_posts_again_during_the_wait(worker):
-    a, b = worker(DUNLIN_DATA="cut"), worker()
-    b("log_in()")
-    late, board = a("log_in()"), FOLDER / "written"
-    own = board.read_bytes()
-    board.write_bytes(own + Path("cut/written").read_bytes())
-    a("log_in()")
-    post = f"engine.Path({str(board)!r}).write_bytes({own + Path('cut/written').read_bytes()!r})"
-    assert b(f"{NO_ROOM}; engine.USUAL_WAIT = 0.05; dunlin._board.log.warning = lambda *_: {post}; Store({late!r}).flush()") is None
-    assert len(tombstones()) == 1
 
 
 def test_log_outs_sweep_a_bucket_only_now_and_then(worker):

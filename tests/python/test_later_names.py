@@ -8,7 +8,7 @@ from datetime import date
 import dunlin, pydantic
 from dunlin import Ref
 
-node = dunlin.Node()
+node = dunlin.Node(data=":memory:")
 
 class Owned:
     owner: Ref[Keeper] | None

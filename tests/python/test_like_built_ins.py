@@ -52,7 +52,7 @@ REPEATABLE = settings(deadline=None, database=None, derandomize=True, suppress_h
 
 @pytest.fixture(scope="module")
 def node():
-    with dunlin.Node() as started:
+    with dunlin.Node(data=":memory:") as started:
         yield started
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 import pytest
 from conftest import TOP
 
+pytestmark = pytest.mark.usefixtures("no_data_variable")
 TUTORIAL = TOP / "docs/tutorials/python.md"
 DJANGO_SETTINGS = 'ROOT_URLCONF, ALLOWED_HOSTS, SECRET_KEY = "urls", ["testserver"], "for tests"\n'
 

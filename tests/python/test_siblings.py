@@ -178,7 +178,7 @@ def answer(node, work, headers=()):
         start_response("200 OK", list(headers))
 
     sent = {}
-    dunlin.WsgiMiddleware(application, node, saved=True)({"REQUEST_METHOD": "GET"}, lambda _, given: sent.update(given))
+    dunlin.WsgiMiddleware(application, node)({"REQUEST_METHOD": "GET"}, lambda _, given: sent.update(given))
     return sent
 
 
@@ -188,22 +188,19 @@ def on_a_thread(work):
     thread.join()
 
 
-def test_only_a_request_that_may_have_written_gets_a_cookie(worker):
-    sell(node := worker())
+def test_only_a_request_that_may_have_written_gets_a_cookie(pair):
+    sell(node := pair[0])
+    node.receipt().copies(2, 60)
     assert "set-cookie" in answer(node, lambda: sell(node))
     assert "set-cookie" in answer(node, lambda: on_a_thread(lambda: sell(node)))
     assert not answer(node, lambda: on_a_thread(lambda: answer(node, lambda: sell(node))))
     assert "set-cookie" not in answer(node, lambda: sell(node), [("Cache-Control", "max-age=5, public")])
 
 
-def test_catch_up_shows_each_answered_write(worker):
-    def write():
-        first.open(Stall, "a").sales += 1
-
+def test_another_worker_shows_each_write_at_once(worker):
     first, second = worker(push_delay=0.1), worker()
     for count in range(1, 50):
-        answer(first, write)
-        second.catch_up(60)
+        first.open(Stall, "a").sales += 1
         assert second.get(Stall, "a").sales == count
 
 

@@ -32,7 +32,7 @@ NAMES = [{"key": "b", "parent": None, "value": "B"}, {"key": "a", "parent": "b",
 
 @pytest.fixture
 def alone():
-    with dunlin.Node() as node:
+    with dunlin.Node(data=":memory:") as node:
         yield node
 
 

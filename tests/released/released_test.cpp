@@ -101,7 +101,8 @@ class scripts_of_releases : public testing::TestWithParam<std::string> {};
 TEST_P(scripts_of_releases, pass) {
     dunlin::test::temporary_folder folder;
     fs::path const script = GetParam(), node = node_of(script.parent_path());
-    program one({"/bin/bash", sources() / script, built() / "dunlin", node, folder.path}, {}, folder.file("log"));
+    environment const upgraded{{"DUNLIN_DATA", ":memory:"}}; // 0.3 has a server without a file
+    program one({"/bin/bash", sources() / script, built() / "dunlin", node, folder.path}, upgraded, folder.file("log"));
     EXPECT_EQ(one.line(), "ok");
 }
 INSTANTIATE_TEST_SUITE_P(all, scripts_of_releases, testing::ValuesIn(scripts()));

@@ -75,7 +75,7 @@ def check_kubernetes(file, kind):
         expect(settings["DUNLIN_FOUNDERS"].split(",") == first_pods, "the founders are not the first pods")
     else:
         expect(int(settings.pop("DUNLIN_EXPECT")) == pods["replicas"], "the pods would wait for more")
-        expect(settings["DUNLIN_REPLICATED"] == "1", "a confirmed change may be on one disposable disk")
+        expect(settings["DUNLIN_DISPOSABLE"] == "1", "a confirmed change may be on one disposable disk")
         expect(pods["strategy"]["rollingUpdate"]["maxUnavailable"] == 0, "a pod may go before its successor is ready")
     probes = [container[f"{kind}Probe"]["httpGet"]["path"] for kind in ("startup", "liveness", "readiness")]
     start_server(container["command"][1:], settings, probes)

@@ -128,7 +128,7 @@ TEST(alarms, of_members_that_are_gone_are_one_for_each) {
 
 TEST(alarms, do_not_come_of_a_node_without_a_file_that_stops) {
     cluster c(3, seed(8), [](std::size_t i, dunlin::options& o) {
-        if (i == 2) o.data("");
+        if (i == 2) o.data(":memory:");
     });
     c.advance(10s);
     change(c, 2, "alice", [](player& p) { p.score += 1; });

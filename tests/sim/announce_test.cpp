@@ -36,7 +36,7 @@ TEST(announce, is_the_address_that_others_are_told_and_dial) {
 TEST(announce, an_address_that_another_node_had_before_is_not_dialled_again_and_again) {
     for (std::uint64_t s = 1; s <= 8; ++s) {
         cluster c(5, seed(s), [](std::size_t i, dunlin::options& o) {
-            if (i) o.data("");
+            if (i) o.data(":memory:");
         });
         auto bytes_at_rest = [&] {
             c.advance(10s);

@@ -112,7 +112,7 @@ TEST(asleep, and_cut_off_when_it_wakes_it_waits) {
 // extended the deadline. A node without links must therefore not erase the objects.
 TEST(asleep, and_cut_off_where_no_node_has_a_file_it_waits) {
     for (bool sleeps : {true, false}) {
-        cluster c(2, seed(7900 + sleeps), [](std::size_t, dunlin::options& o) { o.data(""); });
+        cluster c(2, seed(7900 + sleeps), [](std::size_t, dunlin::options& o) { o.data(":memory:"); });
         keep(c, 0, 60s);
         ASSERT_SETTLES(c);
         c.advance(10s);

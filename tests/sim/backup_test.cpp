@@ -94,7 +94,7 @@ TEST(backup, that_is_interrupted_leaves_the_older_one) {
 
 TEST(backup, says_why_it_fails_and_replaces_no_other_file) {
     dunlin::test::temporary_folder const folder;
-    cluster c(2, seed(4), [](std::size_t i, dunlin::options& o) { i ? void(o.data("")) : void(); });
+    cluster c(2, seed(4), [](std::size_t i, dunlin::options& o) { i ? void(o.data(":memory:")) : void(); });
     std::ofstream(folder.file()) << "a letter";
     EXPECT_EQ(back_up(c, 0, folder.file()), node_errc::backup_failed);
     EXPECT_EQ(fs::file_size(folder.file()), 8u);

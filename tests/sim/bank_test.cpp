@@ -31,7 +31,7 @@ struct bank {
     explicit bank(std::uint64_t seed, bool copies_too)
         : c(3 + seed % 4, seed,
             [seed](std::size_t i, dunlin::options& o) {
-                if (seed % 4 == 0 && i) o.data("");
+                if (seed % 4 == 0 && i) o.data(":memory:");
             }),
           r(seed * 7919), nodes(c.size()), victim(copies_too && seed % 4 ? draw(nodes) : nodes) {}
 

@@ -67,7 +67,7 @@ struct pair_of_nodes {
     explicit pair_of_nodes(std::uint64_t s, bool files = true)
         : c(2, seed(s), [files](std::size_t, dunlin::options& o) {
               o.log_budget(log_budget).memory(memory);
-              if (!files) o.data("");
+              if (!files) o.data(":memory:");
           }) {
         change(
             c, 0, "w0",

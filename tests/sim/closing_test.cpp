@@ -291,7 +291,7 @@ TEST(closing, takes_a_copy_that_has_missed_one_closing) {
 
 TEST(closing, leaves_nothing_of_nodes_without_a_file) {
     restarting c(3, seed(808), [](std::size_t i, dunlin::options& o) {
-        if (i == 2) o.data("");
+        if (i == 2) o.data(":memory:");
     });
     for (int k = 0; k < 20; ++k) {
         if (k == 19) c.close(1); // so that the last run is left for a second closing

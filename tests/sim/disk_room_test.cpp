@@ -228,12 +228,14 @@ TEST(full_disk, lets_a_node_start_from_an_older_format_and_migrate_when_there_is
     c.advance(5s);
     EXPECT_TRUE(is_full(c, 0));
     EXPECT_EQ(score(c, 0, "alice"), 1);
-    change(c, 0, "alice", add_one);
+    EXPECT_THROW(change(c, 0, "alice", add_one), boost::system::system_error) << "there is no room for a ring";
     c.advance(5s);
     EXPECT_TRUE(c.disk(0).contents().files.at("node.db") == before);
     c.disk(0).set_room(6 * mebibyte);
     c.advance(5s);
     EXPECT_FALSE(is_full(c, 0));
+    EXPECT_TRUE(c.disk(0).contents().files.contains("node.db.ring"));
+    change(c, 0, "alice", add_one, true);
     c.crash(0);
     EXPECT_GT(change_file(c, 0, "UPDATE meta SET k = k WHERE (SELECT user_version FROM pragma_user_version) > 1"), 0);
     c.restart(0);

@@ -107,6 +107,7 @@ private:
     void name_all();
     void name_some();
     void wire_faults();
+    void kill(std::size_t i);
     void die(std::size_t i);
     void stop(std::size_t i);
     void die_all();

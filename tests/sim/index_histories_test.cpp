@@ -259,7 +259,7 @@ private:
     static cluster::adjuster options_for(std::uint64_t size) {
         return [size](std::size_t i, dunlin::options& o) {
             o.log_budget(32 << 10).join("n0:1 n1:1");
-            if (i == 2) o.data("");
+            if (i == 2) o.data(":memory:");
             if (i < 2) o.memory(std::array{48, 100, 4000}.at((size + i) % 3) << 10);
         };
     }

@@ -204,6 +204,27 @@ TEST(jobs, run_only_after_they_are_saved) {
     EXPECT_EQ(c.runs[0].job.id, c.runs[1].job.id);
 }
 
+TEST(periodic_work, is_done_only_when_its_changes_are_saved) {
+    cluster c(3, seed(5));
+    claim(c, 0, "a name", "somebody");
+    c.advance(30s); // all three are voters
+    std::vector<std::size_t> ran_at;
+    auto const count = [&](std::size_t i) -> awaitable<void> {
+        dunlin::ref<player> p = co_await c.node(i).open<player>("a");
+        c.disk(i).hangs = ran_at.empty();
+        ran_at.push_back(i);
+        p->score += 1;
+    };
+    for (std::size_t i = 0; i < 3; ++i) c.node(i).every("count", 1h, [&count, i] { return count(i); });
+    ASSERT_TRUE(c.time().run_until([&] { return !ran_at.empty(); }, 1min));
+    c.advance(500ms);
+    c.crash(ran_at.front());
+    c.advance(1min);
+    EXPECT_EQ(ran_at.size(), 2U) << "the first run may be lost, so another node repeats it";
+    for (std::size_t i = 0; i < 3; ++i)
+        if (c.running(i)) c.crash(i);
+}
+
 TEST(jobs, are_cancelled_before_another_node_runs_them) {
     mailers c(3, seed(6));
     c.takes = 30s;

@@ -105,7 +105,7 @@ template <class Begin> void destroyed_at_every_step(dunlin::options const& o, bo
     }
 }
 
-dunlin::options in_memory() { return {}; }
+dunlin::options in_memory() { return dunlin::options().data(":memory:"); }
 dunlin::options on_file() { return dunlin::options().data("node.db"); }
 dunlin::options linked(dunlin::options o) { return o.listen("n:1"); }
 auto const all_kinds = {in_memory(), on_file(), linked(in_memory()), linked(on_file())};

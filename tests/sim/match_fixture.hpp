@@ -25,14 +25,15 @@ inline void add_one(cluster& c, std::size_t i) {
     change(c, i, "p", [](player& p) { p.score += 1; });
 }
 
-/// Changes the board of the space at node i, and waits until that is saved.
+/// Changes the board of the space at node i, and waits until that is on a disk.
 template <class F> void edit(cluster& c, std::size_t i, std::string const& space, F f, std::string const& key = "b") {
     c.run(i, [&](dunlin::node& n) -> awaitable<void> {
         auto const s = n.space(space);
         auto b = co_await s.open<board>(key);
         f(*b);
         auto const r = s.seal();
-        co_await r.saved();
+        std::size_t const disks = r.durable() ? 1 : 0; // on a disposable node, saved() would wait for a second one
+        co_await r.copies(disks);
     });
 }
 inline void add_points(cluster& c, std::size_t i, std::string const& space, long n, std::string const& key = "b") {

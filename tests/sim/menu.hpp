@@ -113,6 +113,7 @@ inline dunlin::thresholds draw_thresholds(dunlin::sim::generator& c) {
     draw(t.hashed_rows, 1, 64);
     draw(t.block_bytes, 32, 1000);
     draw(t.journal_bytes, 16, 1000);
+    draw(t.ring_bytes, 300, 30'000);
     return t;
 }
 

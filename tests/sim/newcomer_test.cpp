@@ -68,7 +68,7 @@ TEST(newcomer, gets_entries_where_the_state_is_not_much_less) {
 }
 
 TEST(newcomer, without_files_anywhere_gets_the_state_too) {
-    old_space f(303, [](std::size_t, dunlin::options& o) { o.data(""); });
+    old_space f(303, [](std::size_t, dunlin::options& o) { o.data(":memory:"); });
     f.c.restart(2);
     ASSERT_SETTLES(f.c);
     EXPECT_GE(cut_entries(f.c, 2), 8000u);
@@ -162,7 +162,9 @@ TEST(newcomer, makes_nobody_take_a_state_who_lacks_little) {
         auto& c = f.c;
         auto before = cut_entries(c, 1);
         c.crash(1);
-        for (int k = 0; k < 5; ++k) change(c, 0, key_of(k), [](player& p) { p.score += 1; }, true);
+        for (int k = 0; k < 5; ++k)
+            change(
+                c, 0, key_of(k), [](player& p) { p.score += 1; }, true);
         c.restart(2);
         for (int k = 0; k < 5000 && c.vector(2) != c.vector(0); ++k) c.advance(1ms);
         ASSERT_GE(cut_entries(c, 2), 8000u);

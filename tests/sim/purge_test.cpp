@@ -103,7 +103,7 @@ TEST(purge, removes_them_also_if_their_node_has_not_written_since_its_restart) {
 }
 
 TEST(purge, says_that_keys_stay_for_a_node_that_is_cut_off) {
-    cluster c(2, seed(9), [](std::size_t i, dunlin::options& o) { i ? void(o.data("")) : void(); });
+    cluster c(2, seed(9), [](std::size_t i, dunlin::options& o) { i ? void(o.data(":memory:")) : void(); });
     change(c, 1, "ada", [](player& p) { p.bag["secret"] += 1, p.score += 1; });
     c.advance(2s);
     c.partition({0}, {1});
@@ -218,7 +218,7 @@ TEST(purge, names_an_absent_member_and_goes_on_when_it_returns) {
 }
 
 TEST(purge, is_refused_by_a_node_without_a_file) {
-    cluster c(2, seed(7), [](std::size_t i, dunlin::options& o) { i ? void(o.data("")) : void(); });
+    cluster c(2, seed(7), [](std::size_t i, dunlin::options& o) { i ? void(o.data(":memory:")) : void(); });
     c.advance(2s);
     EXPECT_SAYS(purge(c, 1).first, "no data file");
     EXPECT_EQ(value_of(purge(c, 0)), sentences());

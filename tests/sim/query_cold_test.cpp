@@ -253,7 +253,7 @@ TEST(query, is_answered_while_others_go_on_changing_what_is_cold) {
 }
 
 TEST(query, that_needs_too_much_memory_without_a_file_says_so_and_the_node_goes_on) {
-    cluster c(1, seed(615), [](std::size_t, dunlin::options& o) { o.memory(64 << 10).data(""); });
+    cluster c(1, seed(615), [](std::size_t, dunlin::options& o) { o.memory(64 << 10).data(":memory:"); });
     fill(c, 0, 400);
     for (int k = 0; k < 2; ++k)
         EXPECT_EQ(c.run(0,

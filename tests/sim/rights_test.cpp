@@ -83,7 +83,7 @@ TEST(rights, of_a_node_without_a_file_stay_with_its_heir) {
     for (std::uint64_t n = 0; n < 20; ++n) {
         cluster c(1, seed(4060 + n));
         deposit(c, 0, 1, "other");
-        auto const guest = c.add([](std::size_t, dunlin::options& o) { o.data("").save_at_members(true); });
+        auto const guest = c.add([](std::size_t, dunlin::options& o) { o.data(":memory:").save_at_members(true); });
         c.restart(guest);
         c.advance(2s);
         dunlin::sim::faults slow; // a change of the heir must arrive while the node stops
@@ -495,7 +495,7 @@ TEST(rights, a_rolling_restart_with_one_member_down_lets_nine_of_ten_spend) {
 // it must not spend rights before their move from the reserve into its pocket is on disk.
 TEST(rights, are_on_disk_before_they_are_spent) {
     cluster c(3, seed(450), [](std::size_t i, dunlin::options& o) {
-        if (i) o.data("");
+        if (i) o.data(":memory:");
     });
     deposit(c, 0, 1000);
     c.advance(5s);

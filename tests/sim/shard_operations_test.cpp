@@ -22,7 +22,7 @@ awaitable<dunlin::tool_reply> ask_own_node(dunlin::node& n, std::vector<std::str
     co_return co_await dunlin::ask_node(body.context.seams, address, tool, body.members.keys().all().front(), words);
 }
 
-void without_file(std::size_t, dunlin::options& o) { o.data("").join("n0:1 n1:1 n2:1"); }
+void without_file(std::size_t, dunlin::options& o) { o.data(":memory:").join("n0:1 n1:1 n2:1"); }
 
 /// Each of its players has `score` points.
 struct operated : fleet {
@@ -180,7 +180,7 @@ TEST(shard_definition, refuses_a_sharded_space_with_the_name_of_an_ordinary_one)
 
 TEST(shard_definition, of_a_space_without_data_ends_with_its_last_node) {
     operated c(3U, seed(31), shards(4, 2));
-    auto const script = c.add([](std::size_t, dunlin::options& o) { o.data(""); });
+    auto const script = c.add([](std::size_t, dunlin::options& o) { o.data(":memory:"); });
     c.restart(script);
     c.await(script, c.node(script).sharded("later", shards(5, 1)).shard_of("a"));
     c.stop(script);
@@ -447,6 +447,8 @@ TEST(shard_status, counts_the_copies_that_serve_after_each_fault) {
     c.release(1);
     expect_truth("release", false);
     c.disk(2).hangs = true;
+    change(c, 2, "a write that hangs", [](player& p) { p.score += 1; });
+    c.advance(4s); // until the node has noticed that, the calls that it takes wait for its disk
     c.add_to_all(4, 0);
     expect_truth("hanging disk", true);
     c.stop(3);

@@ -22,6 +22,21 @@ void expect_players(fleet& c, std::size_t i, int count) {
     for (int k = 0; k < count; ++k) EXPECT_EQ(c.points(i, key_of(k)), k + 1) << k << " at node " << i;
 }
 
+TEST(shard_functions, return_when_their_changes_are_saved) {
+    fleet c(2, seed(1), shards(2, 1));
+    ASSERT_RESTS(c);
+    auto const holder = c.find("a", true), caller = c.find("a", false);
+    c.disk(holder).timing.sync = 300ms;
+    EXPECT_EQ(c.points(caller, "a", 5), 5);
+    c.crash(holder);
+    c.disk(holder).timing.sync = 1ms;
+    c.restart(holder);
+    ASSERT_RESTS(c);
+    EXPECT_EQ(c.points(caller, "a"), 5);
+    c.disk(holder).hangs = true;
+    EXPECT_EQ(c.points(caller, "a"), 5) << "a function that only reads needs no disk";
+}
+
 TEST(placement, keeps_a_key_in_its_shard_and_groups_keys_with_braces) {
     using dunlin::sharding::shard_of_key;
     // The first 8 bytes of BLAKE2b with that length, as Python's hashlib computes them.
@@ -47,7 +62,8 @@ TEST(placement, spreads_over_zones_and_moves_only_the_share_of_a_new_node) {
 
 TEST(sharded, runs_on_a_lone_node_with_or_without_a_file) {
     for (bool const has_file : {false, true}) {
-        fleet c(1, seed(1), {}, [=](std::size_t, dunlin::options& o) { o.listen("").data(has_file ? "node.db" : ""); });
+        fleet c(1, seed(1), {},
+                [=](std::size_t, dunlin::options& o) { o.listen("").data(has_file ? "node.db" : ":memory:"); });
         fill_players(c, 20, 0);
         if (has_file) c.stop(0), c.restart(0);
         expect_players(c, 0, 20);
@@ -57,7 +73,7 @@ TEST(sharded, runs_on_a_lone_node_with_or_without_a_file) {
 }
 
 TEST(sharded, works_in_a_cluster_without_files) {
-    fleet c(4, seed(2), shards(8, 2), [](std::size_t, dunlin::options& o) { o.data(""); });
+    fleet c(4, seed(2), shards(8, 2), [](std::size_t, dunlin::options& o) { o.data(":memory:"); });
     ASSERT_RESTS(c);
     fill_players(c, 20, 0);
     c.advance(1s);

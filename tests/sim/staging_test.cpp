@@ -128,7 +128,7 @@ TEST(staging, begins_again_wherever_the_power_is_cut) {
 TEST(staging, needs_no_file) {
     cluster c(2, seed(33), [](std::size_t i, dunlin::options& o) {
         o.log_budget(64 << 10);
-        if (i == 1) o.data("");
+        if (i == 1) o.data(":memory:");
     });
     ASSERT_SETTLES(c);
     c.partition({0}, {1});

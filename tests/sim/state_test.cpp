@@ -40,7 +40,7 @@ struct giving {
             [=](std::size_t i, dunlin::options& o) {
                 if (i == 2) return;
                 o.log_budget(48 << 10).memory(i ? memory_b : memory_a);
-                if (!with_file) o.data("");
+                if (!with_file) o.data(":memory:");
             }),
           file(with_file) {
         for (int k = 0; k < 60; ++k) keys.push_back(name_of(k));

@@ -65,7 +65,7 @@ TEST(stats, tell_how_far_a_peer_is_behind_that_was_cut_off) {
 
 TEST(stats, count_what_others_have_changed_into_the_lag_of_a_peer) {
     cluster c(3, seed(2), [](std::size_t i, dunlin::options& o) {
-        if (i == 1) o.data(""); // node 1 has no file
+        if (i == 1) o.data(":memory:"); // node 1 has no file
     });
     change_times(c, 0, 1);
     settle_and_confirm(c);

@@ -27,13 +27,15 @@ int rows_of_players(cluster& c, std::size_t i) {
 /// Three nodes that have already closed runs. So a node frees tombstones without waiting for every member.
 struct closed_cluster : cluster {
     explicit closed_cluster(std::uint64_t s)
-        : cluster(3, s, [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false) {
+        : cluster(
+              3, s, [](std::size_t, dunlin::options& o) { o.log_budget(64 << 10); }, false) {
         close_runs(2, 20s);
         for (std::size_t i = 0; i < 3; ++i) restart(i);
         for (int k = 0; k < 4; ++k) {
             stop(0);
             restart(0);
-            change(*this, 0, "bob", [](player& p) { p.score += 1; }, true);
+            change(
+                *this, 0, "bob", [](player& p) { p.score += 1; }, true);
         }
         advance(3min);
         EXPECT_GT(node(0).space("main").body()->known().closed().closing(), 0u);
@@ -42,7 +44,7 @@ struct closed_cluster : cluster {
 
 TEST(tombstones, are_gone_from_all_nodes_after_a_quiet_minute) {
     cluster c(3, seed(1701), [](std::size_t i, dunlin::options& o) {
-        if (i == 2) o.data("");
+        if (i == 2) o.data(":memory:");
     });
     for (std::size_t i = 0; i < 3; ++i) change(c, i, "alice", add_keys);
     ASSERT_SETTLES(c);
@@ -83,7 +85,7 @@ TEST(tombstones, wait_for_every_member_until_runs_were_closed) {
 
 TEST(tombstones, wait_for_a_node_without_a_file_too) {
     cluster c(2, seed(1707), [](std::size_t i, dunlin::options& o) {
-        if (i == 1) o.data("");
+        if (i == 1) o.data(":memory:");
     });
     change(c, 0, "alice", add_keys);
     c.advance(5s);

@@ -169,6 +169,13 @@ void history::stop(std::size_t i) {
     if (mine && is_safe(i) && !what.disks) mine->confirmed = std::max(mine->confirmed, mine->accepted);
 }
 
+/// A change that was sealed outlasts its process, unless the disk has failed to take it.
+void history::kill(std::size_t i) {
+    c.kill(i);
+    if (auto* const mine = lives_[i].record; mine && is_safe(i) && !what.disks)
+        mine->confirmed = std::max(mine->confirmed, mine->accepted);
+}
+
 void history::die(std::size_t i) {
     if (!c.running(i)) return;
     read_objects(i);
@@ -187,7 +194,7 @@ void history::die(std::size_t i) {
         c.crash(i, style);
     } else {
         note(i, "is killed");
-        c.kill(i);
+        kill(i);
     }
     lives_[i].record = nullptr;
 }
@@ -197,7 +204,7 @@ void history::die_all() {
     for (std::size_t i = 0; i < c.size(); ++i) {
         if (!c.running(i)) continue;
         note(i, power ? "loses power with all" : "is killed with all");
-        power ? c.crash(i) : c.kill(i);
+        power ? c.crash(i) : kill(i);
         lives_[i].record = nullptr;
     }
     for (std::size_t i = 0; i < c.size(); ++i) start(i);
@@ -331,7 +338,7 @@ void history::rot() {
         return d.flip_read(1 + chance.below(50));
     }
     auto files = d.contents().files;
-    for (char const* name : {"node.db", "node.db-wal"}) {
+    for (char const* name : {"node.db", "node.db-wal", "node.db.ring"}) {
         auto it = files.find(name);
         if (it == files.end() || it->second.empty() || chance.happens(0.4)) continue;
         auto bit = chance.below(it->second.size() * 8);

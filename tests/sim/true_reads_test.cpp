@@ -90,7 +90,7 @@ TEST(true_reads, the_first_listing_of_a_new_node_has_the_objects_of_the_cluster)
 }
 
 TEST(true_reads, a_large_limit_is_not_cut) {
-    dunlin::sim::cluster c(1, 1, [](std::size_t, dunlin::options& o) { o.data(""); });
+    dunlin::sim::cluster c(1, 1, [](std::size_t, dunlin::options& o) { o.data(":memory:"); });
     c.run(0, [](dunlin::node& n) -> awaitable<void> {
         co_await fill(n, 10'050);
         for (std::size_t const limit : {std::size_t(10'049), SIZE_MAX}) {

@@ -128,7 +128,7 @@ TEST(verify, finds_a_difference_in_an_object_that_all_nodes_change_without_a_pau
 TEST(verify, raises_no_alarm_while_entries_are_in_flight_and_objects_are_cold) {
     auto adjust = [](std::size_t i, dunlin::options& o) {
         little_memory(i, o);
-        if (i == 2) o.data("");
+        if (i == 2) o.data(":memory:");
     };
     cluster c(3, seed(3), adjust, false);
     start_all(c, {100ms, 16, 1});

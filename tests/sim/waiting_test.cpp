@@ -217,7 +217,7 @@ TEST(waiting, for_the_cluster_ends_at_the_deadline_and_says_what_it_does_not_kno
 
 TEST(waiting, for_copies_counts_only_disks_of_members) {
     cluster c(3, seed(38), [](std::size_t i, dunlin::options& o) {
-        if (i != 2) o.data("");
+        if (i != 2) o.data(":memory:");
     });
     ASSERT_SETTLES(c);
     c.advance(5s);

@@ -161,7 +161,7 @@ awaitable<void> spawn_in_an_undone_atomic(dunlin::node& n) {
 /// It needs an io_context, because the simulator never begins a coroutine inside of co_spawn().
 TEST(warm_open, does_not_bring_another_coroutine_into_an_atomic) {
     asio::io_context io;
-    dunlin::node n(io.get_executor());
+    dunlin::node n(io.get_executor(), dunlin::options().data(":memory:"));
     bool has_ended = false;
     asio::co_spawn(io, spawn_in_an_undone_atomic(n), [&](std::exception_ptr const& e) { has_ended = !e; });
     io.run();

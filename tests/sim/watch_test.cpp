@@ -281,7 +281,7 @@ TEST(watches, that_are_gone_are_not_touched_by_a_late_cancellation) {
 TEST(watches, go_on_over_an_object_that_is_erased_and_made_again) {
     for (bool file : {true, false}) {
         cluster c(2, seed(58), [&](std::size_t, dunlin::options& o) {
-            if (!file) o.data("");
+            if (!file) o.data(":memory:");
             o.memory(4 << 10);
         });
         change(c, 0, "p", [](player& p) {

@@ -32,7 +32,7 @@ dunlin::awaitable<void> show(dunlin::node& node) {
 
 int main() {
     boost::asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     boost::asio::co_spawn(io, show(node), [](std::exception_ptr const& failed) {
         if (failed) std::rethrow_exception(failed);
     });

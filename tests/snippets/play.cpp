@@ -32,7 +32,7 @@ boost::asio::awaitable<void> play(dunlin::node& node) {
 
 int main() {
     boost::asio::io_context io;
-    dunlin::node node{io.get_executor()};
+    dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
     std::exception_ptr failed;
     boost::asio::co_spawn(io, play(node), [&](std::exception_ptr e) { failed = e; });
     io.run();

@@ -35,7 +35,7 @@ asio::awaitable<void> use(dunlin::node& node, example show) {
 int main() {
     for (example show : examples) {
         asio::io_context io;
-        dunlin::node node{io.get_executor()};
+        dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
         std::exception_ptr failed;
         asio::co_spawn(io, use(node, show), [&](std::exception_ptr e) { failed = e; });
         io.run();

@@ -25,7 +25,6 @@ from models import Article, Comment, User, node, now
 from pydantic import BaseModel, Field
 
 app = FastAPI(lifespan=node.lifespan)
-app.add_middleware(dunlin.AsgiMiddleware, node=node, saved=True)
 api = APIRouter(prefix="/api")
 
 Json = dict[str, Any]

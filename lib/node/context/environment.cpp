@@ -28,8 +28,7 @@ constexpr std::string_view known[] = {"DUNLIN_DATA",
                                       "DUNLIN_FOUNDERS",
                                       "DUNLIN_EXPECT",
                                       "DUNLIN_DISPOSABLE",
-                                      "DUNLIN_REPLICATED", // only Python reads these two
-                                      "DUNLIN_WORKERS",
+                                      "DUNLIN_WORKERS", // only Python reads it
                                       "DUNLIN_KEY_FILE",
                                       "DUNLIN_NAME",
                                       "DUNLIN_MEMORY",
@@ -126,6 +125,9 @@ std::vector<std::string> environment_warnings() {
         if (auto meant = meant_variable(name); !meant.empty() && warned.emplace(name).second)
             out.push_back("the variable " + printable(name) + " is not known and was ignored; did you mean " +
                           std::string(meant) + "?");
+        else if (name == "DUNLIN_REPLICATED" && warned.emplace(name).second)
+            out.push_back("the variable DUNLIN_REPLICATED is no longer known and was ignored; with "
+                          "DUNLIN_DISPOSABLE=1, saved() and all responses wait for a second machine");
     }
     return out;
 }

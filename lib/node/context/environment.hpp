@@ -13,8 +13,8 @@ namespace dunlin {
 /// The known variable of which `name` is a misspelling. Empty if `name` is known itself, or is similar to none.
 std::string_view meant_variable(std::string_view name);
 
-/// Returns a warning for each misspelt variable, but only once per process. Returns nothing until options::from_env has
-/// been called.
+/// Returns a warning for each misspelt or deleted variable, but only once per process. Returns nothing until
+/// options::from_env has been called.
 std::vector<std::string> environment_warnings();
 
 /// For error messages: names the source of the value. For example, returns DUNLIN_LISTEN if that variable has this

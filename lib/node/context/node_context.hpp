@@ -50,6 +50,7 @@ struct node_context {
         return time_span<std::chrono::nanoseconds>(settings.sync_deadline());
     }
     bool has_file() const { return !settings.data().empty(); }
+    bool saves_at_members() const { return !has_file() && (!settings.in_memory() || settings.save_at_members()); }
     std::size_t expected_machines() const {
         return std::max<std::size_t>(settings.expect() ? settings.expect() : settings.founders().size(), 1);
     }

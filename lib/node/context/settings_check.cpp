@@ -48,6 +48,10 @@ void check_settings(options const& o) {
     } catch (boost::system::system_error const& e) {
         refuse_start(node_errc::bad_option, setting_name("archive", o.archive()) + " " + subject_of(e));
     }
+    if (o.data().empty() && !o.in_memory() && o.join().empty())
+        throw boost::system::system_error(reworded(node_errc::bad_option,
+                                                   "`data` is not set, so this node would save nothing; set it or "
+                                                   "DUNLIN_DATA to a path, or use data=\":memory:\" in a test"));
 }
 
 std::string absolute_path(std::string const& path) {

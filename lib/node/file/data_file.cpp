@@ -2,6 +2,7 @@
 #include "../../../net/system/address.hpp"
 #include "../../backup/backup_file.hpp"
 #include "../../space/core/members/member_names.hpp"
+#include "../../store/ring_format.hpp"
 #include "../../store/store_aside.hpp"
 #include "../context/settings_check.hpp"
 #include <filesystem>
@@ -30,6 +31,14 @@ std::uint32_t number_after(std::uint32_t run, std::chrono::milliseconds wall_now
     return seconds > run && seconds < most ? std::uint32_t(seconds) : run + 1;
 }
 
+std::string encoded_number(std::uint64_t number) {
+    encoder bytes;
+    bytes.u(number);
+    return bytes.take();
+}
+
+std::size_t queue_bytes_of(options const& o) { return std::clamp<std::size_t>(o.memory() / 8, 1u << 20, 64u << 20); }
+
 } // namespace
 
 data_file::data_file(node_context& node)
@@ -38,8 +47,8 @@ data_file::data_file(node_context& node)
         writer_ = {id(), 1, std::uint32_t(node.seams.chance.next())};
         return;
     }
-    auto const queue_bytes = std::clamp<std::size_t>(node.settings.memory() / 8, 1u << 20, 64u << 20);
-    store_ = std::make_shared<dunlin::store>(node.executor, node.seams.clock, node.make_runner(), queue_bytes);
+    store_ = std::make_shared<dunlin::store>(node.executor, node.seams.clock, node.make_runner(),
+                                             queue_bytes_of(node.settings));
 }
 
 void data_file::enter(stage next) {
@@ -90,6 +99,16 @@ store_options data_file::file_options() const {
     return o;
 }
 
+/// The ring fills before the queue and the log do. So a fast writer waits for the disk, and is not refused.
+ring_terms data_file::terms_of_ring(file_content const& found) const {
+    constexpr std::size_t bytes_least = 64 << 10;
+    auto const& o = node_.settings;
+    auto const fitting = std::max(bytes_least, std::min<std::size_t>(queue_bytes_of(o), o.log_budget()) / 4);
+    auto const most = (node_.outside ? node_.outside->thresholds : usual_thresholds).ring_bytes;
+    return {id(), node_.outside && node_.outside->takes_any_ring, std::min(most, fitting), o.folder(),
+            [&found] { return found.run; }};
+}
+
 // ---- writing
 
 void data_file::when_written(std::function<void(boost::system::error_code)> then) {
@@ -108,12 +127,6 @@ awaitable<boost::system::error_code> data_file::written(std::optional<std::chron
     co_return co_await node_.tasks.call<error_code>(write);
 }
 
-void data_file::write_number(std::uint32_t key, std::uint64_t number) {
-    encoder bytes;
-    bytes.u(number);
-    store_->write(meta_write{key, bytes.take()});
-}
-
 /// Makes the next run get a number above `run`. The spaces may know different runs, so the number only rises.
 void data_file::note_run(std::uint32_t run) {
     if (!store_ || run <= highest_run() || node_.state.is(repair_stage::ordered)) return;
@@ -121,14 +134,20 @@ void data_file::note_run(std::uint32_t run) {
     write_run();
 }
 
-void data_file::write_run() { write_number(meta_run, highest_run()); }
+void data_file::write_run() {
+    auto const run = highest_run();
+    store_->note_run(run, false);
+    store_->write(meta_write{meta_run, encoded_number(run), true}, node_.guarded([this, run](write_result const& r) {
+        if (!r.error && store_) store_->note_run(run, true);
+    }));
+}
 
 void data_file::note_seed(std::string const& seed) {
     used_seeds_.push_back(seed);
     std::string text;
     for (auto const& one : node_.settings.join())
         if (has_used_seed(one)) text += one + " ";
-    if (store_) store_->write(meta_write{meta_used_seeds, text});
+    if (store_) store_->write(meta_write{meta_used_seeds, text, true});
 }
 
 /// The mark names this node too, because a backup of the file may be restored as another one.
@@ -158,7 +177,7 @@ void data_file::forget_former_peers() {
 /// The id is queued before any entry of that cluster.
 void data_file::join_cluster(std::uint64_t id) {
     cluster_ = id;
-    if (id && store_) write_number(meta_cluster, id);
+    if (id && store_) store_->write(meta_write{meta_cluster, encoded_number(id)});
 }
 
 bool data_file::write_order(repair_order const& order) {
@@ -199,7 +218,13 @@ awaitable<std::shared_ptr<file_content>> data_file::open() {
                          std::to_string(int(d.where)) + ", number " + std::to_string(d.number) +
                          "; its content will be restored from peers",
                      severity::warning, "a row is damaged"});
+    if (store_->lacks_ring())
+        node_.alarm(
+            {"there is no ring beside " + name() + ", so each change waits for the disk; check its free space"});
     if (order_) take_order(found->run);
+    for (auto const& [space, entries] : found->in_ring) // its last run may have ended before any commit
+        for (auto const& one : entries)
+            if (one.writer.node == id()) found->run = std::max(found->run, one.writer.run);
     enter(stage::open);
     began_empty_ = !found->run;
     if (auto const copied_run = is_simulated() ? std::string() : note(copy_note); !copied_run.empty()) {
@@ -242,6 +267,7 @@ awaitable<std::shared_ptr<file_content>> data_file::read() {
     for (bool was_damaged = false;;) {
         auto found = std::make_shared<file_content>(true);
         auto o = file_options();
+        o.ring = terms_of_ring(*found);
         // A node without links opens each file, because a person may want to read data that no other node has.
         if (!node_.is_unlinked() || !node_.settings.archive().empty())
             o.moves_as = [found = found.get(), order = order_, is_linked = !node_.is_unlinked()]() -> char const* {
@@ -267,7 +293,7 @@ awaitable<std::shared_ptr<file_content>> data_file::read() {
 
 void data_file::was_moved_aside(file_content const& old, std::string const& to) {
     if (std::error_code ignored; old.is_half_restored) { // the archive has all of it
-        for (auto const& path : {to, to + "-wal"})
+        for (auto const& path : {to, to + "-wal", to + ring_suffix})
             if (!is_simulated()) std::filesystem::remove(path, ignored);
         return node_.alarm(
             {"the restore of the archive was interrupted, so this node begins empty again", severity::note});

@@ -118,7 +118,7 @@ private:
     store_options file_options() const;
     void check_restored(std::string const& owner);
     void write_run();
-    void write_number(std::uint32_t key, std::uint64_t number);
+    ring_terms terms_of_ring(file_content const& found) const;
     awaitable<std::shared_ptr<file_content>> read();
     void was_moved_aside(file_content const& old, std::string const& to);
     std::string note(char const* name) const;

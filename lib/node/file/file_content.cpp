@@ -71,6 +71,12 @@ void file_content::on_log_row(std::uint64_t row, std::vector<entry_span> const& 
     for (auto& [space, part] : parts) keep(space, part.take());
 }
 
+void file_content::on_ring_entry(std::uint32_t space, bytes_view name, bytes_view bytes) {
+    if (auto const it = dropped.find(space); it != dropped.end() && it->second == name) return;
+    decoder in(bytes);
+    if (series one; one.read(in)) in_ring[std::string(name)].push_back(std::move(one));
+}
+
 bool file_content::is_closed(std::uint32_t space) {
     auto mark = closed_at_.find(space);
     auto& s = spaces_[space];

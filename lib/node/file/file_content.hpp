@@ -29,9 +29,10 @@ public:
     /// If `with_entries` is false, the bytes of the log rows are not kept, so the rows cannot be replayed.
     explicit file_content(bool with_entries) : with_entries_(with_entries) {}
 
-    std::map<std::uint32_t, std::string> names;   // the name of each space, by its number
-    std::map<std::uint32_t, std::string> dropped; // the same for dropped spaces
-    std::vector<std::uint32_t> never_synced;      // the numbers of spaces
+    std::map<std::uint32_t, std::string> names;         // the name of each space, by its number
+    std::map<std::uint32_t, std::string> dropped;       // the same for dropped spaces
+    std::vector<std::uint32_t> never_synced;            // the numbers of spaces
+    std::map<std::string, std::vector<series>> in_ring; // by the name of the space
     std::uint32_t run = 0;
     std::uint64_t cluster = 0;
     std::string sound_votes, clean_stop, leaving, restored_as, used_seeds, archived, unarchived_drops,
@@ -51,6 +52,7 @@ public:
     void on_log_heads(std::uint64_t row, std::vector<entry_span> const& spans, std::size_t) override;
     void on_log_row(std::uint64_t row, std::vector<entry_span> const& spans, bytes_view bytes) override;
     void on_damage(store_damage const& d) override { damage.push_back(d); }
+    void on_ring_entry(std::uint32_t space, bytes_view name, bytes_view bytes) override;
 
 private:
     bool with_entries_;

@@ -37,7 +37,7 @@ void file_trust::reopened() {
 void file_trust::mark_sound(bool is) {
     is = is && !is_spoilt_;
     if (store_ && std::exchange(is_sound_, is) != is)
-        store_->write(meta_write{meta_sound_votes, is ? fingerprint() : std::string()});
+        store_->write(meta_write{meta_sound_votes, is ? fingerprint() : std::string(), is});
 }
 
 void file_trust::spoil() {

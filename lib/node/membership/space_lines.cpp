@@ -73,9 +73,26 @@ space_lines::space_lines(link_part const& base, departures& removals, node_roste
         on_change_();
         tell_holders();
     };
+    mesh_.on_unopened_space([this](node_id const& n, std::string const& name) {
+        auto const disk = roster_.view().disks.find(n);
+        // A worker that has just started is not in the roster yet, and a script without a file never is.
+        bool const is_sibling = disk == roster_.view().disks.end() || disk->second == node_.settings.disk();
+        if (is_sibling && !node_.settings.folder().empty() && spaces_.ended().closed().contains(name))
+            node_.tasks.spawn(lend_closed(name));
+    });
     for (auto& [name, s] : spaces_.all())
         if (space_directory::lists(name)) directory_.hold(name, false);
     for (auto& [name, held] : spaces_.ended().closed()) directory_.hold(name, false);
+}
+
+/// Another worker of the folder has opened a space that this one has closed. It must see all that was changed here.
+awaitable<void> space_lines::lend_closed(std::string name) {
+    co_await node_.tasks.sleep({}); // the mesh is in the middle of a message
+    if (!node_.state.is(node_stage::running) || !spaces_.ended().closed().contains(name) || spaces_.is_shard(name))
+        co_return;
+    spaces_.take_up(name);
+    co_await node_.tasks.sleep(std::chrono::seconds(30));
+    if (node_.state.is(node_stage::running)) spaces_.close_for_node(name);
 }
 
 void space_lines::start() {

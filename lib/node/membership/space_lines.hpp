@@ -78,6 +78,7 @@ private:
     std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 
     void open_space(std::shared_ptr<space_body> const& s);
+    awaitable<void> lend_closed(std::string name);
     std::set<node_id> unlisted_nodes() const;
     void tell_holders();
     void tell_holders(std::string const& name);

@@ -37,7 +37,7 @@ void ended_spaces::mark_closed(std::string const& name, stored_space const& held
     encoder row;
     row.u(held.as_of);
     // The objects are saved already. If the mark is lost, the next start merely opens the space.
-    file_.store()->write(meta_write{meta_closed_space + held.number, row.take()});
+    file_.store()->write(meta_write{meta_closed_space + held.number, row.take(), true});
 }
 
 void ended_spaces::mark_dropped(std::string const& name) {
@@ -98,7 +98,7 @@ stored_space ended_spaces::take(std::string const& name) {
     auto was_closed = closed_.extract(name);
     auto held = was_closed ? std::move(was_closed.mapped()) : stored_space();
     held.number = file_.store()->find(name_kind::space, name);
-    if (was_closed) file_.store()->write(meta_write{meta_closed_space + held.number, {}});
+    if (was_closed) file_.store()->write(meta_write{meta_closed_space + held.number, {}, true});
     return held;
 }
 

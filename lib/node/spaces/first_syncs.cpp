@@ -26,7 +26,8 @@ void first_syncs::watch(std::shared_ptr<space_body> const& s, bool needs_filling
         return;
     // This write is queued after the entries with which the space has caught up.
     std::function<void()> const unmark = node_.guarded([this, number] {
-        if (file_.store() && awaited_.erase(number)) file_.store()->write(meta_write{meta_never_synced + number, {}});
+        if (file_.store() && awaited_.erase(number))
+            file_.store()->write(meta_write{meta_never_synced + number, {}, true});
     });
     auto const observer = std::make_shared<first_sync_observer>();
     observer->then = [unmark, to = node_.executor] { boost::asio::post(to, unmark); };

@@ -6,6 +6,7 @@
 #include "../../space/features/space_waits.hpp"
 #include "../../space/turns/atomic_now.hpp"
 #include "../context/environment.hpp"
+#include "sibling_rings.hpp"
 
 namespace dunlin {
 
@@ -32,7 +33,10 @@ namespace {
 void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_space> const& held,
                 std::function<void()> const& then) {
     if (s->stopped()) return; // a stopped space may no longer have its store
-    if (held->replay.empty()) return then();
+    if (held->replay.empty()) {
+        s->recovery().end_replay(std::exchange(held->in_ring, {}));
+        return then();
+    }
     auto row = std::move(held->replay.front());
     held->replay.pop_front();
     each_series(row.spans, row.bytes, [&](std::uint32_t, series const& one) { s->recovery().replay(row.row, one); });
@@ -40,7 +44,8 @@ void replay_log(std::shared_ptr<space_body> const& s, std::shared_ptr<stored_spa
 }
 } // namespace
 
-space_set::space_set(node_context& node, data_file& file) : node_(node), file_(file) {
+space_set::space_set(node_context& node, data_file& file)
+    : node_(node), file_(file), siblings_(std::make_shared<sibling_rings>(node, file, open_)) {
     file.on_full = [this] { tell([](space_body& s) { s.objects().disk_is_full(); }); };
     file.on_reopened = [this](file_content& found, store_summary const& summary) {
         ended_.resume();
@@ -49,7 +54,18 @@ space_set::space_set(node_context& node, data_file& file) : node_(node), file_(f
             boost::asio::post(s->executor(),
                               [s = s, held = std::move(held), summary] { s->recovery().reopened(held, summary); });
         }
+        if (!node_.state.has_ended()) node_.tasks.spawn(thaw_ring());
     };
+}
+
+/// Waits until each space has queued the entries that the reopened file lacks.
+awaitable<void> space_set::thaw_ring() {
+    auto const rewrite = [](body const& s, std::function<void(bool)> const& done) {
+        s->recovery().after_reopening([s, done] { done(s->stopped() || !s->file().error()); });
+    };
+    auto const written = co_await ask<bool>(rewrite);
+    if (file_.store() && std::ranges::all_of(written, [](auto const& one) { return one.second; }))
+        file_.store()->thaw_ring();
 }
 
 void space_set::tell(std::function<void(space_body&)> const& f) const {
@@ -121,7 +137,9 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     setup.has_own_members = name != "main" && name != "dunlin";
     setup.expects_cluster = node_.waits_for_cluster();
     setup.has_folder = !node_.settings.folder().empty();
-    setup.saves_at_members = node_.settings.save_at_members() && !node_.has_file();
+    setup.saves_at_members = node_.saves_at_members();
+    setup.in_memory = node_.settings.in_memory();
+    setup.is_disposable = node_.settings.disposable();
     setup.presence_timeout = node_.settings.presence_timeout();
     setup.release_after_crash = node_.settings.release_after_crash();
     setup.push_delay = node_.settings.push_delay();
@@ -134,6 +152,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     auto s = make_space_body(std::move(setup));
     if (!file_.store()) s->own(writer_for(name));
     if (on_made) on_made(s);
+    siblings_->opened(*s, ended_.closed().contains(name));
     std::lock_guard lock(mutex_);
     open_[name] = s;
     return s;
@@ -162,7 +181,6 @@ void space_set::route_to_node(space_setup& setup) {
     }
     setup.needs_detector = [this, on_node, name](bool is) { on_node([this, name, is] { use_detector(name, is); }); };
     setup.want_copies = [this, on_node, name] { on_node([this, name] { want_copies(name); }); };
-    setup.when_others_are_saved = [this](std::function<void()> const& done) { when_named_are_saved(done); };
     setup.is_restored = [this, weak = node_.body] { return !weak.expired() && file_.may_be_restored(); };
     if (when_archived)
         setup.when_archived = [this, on_node, name, executor](std::chrono::nanoseconds patience,
@@ -196,6 +214,8 @@ void space_set::route_to_node(space_setup& setup) {
         on_node([this, older_than = clock.steady_now()] { links->renew(older_than); });
     };
     if (executor == node_.executor) {
+        // Otherwise a worker without requests would fall a whole ring behind.
+        if (setup.has_folder) setup.after_push = [siblings = siblings_] { siblings->catch_up(); };
         setup.when_idle = node_.guarded([this, name](peer_number p) { links->when_idle(name, p); });
         setup.send = node_.guarded(
             [this, name](peer_number to, space_message&& content) { links->send(name, to, std::move(content)); });
@@ -293,23 +313,6 @@ void space_set::note_sharded(std::string const& name) {
     sharded_.insert(name);
 }
 
-void space_set::when_named_are_saved(std::function<void()> const& done) {
-    auto const left = std::make_shared<std::size_t>(1);
-    auto const end_one = [left, done](error_code) {
-        if (!--*left) done();
-    };
-    for (auto const& [name, s] : open_) {
-        if (!file_.store() || s->executor() != node_.executor || s->stopped()) continue;
-        if (name == "main" || name.starts_with("dunlin")) continue;
-        s->turns().try_seal();
-        if (auto const last = s->last_own_entry(); last && !s->log().is_saved(last)) {
-            ++*left;
-            s->waits().for_saving(last, end_one);
-        }
-    }
-    end_one({});
-}
-
 void space_set::note_restored(by_name<std::uint32_t> const& copies) {
     for (auto const& [name, count] : copies) {
         restored_[name] = count;
@@ -400,6 +403,7 @@ awaitable<void> space_set::start(file_content& found) {
         for (auto const& name : order->spaces) make_space(name, usual_executor(name));
     for (auto const& [number, name] : found.names)
         if (!found.is_closed(number)) make_space(name, usual_executor(name));
+    for (auto const& [name, entries] : found.in_ring) make_space(name, usual_executor(name));
     first_syncs_.found(found.never_synced);
     ended_.found(found, open_);
     for (decoder in(found.restored_spaces); in.ok() && !in.done();) {
@@ -409,9 +413,14 @@ awaitable<void> space_set::start(file_content& found) {
     begin();
     auto const start_one = [&](body const& s, std::function<void(bool)> const& done) {
         auto const number = file_.store()->intern(name_kind::space, s->name());
-        start_space(s, found.take(number), !file_.is_alone() && !found.names.contains(number), [done] { done(true); });
+        auto held = found.take(number);
+        if (auto const it = found.in_ring.find(s->name()); it != found.in_ring.end()) held.in_ring.swap(it->second);
+        start_space(s, std::move(held), !file_.is_alone() && !found.names.contains(number), [done] { done(true); });
     };
     co_await gather<bool>(start_one);
+    file_.store()->thaw_ring();
+    // Peers must not get entries that were held back, before these are on disk. A full disk must not stop the start.
+    if (!found.in_ring.empty()) co_await file_.save();
 }
 
 /// On its own executor, the space loads its heads, replays the log above the checkpoint row, and starts.
@@ -578,6 +587,7 @@ awaitable<void> space_set::end_changes() {
         });
     };
     co_await ask<bool>(end_one);
+    if (file_.store() && file_.store()->is_ring_frozen()) co_await thaw_ring();
 }
 
 /// The log has all changes already, so it is safe to give up.
@@ -605,6 +615,7 @@ void space_set::drop() {
     bool const is_quiet =
         !node_.machine || (!open_.empty() && file_.store() && file_.store()->state() != store_state::open);
     divide_timer_.reset();
+    siblings_->stop();
     for (auto const& [name, s] : open_)
         if (s->executor() == node_.executor)
             drop_space(*s, is_quiet);

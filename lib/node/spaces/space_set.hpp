@@ -10,6 +10,8 @@
 
 namespace dunlin {
 
+class sibling_rings;
+
 /// What the spaces need of the membership. As it is, it does nothing.
 struct space_links {
     virtual ~space_links() = default;
@@ -54,6 +56,7 @@ public:
     body const& at(std::string const& name) const { return open_.at(name); }
     ended_spaces const& ended() const { return ended_; }
     dunlin::first_syncs const& first_syncs() const { return first_syncs_; }
+    std::shared_ptr<sibling_rings> const& siblings() const { return siblings_; }
     /// True if the space is open or closed, and not dropped.
     bool holds(std::string const& name) const { return open_.contains(name) || ended_.closed().contains(name); }
     /// True if this run has closed the space with changes that no peer had.
@@ -144,11 +147,11 @@ private:
     bool is_restored_unsaved_ = false;
 
     void save_restored();
-    void when_named_are_saved(std::function<void()> const& done);
     std::vector<body> silent_; // they cannot stop, because their executors do not run
     dunlin::first_syncs first_syncs_{node_, file_};
     ended_spaces ended_{node_, file_, first_syncs_, [this](std::string const& name) { links->dropped(name); }};
     by_name<space_figures> figures_;
+    std::shared_ptr<sibling_rings> siblings_;
     std::set<std::string> detector_users_, closed_unsent_;
     std::shared_ptr<memory_pool> memory_; // null without options.node_memory
     std::unique_ptr<timer> divide_timer_;
@@ -179,6 +182,7 @@ private:
     body stopped_space(std::string const& name, any_io_executor executor, error_code why);
     body open_while_running(std::string const& name, any_io_executor executor);
     awaitable<void> adopt_copy(file_content& found);
+    awaitable<void> thaw_ring();
     void start_space(body const& s, stored_space stored, bool needs_filling, std::function<void()> done);
     writer_id writer_for(std::string const& name);
     bool is_alone_in(std::string const& name) const { return file_.is_alone() && !links->has_other_holders(name); }

@@ -187,7 +187,7 @@ void offer_edits(sharding::offers& to, edit_code const& code) {
 
 void offer_method(sharding::address const& in, std::string const& type, std::string const& name,
                   method_code const& code) {
-    sharding::offer_with_ticket(in, method_function(type, name), std::bind_front(answer_write, code, edit_code()));
+    sharding::offer_without_wait(in, method_function(type, name), std::bind_front(answer_write, code, edit_code()));
 }
 
 } // namespace dunlin::service

@@ -399,8 +399,8 @@ awaitable<std::string> import_rows(space in, import_request r) {
     auto const taken = co_await rules::first_refused(in, scope, *to.type.ops, to.wanted, false);
     if (taken)
         co_return wrong_row(taken->row, taken->wanted.member->name, "another object has this value of a unique field");
-    auto const save = [&body = to.body](auto done) { body.waits().for_saving(body.last_own_entry(), done); };
-    if (writes && to.created) co_await awaited(save);
+    receipt const made(in.body(), to.body.last_own_entry());
+    if (writes && to.created) co_await made.saved(boost::asio::use_awaitable);
     boost::json::object answer{{"created", to.created}, {"skipped", to.skipped}, {"empty", to.empty}};
     if (!to.names.empty()) answer["names"] = std::move(to.names);
     if (to.stranger) answer["stranger"] = *to.stranger;

@@ -24,7 +24,7 @@ constexpr std::size_t step_objects_max = 512;
 /// A query of a sharded space visits hundreds of shards, so a warm one must not wait for the executor.
 bool answers_at_once(space const& in) {
     auto const& context = in.body()->context();
-    return context.state.is(start_stage::done) && !context.ended() && in.synced();
+    return context.state.is(start_stage::done) && !context.ended() && in.body()->is_current();
 }
 
 /// Fills a page of keys from the steps of the lister.

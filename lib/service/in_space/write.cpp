@@ -434,10 +434,7 @@ boost::system::error_code after_change(boost::system::error_code ec) {
 
 awaitable<void> confirm_change(receipt made, std::size_t copies, std::chrono::nanoseconds deadline) {
     try {
-        if (!copies && deadline == std::chrono::nanoseconds::max())
-            co_await made.saved(boost::asio::use_awaitable);
-        else
-            co_await made.copies(copies, deadline, boost::asio::use_awaitable);
+        co_await made.copies(copies, deadline, boost::asio::use_awaitable);
     } catch (boost::system::system_error const& e) {
         if (e.code() == boost::asio::error::operation_aborted) throw;
         throw unconfirmed(after_change(e.code()), made.token());

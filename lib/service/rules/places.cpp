@@ -100,7 +100,7 @@ awaitable<pinned> insider::open(space const& in, struct_ops const& type, std::st
 }
 
 awaitable<held_object> held_object::open(space in, std::string type, std::string key) {
-    if (!in.synced() || !in.body()->context().state.is(start_stage::done)) co_await service::ready(in);
+    if (!in.body()->is_current() || !in.body()->context().state.is(start_stage::done)) co_await service::ready(in);
     held_object made;
     made.body_ = in.body();
     made.type_ = &made.body_->types().registry.named(type);
@@ -126,7 +126,8 @@ std::string given_key(std::string key) {
 
 bool serves_at_once(space const& in) {
     auto const& context = in.body()->context();
-    return in.synced() && !context.ended() && context.state.is(start_stage::done) && !context.state.is_rebuilding();
+    return in.body()->is_current() && !context.ended() && context.state.is(start_stage::done) &&
+           !context.state.is_rebuilding();
 }
 
 // ---- scopes

@@ -439,7 +439,7 @@ awaitable<void> write_batch::finish(receipt made) {
     if (!made) co_return;
     auto const all = claims(0, count_);
     auto const token = made.token();
-    unsigned const copies = !made.durable() && body_.gossip().contact().has_members() ? 1 : 0;
+    unsigned const copies = made.durable() || body_.gossip().contact().has_members() ? 1 : 0;
     if (!all.empty()) co_await made.copies(copies, usual_decision_deadline, boost::asio::use_awaitable);
     bool const is_sure = body_.features().cleanups.is_alone() && std::ranges::all_of(all, &name_claim::is_early);
     if (rare_path<"alone: a name is confirmed later">(is_sure && !all.empty()))

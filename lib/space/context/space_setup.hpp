@@ -32,6 +32,7 @@ struct space_setup {
     bool trusts_clean_stop = false;                    // the option is set, and the run before has stopped cleanly
     bool expects_cluster = false;                      // see node_context::waits_for_cluster()
     bool has_folder = false, saves_at_members = false; // see options
+    bool in_memory = false, is_disposable = false;     // see options
     bool is_being_restored = false;    // from an archive, which may have entries that the cluster has lost
     bool is_shard = false;             // it moves between nodes
     std::size_t copies_max = SIZE_MAX; // no wait for more copies can end
@@ -55,8 +56,8 @@ struct space_setup {
     /// Asks the node to call back when the archive has all entries so far. Empty without an archive.
     std::function<void(std::chrono::nanoseconds patience, std::function<void(boost::system::error_code)>)>
         when_archived;
-    /// Calls back when the node has saved its own changes in named spaces, or cannot. Only for the node's executor.
-    std::function<void(std::function<void()>)> when_others_are_saved = [](auto const& done) { done(); };
+    /// A peer has pushed entries. Empty unless the node is a worker.
+    std::function<void()> after_push;
     /// Asks the node to keep a named space on a second disk, because a receipt waits for that.
     std::function<void()> want_copies = [] {};
     /// True if the cluster may come from a restore. Call it only on the node's executor.

@@ -1,6 +1,7 @@
 // Stored space: the data that the file holds about a space, apart from its objects. The node passes this struct to the
 // space when it starts, and when the file is open again after a failure.
 #pragma once
+#include "../../../net/wire/entry.hpp"
 #include "../../store/store_rows.hpp"
 #include <deque>
 #include <optional>
@@ -37,6 +38,7 @@ struct stored_space {
     std::uint64_t as_of = 0;     // the last log row that `joined` and `heads` take into account
     std::vector<row_heads> rows; // all log rows with entries of the space
     std::deque<log_row> replay;  // the rows to replay, with entry bytes: mostly rows above the checkpoint row
+    std::vector<series> in_ring; // entries that the file may lack (lib/store/ring.hpp)
 
     std::optional<std::string> file_runs; // the record of file_runs.hpp
     std::uint32_t last_run = 0;           // the last run that has opened the file

@@ -138,7 +138,7 @@ void expiry_sweeper::note_contact() {
 void expiry_sweeper::started() {
     contact_changed();
     started_ = true;
-    if (objects_.cold().replayed.size()) cold_ms_ = now_ms();
+    if (objects_.cold().replayed.size() || objects_.cold().received.size()) cold_ms_ = now_ms();
     begin_pass();
 }
 

@@ -22,6 +22,7 @@ void pocket_record::uses_pockets() {
     if (!std::exchange(is_noted_, true)) {
         runs_.add(context_.writer());
         is_saved_ = false;
+        lacks_run_ = true;
     }
     save();
 }
@@ -40,9 +41,11 @@ void pocket_record::met_holders() {
 void pocket_record::save() {
     if (is_saved_ || file_.error() || context_.is_forked()) return;
     is_saved_ = true;
-    file_.write(meta_write{meta_file_runs + file_.number(), runs_.write()}, [this](write_result const& r) {
-        if (r.error) is_saved_ = false;
-    });
+    file_.write(meta_write{meta_file_runs + file_.number(), runs_.write(), !lacks_run_},
+                [this, adds_run = lacks_run_](write_result const& r) {
+                    if (r.error) is_saved_ = false;
+                    if (!r.error && adds_run) lacks_run_ = false;
+                });
 }
 
 } // namespace dunlin

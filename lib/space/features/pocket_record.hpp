@@ -40,6 +40,7 @@ private:
     std::uint32_t last_run_ = 0; // the last run of a file without a record
     bool is_saved_ = false;      // runs_ is in the file, or queued for it
     bool is_noted_ = false;      // runs_ has this run
+    bool lacks_run_ = false;     // the file may lack this run, so no later entry may get there before the record
 };
 
 } // namespace dunlin

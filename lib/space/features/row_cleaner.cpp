@@ -142,7 +142,8 @@ void row_cleaner::take(list_page const& rows) {
 void row_cleaner::mark_file() {
     encoder now;
     now.u(std::uint64_t(space_.context.now_ms()));
-    space_.file.write(meta_write{meta_rows_cleaned + space_.file.number(), now.take()}, [](write_result const&) {});
+    space_.file.write(meta_write{meta_rows_cleaned + space_.file.number(), now.take(), true},
+                      [](write_result const&) {});
 }
 
 } // namespace dunlin

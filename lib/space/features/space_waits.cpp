@@ -26,7 +26,7 @@ void space_waits::for_saving(dot change, done_handler handler) {
     if (!forked && (!change || log_.is_saved(change))) return answer(std::move(handler), {});
     if (!why) why = file_.unsaved();
     if (why) return answer(std::move(handler), why);
-    log_.hurry();
+    turns_.is_on_locked_loop() ? log_.hurry() : log_.hurry_here(); // other threads may need the lock meanwhile
     // The changes of this run reach the disk in the order of their numbers.
     bool in_order = change.slot() == context_.self && (saved_.empty() || !(saved_.back().change > change));
     wait w{keep(std::move(handler)), change, 0, nullptr};

@@ -82,7 +82,7 @@ private:
     };
     space_context& context_;
     space_file& file_;
-    space_log const& log_;
+    space_log& log_;
     gossip_runner const& gossip_;
     space_turns& turns_;
     std::deque<wait> saved_; // waits for this run's entries to be saved, ordered by entry number

@@ -1,4 +1,5 @@
 #include "space_log.hpp"
+#include "../../../net/explain.hpp"
 #include "../../../net/system/rare_path.hpp"
 
 namespace dunlin {
@@ -10,18 +11,26 @@ space_log::space_log(space_context& context, space_file& file, object_codec cons
 
 // ---- adding
 
-std::uint64_t space_log::append(entry const& e, std::uint64_t prior) {
+auto space_log::on_saved(std::uint64_t position) {
+    return [this, position](write_result const& r) { entry_saved(position, r); };
+}
+
+space_log::appended space_log::append(entry const& e, std::uint64_t prior, bool is_held) {
     auto slot = context_.table.find(e.writer);
     require(known_[slot].number == e.number, "an entry was logged that is not the head of its writer");
     auto position = entries_.append(dot(slot, e.number), e.stamp, prior, e.body);
-    if (!file_.exists())
-        entries_.trim(context_.setup.log_bytes);
-    else if (context_.state.allows(activity::write)) // otherwise write_again() follows
-        write(e.writer, position);
-    return position;
+    if (!file_.exists()) entries_.trim(context_.setup.log_bytes);
+    if (!file_.exists() || context_.is_stopped()) return {position, true};
+    auto write = write_of(position);
+    if (!context_.state.allows(activity::write)) return {position, file_->keep(write, is_held)}; // see write_again()
+    written_bytes_ += write.bytes.size();
+    bool const is_kept = file_->log(std::move(write), is_held, file_.answer(on_saved(position)));
+    if (is_half_full()) hurry();
+    return {position, is_kept};
 }
 
 void space_log::adopt(heads const& of_state) {
+    is_ahead_of_log_ = true;
     for (std::uint32_t slot = 0; slot < of_state.size(); ++slot) {
         if (of_state[slot].number <= known_[slot].number || known_.is_closed(slot)) continue;
         entries_.raise_last_dropped(slot, of_state[slot].number);
@@ -33,6 +42,7 @@ void space_log::adopt(heads const& of_state) {
 
 void space_log::adopt(closed_runs const& then) {
     require(then.closing() > known_.closed().closing(), "the heads went back to an earlier closing");
+    is_ahead_of_log_ = true;
     known_.adopt(then);
     dependencies_.remove_if([this](auto slot) { return known_.is_closed(slot); });
 }
@@ -49,8 +59,9 @@ void space_log::depend_on(std::uint32_t slot, entry_body const& body) {
 
 // ---- entries in the file
 
-void space_log::write(writer_id const& w, std::uint64_t position) {
+log_write space_log::write_of(std::uint64_t position) const {
     auto& i = entries_.at(position);
+    auto const& w = context_.table.id(i.at.slot());
     series one;
     one.writer = w;
     one.first = i.at.number();
@@ -61,10 +72,7 @@ void space_log::write(writer_id const& w, std::uint64_t position) {
     bytes.buffer().reserve(i.body.size() + 64);
     one.write(bytes);
     bytes.bytes(i.body); // as series::add() would have done, but without a copy
-    written_bytes_ += bytes.size();
-    entry_span span{file_.number(), codec_.number_of(w), one.first, one.first};
-    file_.write(log_write{span, bytes.view()}, [this, position](write_result const& r) { entry_saved(position, r); });
-    if (is_half_full()) hurry();
+    return {{file_.number(), codec_.number_of(w), one.first, one.first}, bytes.view()};
 }
 
 void space_log::entry_saved(std::uint64_t position, write_result const& r) {
@@ -86,9 +94,24 @@ void space_log::commit() {
     on_commit_();
 }
 
-bool space_log::awaits_commit() const {
-    return context_.state.allows(activity::write) && file_->state() == store_state::open &&
-           entries_.saved_position() < position();
+boost::system::error_code space_log::why_full() const {
+    if (can_commit()) return node_errc::overloaded;
+    return reworded(node_errc::overloaded, "the disk is full, has failed or does not answer, so this change was not "
+                                           "made; see `dunlin health`, or co_await node.ready() and try again");
+}
+
+void space_log::hurry_here() {
+    if (!context_.state.allows(activity::write) || !file_->is_quick() || commit_leader::is_present()) return hurry();
+    if (std::exchange(is_hurry_posted_, true)) return;
+    context_.post([this] {
+        is_hurry_posted_ = false;
+        if (commit_leader::is_present()) return hurry();
+        commit_leader leader;
+        hurry();
+        if (!leader.leads_briefly()) return;
+        leader.run();
+        post_commit(); // right behind the answers of the store, which saves a round of the executor
+    });
 }
 
 void space_log::note_cut_rows() {
@@ -109,7 +132,7 @@ bool space_log::save_heads(bool ends_join) {
     known_.write_whole(all);
     state.progress.write(joined, ends_join, state.first.stored_reach(context_.table));
     auto reached = std::make_shared<version_vector>(known_.applied());
-    file_.write(space_write{file_.number(), joined.take(), all.take()},
+    file_.write(space_write{file_.number(), joined.take(), all.take(), std::exchange(is_ahead_of_log_, false)},
                 [this, reached, ends_join](write_result const& r) { heads_saved(r, *reached, ends_join); });
     return true;
 }
@@ -225,6 +248,18 @@ void space_log::start() {
     for (auto slot : known_.latest()) dependencies_.add(slot);
 }
 
+void space_log::recover(entry const& e, entry_body const& body, std::uint64_t prior) {
+    if (known_.check(e, body, prior) != verdict::connects) return;
+    auto const slot = known_.advance(e, body);
+    if (slot == writers::none) return;
+    rare_path<"start: an entry comes from the ring">();
+    for (auto const& w : body.writers) context_.table.intern(w);
+    dependencies_.add(slot);
+    stamps_.see(e.stamp);
+    entries_.append(dot(slot, e.number), e.stamp, prior, e.body);
+    if (auto& first = context_.state.first; !first.hides_rows()) first.row_written(); // as for an entry of a log row
+}
+
 // ---- a file that is open again
 
 void space_log::reopened(stored_space const& held, std::uint64_t checkpoint_row) {
@@ -246,7 +281,9 @@ void space_log::reopened(stored_space const& held, std::uint64_t checkpoint_row)
 
 void space_log::write_again() {
     for (auto p = entries_.saved_position(); p < position(); ++p) {
-        write(context_.table.id(entries_.at(p).at.slot()), p);
+        auto write = write_of(p);
+        written_bytes_ += write.bytes.size();
+        file_.write(std::move(write), on_saved(p));
         rare_path<"reopen: an entry is written again">();
     }
     hurry();

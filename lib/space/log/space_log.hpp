@@ -37,8 +37,13 @@ public:
     new_dependencies& dependencies() { return dependencies_; }
 
     // ---- adding
-    /// Adds an entry that the heads have just taken, and queues it for the file. Returns its position.
-    std::uint64_t append(entry const& e, std::uint64_t prior);
+    struct appended {
+        std::uint64_t position;
+        bool is_kept; // it outlasts the process. Otherwise it needs a commit for that
+    };
+    /// Adds an entry that the heads have just taken, puts it into the ring, and queues it for the file. `is_held`:
+    /// peers may get it only when it is on disk.
+    appended append(entry const& e, std::uint64_t prior, bool is_held = false);
     /// Raises the heads to those of a state that was joined. The entries in between count as dropped.
     void adopt(heads const& of_state);
     void adopt(closed_runs const& then);
@@ -52,9 +57,11 @@ public:
     bool all_saved() const { return !file_.exists() || durable_.covers(known_.applied()); }
     /// True if so much waits for the disk that the space must refuse changes and entries.
     bool is_full() const {
-        return file_.exists() && (file_->full() || entries_.unsaved_bytes() > context_.setup.log_bytes);
+        return file_.exists() && (file_->full() || entries_.unsaved_bytes() > context_.setup.log_bytes ||
+                                  (file_->is_ring_short() && !can_commit() && must_keep()));
     }
-    /// The same for entries of peers, and for erases. They have more room in the queue when the disk is full.
+    boost::system::error_code why_full() const;
+    /// Like is_full() for entries of peers, and for erases. They have more room in the queue when the disk is full.
     bool is_full_for_peers() const {
         return file_.exists() && (file_->full_for_peers() || entries_.unsaved_bytes() > context_.setup.log_bytes);
     }
@@ -64,12 +71,17 @@ public:
         return file_.exists() &&
                (file_->half_full(with_more) || entries_.unsaved_bytes() + with_more > context_.setup.log_bytes / 2);
     }
-    /// True if entries are queued for a store that works, so that a commit will come.
-    bool awaits_commit() const;
+    /// False for the spaces of dunlin itself: whoever needs their entries waits for the disk.
+    bool must_keep() const { return !context_.setup.name.starts_with("dunlin"); }
+    /// Blocks until the queued entries are on disk. Returns false if the disk is full, has failed or hangs.
+    bool commit_now() const { return can_commit() && file_->commit_now(); }
     /// Commits the queued entries at once, because somebody waits for them.
     void hurry() const {
         if (context_.state.allows(activity::write)) file_->hurry();
     }
+    /// The same, but if the disk is quick, this executor commits them when it has run its other handlers. That saves
+    /// the two wake-ups of a trip to the storage thread.
+    void hurry_here();
     /// All spaces of the file share one log, so another space may have caused old rows to be cut. This notes that.
     void note_cut_rows();
 
@@ -87,13 +99,15 @@ public:
     /// What a start would find, if the file has the present heads as of this row and needs no replay.
     stored_space as_stored(std::uint64_t row) const;
 
-    // ---- a start: found(), then replay() for each entry above the checkpoint row, then start()
+    // ---- a start: found(), then replay() for each entry above the checkpoint row, then start(), then recover()
     void found(stored_space const& held);
     /// Advances the heads if they lack the entry and it connects. `prior` belongs to the entry, and is set to that of
     /// the next one. Returns true if the heads include the entry afterwards.
     bool replay(entry const& e, entry_body const& body, std::uint64_t& prior, std::uint64_t row);
     void count_replayed(std::size_t bytes) { written_bytes_ += bytes; }
     void start();
+    /// Adds an entry from the ring, if it connects. Call write_again() after the last.
+    void recover(entry const& e, entry_body const& body, std::uint64_t prior);
     /// True if the start has found heads that are older than the stored objects.
     bool had_old_heads() const { return objects_hold_ != 0; }
 
@@ -118,11 +132,14 @@ private:
     std::uint64_t checkpoint_row_ = 0; // as stored in the file
     std::uint64_t objects_hold_ = 0;   // see stored_space
     std::size_t written_bytes_ = 0;
-    bool is_commit_posted_ = false;
+    bool is_commit_posted_ = false, is_hurry_posted_ = false;
+    bool is_ahead_of_log_ = false; // the heads have adopted something since they were last written
     /// The write that ends a join. `queued_and_outdated`: the heads must be written again after its answer.
     enum class join_end : std::uint8_t { written, queued, queued_and_outdated } join_end_ = join_end::written;
 
-    void write(writer_id const& w, std::uint64_t position);
+    bool can_commit() const { return context_.state.allows(activity::write) && file_->commits(); }
+    log_write write_of(std::uint64_t position) const;
+    auto on_saved(std::uint64_t position);
     void entry_saved(std::uint64_t position, write_result const& r);
     void heads_saved(write_result const& r, version_vector const& reached, bool ends_join);
     void post_commit();

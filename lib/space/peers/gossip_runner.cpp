@@ -177,6 +177,15 @@ void gossip_runner::receive(peer_number from, space_message&& content) {
     });
 }
 
+void gossip_runner::offered(node_id const& by, series const& s) {
+    if (!machine_ || !context_.state.allows(activity::messages)) return;
+    if (!context_.cluster.members.contains(by) && !machine_->is_linked(by)) return;
+    run([&](auto& m, auto& out) {
+        m.offered(s, context_.now(), out);
+        was_full_ = was_full_ || space_->full();
+    });
+}
+
 // ---- time
 
 instant gossip_runner::features_due(instant last_tick) const {

@@ -31,7 +31,7 @@ bool entry_applier::absorb(entry const& e, entry_body const& body) {
     if (slot == writers::none) return false;
     log_.depend_on(slot, body);
     log_.stamps().see_of_peer(e.stamp);
-    auto position = log_.append(e, prior);
+    auto position = log_.append(e, prior).position;
     context_.observer().entry_logged(e, true);
     turns_.apply([&] { join(e, body, position); });
     context_.observer().changes_ended();

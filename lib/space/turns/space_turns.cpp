@@ -30,7 +30,8 @@ constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one 
 space_turns::space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
                          space_objects& objects)
     : context_(context), types_(types), log_(log), gossip_(gossip), objects_(objects),
-      maker_(log.known(), log.dependencies(), context.setup.thresholds), stalls_(context.setup.executor) {}
+      maker_(log.known(), log.dependencies(), context.setup.thresholds), stalls_(context.setup.executor),
+      open_(open_turns::of(context.setup.executor)) {}
 
 /// Also finds the previous run of this node, which our first entry has to name.
 void space_turns::own() {
@@ -60,11 +61,13 @@ void space_turns::touched(object& o) {
     // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
     if (lacks_room(as_erase) && &o != types_.schema.get()) {
-        if (promise_ == promise::none) refuse_change(node_errc::overloaded, o);
+        if (promise_ == promise::none) refuse_change(log_.why_full(), o);
         promise_ = promise::used;
     }
     if (o.has_lives() && &o != with_new_lives_ && !o.live()) throw_not_found(o.type()->name, o.key);
     take_in_turn(o);
+    if (open_) open_->note_touch();
+    only_erases_ = only_erases_ && (as_erase || &o == types_.schema.get());
 }
 
 void space_turns::warn_in_transaction(std::string const& text) {
@@ -93,11 +96,16 @@ void space_turns::require_own_atomic() const {
 }
 
 void space_turns::take_in_turn(object& o) {
-    if (turn_.empty()) turn_.begin(log_.stamps().next());
+    if (turn_.empty()) {
+        turn_.begin(log_.stamps().next());
+        only_erases_ = true;
+    }
     if (!turn_.add(o)) return;
     o.will_change();
     objects_.pin(o);
-    if (!turn_.plan_end()) return;
+    if (turn_.is_atomic()) return;
+    if (open_ && !std::exchange(is_listed_, true)) open_->add(context_.life(), *this);
+    if ((open_ && open_->ends_soon) || !turn_.plan_end()) return;
     context_.post([this] { end_turn(); });
     if (types_.codec.has_file()) stalls_.turn_waits();
 }
@@ -196,23 +204,24 @@ void space_turns::erase_fields(object& o) {
 
 // ---- the end of a turn
 
-/// Seals the turn. If the disk is behind, the turn instead stays open until the store next commits. More changes then
-/// share one entry, so there is less to write.
 void space_turns::end_turn() {
     stalls_.turn_ends();
-    if (promise_ == promise::used) promise_ = promise::none; // the turn may stay open for long
-    bool waits = log_.is_half_full() && log_.awaits_commit() && turn_.makes_entry();
-    turn_.end_has_come(waits);
-    if (!rare_path<"turn: it stays open until the next commit">(waits)) seal();
+    turn_.end_has_come();
+    seal();
 }
 
-void space_turns::end_waiting_turn() {
-    if (!turn_.ends_at_commit()) return;
-    if (context_.state.allows(activity::write)) {
-        turn_.end_has_come(false);
-        seal();
-    } else if (turn_.plan_end()) // the failure may be noticed in the middle of other work
-        context_.post([this] { end_turn(); });
+void space_turns::end_open_turn() {
+    is_listed_ = false;
+    if (!turn_.empty()) try_seal();
+}
+
+/// Erases are what frees a full disk, so they succeed also if they cannot be kept.
+void space_turns::keep_entries() {
+    needs_commit_ = false;
+    bool const was_unkept = std::exchange(is_unkept_, false);
+    if (!log_.must_keep()) return;
+    rare_path<"turn: it waits for a commit">();
+    if (!log_.commit_now() && was_unkept && !only_erases_ && open_) open_->note_unkept();
 }
 
 std::uint64_t space_turns::seal() {
@@ -229,6 +238,7 @@ void space_turns::seal_for_receipt() {
     std::size_t from = 0;
     maker_.flush({}, from, entry_maker::one_entry, log_.stamps().next(), ephemerals_, {});
     while (owes_entry_) publish(maker_.next());
+    needs_commit_ = is_unkept_ = false; // it has no change
 }
 
 void space_turns::try_seal() {
@@ -274,6 +284,7 @@ std::uint64_t space_turns::seal_turn(std::size_t entry_bytes) {
     std::uint64_t made = 0;
     for (std::size_t from = 0; from < changed.size();)
         if (auto number = make_entry(changed, from, entry_bytes)) made = number;
+    if (needs_commit_) keep_entries();
     observer.turn_ended();
     for (auto o : changed) objects_.unpin(*o);
     tombstones_ += maker_.take_tombstones();
@@ -306,7 +317,16 @@ std::uint64_t space_turns::make_entry(std::vector<object*> const& changed, std::
 /// Passes our entry to the log and to the peers. Returns its position in the log.
 std::uint64_t space_turns::publish(entry_maker::made const& made) {
     auto& e = made.of;
-    auto position = log_.append(e, made.prior);
+    bool const has_file = types_.codec.has_file();
+    // The first entry of a run names the last entry of the previous run. It is held back from peers until it and all
+    // its dependencies are on disk.
+    bool const hold = has_file && (made.is_first || holds_entry_);
+    auto const [position, is_kept] = log_.append(e, made.prior, hold);
+    is_unkept_ = is_unkept_ || !is_kept;
+    auto const& setup = context_.setup;
+    // Other workers of the folder may read a held entry only when it is on disk.
+    bool const is_hidden = hold && made.is_first && setup.has_folder && !setup.is_shard;
+    needs_commit_ = needs_commit_ || is_unkept_ || is_hidden;
     owes_entry_ = owes_entry_ && !made.is_last;
     sent_.writer = e.writer;
     sent_.first = e.number;
@@ -316,12 +336,8 @@ std::uint64_t space_turns::publish(entry_maker::made const& made) {
     sent_.bodies.clear();
     sent_.add(e.body);
     auto& counts = context_.counts;
-    bool const has_file = types_.codec.has_file();
     if (!counts.made++) counts.first_stamp = e.stamp;
     if (has_file) counts.saves.made(position, context_.now());
-    // The first entry of a run names the last entry of the previous run. It is held back from peers until it and all
-    // its dependencies are on disk.
-    bool const hold = has_file && (made.is_first || holds_entry_);
     if (hold) log_.hurry();
     gossip_.publish(sent_, hold);
     context_.observer().entry_logged(e, false);

@@ -1,16 +1,19 @@
 // Space turns: collects the changes of this node in turns, and makes an entry of each turn.
 //
 // A turn begins with the first change. It ends when the posted seal runs, when an atomic begins or ends, when seal() is
-// called, or before an entry of a peer is applied. So nothing from peers is ever applied in the middle of a turn.
+// called, or before an entry of a peer is applied. So nothing from peers is ever applied in the middle of a turn. On a
+// locked_loop, it also ends before a statement or a call returns (open_turns.hpp).
 //
 // Sealing makes the entry (entry_maker.hpp), gives it to the log and to the gossip, marks the objects as unsaved, and
-// then tells the observer.
+// then tells the observer. The entry now outlasts the process, because it is in the ring. If it is not, the seal blocks
+// until the next commit. If no commit can come, changes are refused while the ring still has room.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/space/turns/: how a change becomes an entry, and how the entry of a peer is applied. Read next:
 // entry_applier.hpp.
 #pragma once
 #include "../../call/context_watch.hpp"
+#include "../../call/open_turns.hpp"
 #include "../objects/space_objects.hpp"
 #include "entry_maker.hpp"
 #include "turn.hpp"
@@ -19,7 +22,7 @@ namespace dunlin {
 
 struct outer_atomic;
 
-class space_turns {
+class space_turns final : open_turns::member {
 public:
     space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
                 space_objects& objects);
@@ -89,7 +92,7 @@ public:
             if (ends_here) end_turn();
             throw;
         }
-        if (ends_here) turn_.end_has_come(false);
+        if (ends_here) turn_.end_has_come();
         seal();
     }
     /// Seals if that is possible now, so that a reader sees the changes. A reader inside an atomic does not.
@@ -104,8 +107,7 @@ public:
     void hold_entries(bool holds) { holds_entry_ = holds; }
     /// Makes this node and its peers commit at once, because somebody waits for copies of the entry.
     void hurry_copies(dot change);
-    /// Called after each commit of the store, and when the file fails. Ends a turn that was waiting for the disk.
-    void end_waiting_turn();
+    bool is_on_locked_loop() const { return open_; }
 
     // ---- atomics
     /// For the atomics inside of the open one. Null until there is one.
@@ -150,6 +152,11 @@ private:
     std::size_t tombstones_ = 0;
     dot last_of_program_; // our last entry with an object that is not dunlin's own
     stall_watch stalls_;
+    open_turns* const open_;
+    bool is_listed_ = false;    // in open_
+    bool needs_commit_ = false; // an entry of the running seal is not kept, or not shown to the other workers
+    bool is_unkept_ = false;
+    bool only_erases_ = true; // in the running turn
     bool holds_entry_ = false, owes_entry_ = false;
     bool is_erase_ = false; // erase() causes the next call of touched()
     bool is_favoured_ = false;
@@ -164,6 +171,8 @@ private:
     void erase_fields(object& o);
     void note_ending(object& o);
     void end_turn();
+    void end_open_turn() override;
+    void keep_entries();
     void describe_types();
     std::uint64_t seal_turn(std::size_t entry_bytes);
     std::uint64_t make_entry(std::vector<object*> const& changed, std::size_t& from, std::size_t entry_bytes);

@@ -10,10 +10,6 @@ bool turn::add(object& o) {
     return true;
 }
 
-bool turn::makes_entry() const {
-    return std::any_of(objects_.begin(), objects_.end(), [](object* o) { return o->makes_entry(); });
-}
-
 std::vector<object*> turn::drop_unchanged() {
     std::vector<object*> looked;
     for (auto o : objects_)

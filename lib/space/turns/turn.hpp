@@ -29,8 +29,6 @@ public:
     std::size_t size() const { return objects_.size(); }
     object& operator[](std::size_t n) const { return *objects_[n]; }
     std::uint64_t stamp() const { return stamp_; }
-    /// True if the turn has changed more than ephemeral fields.
-    bool makes_entry() const;
     /// Removes and returns the expired objects that the program has only read. They get back the content that
     /// object::begin_anew() had emptied.
     std::vector<object*> drop_unchanged();
@@ -39,15 +37,9 @@ public:
 
     // ---- when the turn ends
     /// Called when the turn has changes. Returns true if the caller must now post a call that ends the turn.
-    bool plan_end() {
-        if (end_ == end::posted || is_atomic()) return false;
-        end_ = end::posted;
-        return true;
-    }
-    /// Called when the posted call that should end the turn runs. If `at_commit` is true, the disk is too slow at the
-    /// moment, and the turn stays open until the store next commits.
-    void end_has_come(bool at_commit) { end_ = at_commit ? end::at_commit : end::open; }
-    bool ends_at_commit() const { return end_ == end::at_commit && !is_atomic(); }
+    bool plan_end() { return !is_atomic() && !std::exchange(is_end_posted_, true); }
+    /// Called when the posted call that should end the turn runs.
+    void end_has_come() { is_end_posted_ = false; }
 
     // ---- atomics and entries of peers
     bool is_atomic() const { return phase_ == phase::atomic; }
@@ -66,9 +58,7 @@ public:
 private:
     enum class phase : std::uint8_t { open, atomic, applying };
     phase phase_ = phase::open;
-    /// How the turn will end at the latest: not planned yet, by a posted call, or when the store next commits.
-    enum class end : std::uint8_t { open, posted, at_commit };
-    end end_ = end::open;
+    bool is_end_posted_ = false;
     std::vector<object*> objects_;
     std::uint64_t stamp_ = 0;
     undo_log undo_;

@@ -147,7 +147,7 @@ void scene::end_visits(bool must_be_served) {
 
 void scene::live() {
     dunlin::surroundings outside{{clock_, chance_, transport_}, {}, {}, {}, {}};
-    auto const options = dunlin::options().listen(has_shards_ ? "127.0.0.1:0" : "");
+    auto const options = dunlin::options().data(":memory:").listen(has_shards_ ? "127.0.0.1:0" : "");
     node_.emplace(io_.get_executor(), options, outside);
     bool filled = false;
     asio::co_spawn(io_, fill(), [&](std::exception_ptr e) { filled = !e; });

@@ -51,7 +51,7 @@ def test_pytest_socket(tmp_path, socket_disabled):
 
 
 def test_pyfakefs(fs):
-    use(dunlin.Node())
+    use(dunlin.Node(data=":memory:"))
     with pytest.raises(dunlin.Error):
         dunlin.Node(data="only_in_pyfakefs").start()
 
@@ -59,6 +59,6 @@ def test_pyfakefs(fs):
 @pytest.mark.asyncio
 @pytest.mark.parametrize("loop", [1, 2])
 async def test_pytest_asyncio(loop):
-    async with dunlin.Node() as node:
+    async with dunlin.Node(data=":memory:") as node:
         await node.aopen(Page, "a")
     add()

@@ -25,7 +25,7 @@ def with_checks(line):
     return line if line.startswith("kill") else f"{line} || exit"
 
 
-def test_the_commands_of_the_tutorial_work():
+def test_the_commands_of_the_tutorial_work(no_data_variable):
     write_files(TUTORIAL)
     text = "".join(blocks_of(TUTORIAL, "sh"))
     number = r"\b(?:800\d|77\d0)\b"

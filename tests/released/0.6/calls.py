@@ -82,7 +82,6 @@ async def with_asyncio(node):
     spare = await node.aget(Item, "spare")
     assert await node.aupdate_many([spare], size=3) == await node.aerase_many([spare]) == 1
     await node.areach(node.receipt().token)
-    await node.acatch_up()
     async with await node.aown("match") as ownership:
         assert ownership.value == b"round 4"
         await ownership.astore(b"round 5")

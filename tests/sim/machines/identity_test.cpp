@@ -126,8 +126,8 @@ TEST(a_node_without_a_file, does_not_look_replaced_however_soon_it_stops) {
     for (auto life = 2000us; life < 15ms; life += 250us) {
         cluster c(2, seed(std::uint64_t(life.count())));
         c.advance(2s);
-        auto const guest =
-            c.add([&](std::size_t, dunlin::options& o) { o.data("").listen(life % 500us == 0ms ? "" : "n2:1"); });
+        auto const guest = c.add(
+            [&](std::size_t, dunlin::options& o) { o.data(":memory:").listen(life % 500us == 0ms ? "" : "n2:1"); });
         c.restart(guest);
         c.advance(life);
         c.stop(guest);

@@ -69,7 +69,7 @@ TEST(another_protocol, of_a_script_or_a_new_machine_does_not_take_the_only_membe
         add_point(c, 0);
         c.set_protocol(next_protocol);
         c.restart(c.add([is_script](std::size_t, dunlin::options& o) {
-            if (is_script) o.data("").listen("");
+            if (is_script) o.data(":memory:").listen("");
         }));
         c.advance(10s);
         EXPECT_TRUE(has_alarm(c, 0, std::string("wrong_version")));
@@ -172,7 +172,7 @@ TEST(a_rollout_to_another_protocol, is_not_held_up_by_a_forgotten_script) {
     platform c(seed(10), disposable_with_archive);
     c.install(3);
     c.retire(numbers(c.live));
-    auto const script = c.add([](std::size_t, dunlin::options& o) { o.data("").listen("").join("peers:1"); });
+    auto const script = c.add([](std::size_t, dunlin::options& o) { o.data(":memory:").listen("").join("peers:1"); });
     c.restart(script);
     c.set_protocol(next_protocol);
     c.start(3);

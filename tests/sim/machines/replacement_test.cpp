@@ -283,8 +283,8 @@ TEST(disposable_machines, that_were_cut_off_say_what_they_lose) {
     platform c(seed(13), disposable, shards(2, 3));
     c.install(3);
     c.partition({2}, {0, 1});
-    change(
-        c, 2, "late", [](player& p) { p.score += 1; }, true);
+    auto const add_one = [](player& p) { p.score += 1; };
+    EXPECT_THROW(change(c, 2, "late", add_one, true), boost::system::system_error) << "no second machine has it";
     c.advance(3min);
     EXPECT_TRUE(has_alarm(c, 2, "reaches no majority"));
     c.advance(5min);
