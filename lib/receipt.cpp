@@ -25,8 +25,8 @@ bool has_no_member(space_body& space) {
     auto const& context = space.context();
     auto const& cluster = context.cluster;
     if (!cluster.is_known || !cluster.members.empty() || context.setup.has_folder) return false;
-    auto const is_guest = [&](node_id const& n) { return cluster.others.contains(n); }; // the roster may be late
-    return context.setup.in_memory || (space.synced() && std::ranges::all_of(space.machine().linked(), is_guest));
+    // The roster may still show a linked member as a node without a file.
+    return context.setup.in_memory || (space.synced() && space.machine().linked().empty());
 }
 
 /// What saved() waits for, as a number of copies. 0 stands for the node's own disk, if it has one.

@@ -122,7 +122,7 @@ TEST(saved, without_any_file_succeeds_only_if_that_was_asked_for) {
     dunlin::sim::cluster c(2, 1, [](std::size_t i, dunlin::options& o) { o.data(i ? "" : ":memory:"); });
     c.advance(10s);
     EXPECT_FALSE(add_and_save(c, 0));
-    EXPECT_EQ(add_and_save(c, 1), dunlin::node_errc::unsaved);
+    EXPECT_EQ(add_and_save(c, 1), dunlin::node_errc::timed_out);
 }
 
 } // namespace receipt_tests
