@@ -144,17 +144,11 @@ def test_a_reader_that_has_missed_more_than_a_ring_gets_no_old_object(worker, th
 
 
 @pytest.mark.parametrize("then", [None, signal.SIGSTOP, signal.SIGKILL], ids=["runs", "is stopped", "is killed"])
-def test_a_worker_that_starts_later_sees_the_write_at_its_first_read(worker, then, capfd):
+def test_a_worker_that_starts_later_sees_the_write_at_its_first_read(worker, then):
     first, writer = worker(), worker()
     first.run("pass", signal.SIGKILL)  # the next worker gets its file, which lacks the write
     writer.run("page.visits += 1; named.visits += 2", then)
-    try:
-        later = worker()
-    except AssertionError:  # while its only peer hangs, it may refuse to read
-        assert then == signal.SIGSTOP
-        assert "TimedOut: the last changes of another worker" in capfd.readouterr().err
-    else:
-        assert later.read("page.visits, named.visits") == "(1, 2)"
+    assert worker().read("page.visits, named.visits") == "(1, 2)"
 
 
 def test_a_worker_sees_a_space_that_the_writer_has_closed(worker):

@@ -1,6 +1,7 @@
 #include "space_lines.hpp"
 #include "../../space/features/ephemeral_exchange.hpp"
 #include "../../space/features/run_closer.hpp"
+#include "../spaces/sibling_rings.hpp"
 
 namespace dunlin {
 
@@ -70,6 +71,8 @@ space_lines::space_lines(link_part const& base, departures& removals, node_roste
         auto const guests = std::size_t(std::ranges::count_if(roster_.nodes(), is_guest));
         for (auto const name : {"dunlin", "main"})
             if (lines_.contains(name)) lines_[name].side->tell(roster_.view(), members, guests, std::nullopt);
+        // Posted, so that the spaces first learn which nodes were removed.
+        if (open_) boost::asio::post(node_.executor, [to = spaces_.siblings(), members] { to->listed_are(members); });
         on_change_();
         tell_holders();
     };

@@ -6,12 +6,15 @@ namespace dunlin {
 namespace {
 constexpr std::chrono::seconds directory_lag{10}; // by then, a node knows who holds a new space
 constexpr std::size_t unheld_spaces_max = 4096, held_entries_max = 1024;
-
-/// A worker that has just started may be in the roster, and yet unknown to the space.
-bool knows(space_body& s, node_id const& worker) {
-    return s.gossip().has_machine() && (s.context().cluster.members.contains(worker) || s.machine().is_linked(worker));
-}
 } // namespace
+
+/// A worker that has just started may be in the roster, and yet unknown to the space. A space has no view of the
+/// cluster until a peer has answered, which a paused one does not.
+bool sibling_rings::knows(space_body& s, node_id const& worker) const {
+    auto const& cluster = s.context().cluster;
+    auto const& members = cluster.is_known ? cluster.members : listed_;
+    return s.gossip().has_machine() && (members.contains(worker) || s.machine().is_linked(worker));
+}
 
 void sibling_rings::follow_folder() {
     if (signal_ || node_.state.has_ended()) return;
@@ -83,7 +86,7 @@ void sibling_rings::read_rings() {
             auto const it = open_.find(one.space);
             if (!from || it == open_.end()) return true;
             if (!knows(*it->second, from->label.owner)) return node_.now() > one.since + directory_lag;
-            apply(from->label.owner, *it->second, one.series);
+            apply(*it->second, one.series);
             return true;
         });
     for (auto const& [path, r] : readers_) read(r);
@@ -125,14 +128,14 @@ void sibling_rings::take(std::shared_ptr<reader> const& r, ring_record const& re
     auto& s = *it->second;
     if (!is_followed(s) || s.known().covers(writer, number)) return;
     if (knows(s, r->label.owner) && (!record.is_held || r->file->load(ring_word::tail) >= r->position))
-        apply(r->label.owner, s, record.series);
+        apply(s, record.series);
     else if (held_.size() < held_entries_max)
         held_.push_back({r, record.is_held ? r->position : 0, name_, std::string(record.series), node_.now()});
     s.missing().expect(writer, number);
 }
 
-void sibling_rings::apply(node_id const& from, space_body& s, bytes_view bytes) {
-    if (decoder in(bytes); s.turns().may_seal() && series_.read(in)) s.gossip().offered(from, series_);
+void sibling_rings::apply(space_body& s, bytes_view bytes) {
+    if (decoder in(bytes); s.turns().may_seal() && series_.read(in)) s.gossip().offered(series_);
 }
 
 void sibling_rings::note_unheld(writer_id const& w, std::uint64_t number) {

@@ -34,6 +34,8 @@ public:
     }
     void read_rings();
     void opened(space_body& s, bool was_closed);
+    /// The members in this node's copy of the roster, which may be old.
+    void listed_are(std::set<node_id> members) { listed_ = std::move(members); }
 
 private:
     struct reader {
@@ -60,18 +62,20 @@ private:
     std::optional<ring_signal> signal_;
     std::uint64_t changes_ = 0, rings_ = 0; // of the signal, when it was last read
     std::map<std::string, std::shared_ptr<reader>> readers_;
+    std::set<node_id> listed_;
     std::deque<held_entry> held_;
     std::map<std::string, recent_entries> unheld_; // of spaces that this node may be about to open
     std::string buffer_, name_;
     series series_;
     bool is_reading_ = false;
 
+    bool knows(space_body& s, node_id const& worker) const;
     bool is_followed(space_body& s) const;
     void read_news();
     void find_rings(bool from_start);
     void read(std::shared_ptr<reader> const& r);
     void take(std::shared_ptr<reader> const& r, ring_record const& record);
-    void apply(node_id const& from, space_body& s, bytes_view bytes);
+    void apply(space_body& s, bytes_view bytes);
     void note_unheld(writer_id const& w, std::uint64_t number);
 };
 

@@ -177,9 +177,8 @@ void gossip_runner::receive(peer_number from, space_message&& content) {
     });
 }
 
-void gossip_runner::offered(node_id const& by, series const& s) {
+void gossip_runner::offered(series const& s) {
     if (!machine_ || !context_.state.allows(activity::messages)) return;
-    if (!context_.cluster.members.contains(by) && !machine_->is_linked(by)) return;
     run([&](auto& m, auto& out) {
         m.offered(s, context_.now(), out);
         was_full_ = was_full_ || space_->full();

@@ -71,8 +71,8 @@ public:
     /// What the roster says: the number of other members that have a file, and of other nodes without one.
     void members_are(std::size_t with_file, std::size_t guests);
     void receive(peer_number from, space_message&& content);
-    /// Entries from the ring of another worker. They count as pushed, if that node holds the space.
-    void offered(node_id const& by, series const& s);
+    /// Entries from the ring of another worker. They count as pushed.
+    void offered(series const& s);
 
     // ---- time
     /// Plans the tick that the machine and the features ask for, unless an earlier one is planned.
