@@ -226,7 +226,7 @@ log       log_tells_durable_before_the_commit    sim_tests   recovery.says_saved
 log       log_ids_start_again                    lib_tests   store_damage.*reuse_ids
 log       log_takes_every_row_for_new            lib_tests   store.*apart
 ring      ring_full_and_nobody_waits             sim_tests   ring.lets_a_change_wait*
-ring      ring_has_no_barrier                    sim_tests   ring.keeps_a_change_that_depends*
+ring      ring_has_no_barrier                    sim_tests   ring.lets_a_change_wait_for_joined*
 ring      ring_never_thaws                       sim_tests   ring.has_room_again*
 ring      ring_is_not_purged                     sim_tests   ring.has_nothing_that_was_purged*
 ring      ring_of_any_run                        sim_tests   ring.is_ignored*

@@ -132,13 +132,17 @@ TEST(ring, keeps_a_change_in_a_space_that_was_closed_before) {
 TEST(ring, lets_a_change_wait_for_the_disk_if_it_is_full) {
     for (std::size_t const name_bytes : {10, 400, 5000}) {
         lone_player t(5, 1000);
+        t.c.disk(0).timing.sync = 500ms;
         t.c.run(0, [&](node& n) -> awaitable<void> {
             dunlin::ref<player> const p = co_await n.open<player>("ada");
+            p->score += 1;
+            n.seal().saved([](auto) {}); // the disk is busy, so no later commit begins by itself
+            co_await t.c.time().sleep(1ms);
             for (int k = 0; k < 100; ++k)
                 n.atomic([&] { p->score += 1, p->name = std::string(name_bytes, char('a' + k % 26)); });
         });
         kill_and_start(t.c);
-        EXPECT_EQ(score(t.c, 0, "ada"), 101) << name_bytes;
+        EXPECT_EQ(score(t.c, 0, "ada"), 102) << name_bytes;
     }
 }
 
@@ -188,6 +192,21 @@ TEST(ring, keeps_a_change_that_depends_on_a_state_that_was_just_joined) {
     c.heal();
     ASSERT_SETTLES(c);
     EXPECT_EQ(score(c, 0, "ada"), 1);
+}
+
+/// The simulated disk takes the heads of a real join at once, so the test queues them itself.
+TEST(ring, lets_a_change_wait_for_joined_heads_that_are_only_queued) {
+    lone_player t(8);
+    t.c.run(0, [&](node& n) -> awaitable<void> {
+        dunlin::ref<player> const p = co_await n.open<player>("ada");
+        auto& log = n.space("main").body()->log();
+        log.adopt(log.known());
+        log.save_heads(false);
+        auto const syncs = t.c.disk(0).counts.syncs;
+        p->score += 1;
+        n.seal();
+        EXPECT_GT(t.c.disk(0).counts.syncs, syncs);
+    });
 }
 
 TEST(ring, gives_a_prefix_of_whole_changes_whatever_its_damage) {
