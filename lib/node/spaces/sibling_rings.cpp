@@ -8,12 +8,13 @@ constexpr std::chrono::seconds directory_lag{10}; // by then, a node knows who h
 constexpr std::size_t unheld_spaces_max = 4096, held_entries_max = 1024;
 } // namespace
 
-/// A worker that has just started may be in the roster, and yet unknown to the space. A space has no view of the
-/// cluster until a peer has answered, which a paused one does not.
+/// A space has no view of the cluster until a peer has answered, which a paused one does not. And the view may lack a
+/// worker that has just started, or count it among the nodes without a file.
 bool sibling_rings::knows(space_body& s, node_id const& worker) const {
     auto const& cluster = s.context().cluster;
-    auto const& members = cluster.is_known ? cluster.members : listed_;
-    return s.gossip().has_machine() && (members.contains(worker) || s.machine().is_linked(worker));
+    bool const is_listed = cluster.is_known ? cluster.members.contains(worker) || cluster.others.contains(worker)
+                                            : listed_.contains(worker);
+    return s.gossip().has_machine() && (is_listed || s.machine().is_linked(worker));
 }
 
 void sibling_rings::follow_folder() {
@@ -55,9 +56,10 @@ void sibling_rings::stop() {
 /// The names of files that were set aside have a hyphen.
 void sibling_rings::find_rings(bool from_start) {
     std::erase_if(readers_, [this](auto const& one) {
-        bool const is_gone = one.second->file->find() != mapped_file::place::here;
-        if (is_gone) read(one.second);
-        return is_gone;
+        if (one.second->file->find() == mapped_file::place::here) return false;
+        read(one.second);
+        apply_held();
+        return true;
     });
     std::error_code failed;
     for (std::filesystem::directory_iterator it(node_.settings.folder(), failed), end; !failed && it != end;
@@ -79,17 +81,20 @@ void sibling_rings::read_news() {
 
 void sibling_rings::read_rings() {
     thread_check::scope const inside(*node_.threads);
-    if (!held_.empty())
-        std::erase_if(held_, [this](held_entry const& one) {
-            auto const from = one.from.lock();
-            if (from && from->file->load(ring_word::tail) < one.end) return false;
-            auto const it = open_.find(one.space);
-            if (!from || it == open_.end()) return true;
-            if (!knows(*it->second, from->label.owner)) return node_.now() > one.since + directory_lag;
-            apply(*it->second, one.series);
-            return true;
-        });
+    if (!held_.empty()) apply_held();
     for (auto const& [path, r] : readers_) read(r);
+}
+
+void sibling_rings::apply_held() {
+    std::erase_if(held_, [this](held_entry const& one) {
+        auto const from = one.from.lock();
+        if (from && from->file->load(ring_word::tail) < one.end) return false;
+        auto const it = open_.find(one.space);
+        if (!from || it == open_.end()) return true;
+        if (!knows(*it->second, from->label.owner)) return node_.now() > one.since + directory_lag;
+        apply(*it->second, one.series);
+        return true;
+    });
 }
 
 void sibling_rings::read(std::shared_ptr<reader> const& r) {

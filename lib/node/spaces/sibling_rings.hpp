@@ -75,6 +75,7 @@ private:
     void find_rings(bool from_start);
     void read(std::shared_ptr<reader> const& r);
     void take(std::shared_ptr<reader> const& r, ring_record const& record);
+    void apply_held();
     void apply(space_body& s, bytes_view bytes);
     void note_unheld(writer_id const& w, std::uint64_t number);
 };
