@@ -187,6 +187,11 @@ awaitable<dynamic_ref> dynamic_objects::create(dynamic_type type, std::string ke
         type, rules::create(space_.scope().of_program(), type, std::move(key), filler_of(type, std::move(fill))));
 }
 
+dynamic_ref dynamic_objects::get_or_create_now(dynamic_type type, std::string const& key, filler const& fill) const {
+    return {rules::create_now(space_, type, rules::given_key(key), filler_of(type, fill), {.shares_life = true}),
+            type.form()};
+}
+
 dynamic_ref dynamic_objects::create_now(dynamic_type type, std::string const& key, filler const& fill) const {
     return {rules::create_now(space_, type, key, filler_of(type, fill)), type.form()};
 }

@@ -147,6 +147,7 @@ public:
     using filler = std::function<void(dynamic_ref const&)>;
     awaitable<dynamic_ref> create(dynamic_type type, std::string key, filler fill) const;
     dynamic_ref create_now(dynamic_type type, std::string const& key, filler const& fill) const;
+    dynamic_ref get_or_create_now(dynamic_type type, std::string const& key, filler const& fill) const;
     awaitable<dynamic_ref> update(dynamic_type type, std::string key, filler change) const;
     dynamic_query all(dynamic_type type) const { return {space_, type}; }
     dynamic_watch watch(dynamic_type type, object_watch::when w = object_watch::when::applied) const;

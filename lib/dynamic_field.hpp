@@ -54,7 +54,7 @@ public:
     dynamic_field(pinned object, field_form const& form) : pinned(std::move(object)), form_(&form) {}
 
     /// These are about the whole object, see pinned.hpp.
-    using pinned::allow_revival, pinned::hold_time, pinned::is_gone, pinned::refuse_revival, pinned::space_name;
+    using pinned::hold_time, pinned::is_gone, pinned::keep_existing, pinned::require_not_gone, pinned::space_name;
     using pinned::is_frozen, pinned::is_in_transaction, pinned::json, pinned::key, pinned::life, pinned::synced;
     dynamic_field tied(std::optional<std::uint64_t> to_life = {}) const {
         return {pinned(*this).tied(to_life), form()}; // NOLINT(cppcoreguidelines-slicing)

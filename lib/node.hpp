@@ -215,6 +215,9 @@ public:
     template <class T, class F> ref<T> create_now(object_key const& key, F fill) const {
         return main_.create_now<T>(key, std::move(fill));
     }
+    template <class T, class F> ref<T> get_or_create_now(object_key const& key, F fill) const {
+        return main_.get_or_create_now<T>(key, std::move(fill));
+    }
     template <class T, class F, class... A> auto update(ref<T> const& object, F f, A&&... token) const {
         return main_.update(object, std::move(f), std::forward<A>(token)...);
     }

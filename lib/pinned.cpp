@@ -135,7 +135,8 @@ pinned pinned::tied(std::optional<std::uint64_t> to_life) && {
     };
     bool const has_values = has_some("RXN");
     tie_ = {to_life.value_or(o.life()), true, has_values,
-            space_ && (has_values || o.type()->has_lives || has_some("CB"))};
+            space_ && (has_values || o.type()->has_lives || has_some("CB") ||
+                       (o.undeclared() && struct_ops::find_own_field(o.value(), created_line, "F")))};
     return std::move(*this);
 }
 
@@ -160,9 +161,17 @@ void pinned::require_tied_object() const {
     if (tie_.had_values && has_ended()) throw_not_found(object_->type()->name, object_->key);
 }
 
-/// With lives, the space itself refuses the change.
-void pinned::refuse_revival() const {
-    if (is_gone() && !object_->type()->has_lives) throw_not_found(object_->type()->name, object_->key);
+void pinned::require_not_gone() const {
+    if (!is_gone()) return;
+    throw boost::system::system_error(
+        reworded(node_errc::not_found,
+                 "this object was erased or has expired since it was fetched; to keep its values, "
+                 "take a snapshot first, and to write its key again, use open()"),
+        printable(object_->type()->name) + " '" + printable(object_->key) + "'");
+}
+
+void pinned::keep_existing() const {
+    if (tie_.can_tell_end && !object_->has_lives() && exists()) space_->turns().mark_created(*object_);
 }
 
 one_moment pinned::hold_time() const {
@@ -210,7 +219,10 @@ void* pinned::fields(bool has_expiry) const {
 }
 
 void* pinned::user_struct(bool has_expiry) const {
-    if (tie_.had_values && held().made_by()->has_defaults()) require_tied_object();
+    if (tie_.is_tied) {
+        require_not_gone();
+        if (held().made_by()->has_defaults()) require_tied_object();
+    }
     return fields(has_expiry);
 }
 
@@ -269,6 +281,7 @@ void pinned::copy_to(struct_ops const& type, void* to) const {
     auto& o = used();
     if (o.undeclared()) o.prepare();
     space_ ? void(space_->seal()) : require_unchanged_copy(*this);
+    require_not_gone();
     if (type.has_defaults()) require_tied_object();
     if (!o.is_over() && !is_replaced()) copy_fields(type, o.value(), to);
 }

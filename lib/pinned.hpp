@@ -49,7 +49,7 @@ public:
     /// True if this node has received everything that its peers had when it asked them. Then an object that does not
     /// exist here did not exist there either.
     bool synced() const;
-    /// Erases the object. Changes that this node has not seen yet survive, unless the struct has erase_wins.
+    /// Erases the object. Changes that this node has not seen yet survive only if no object of its type was created.
     void erase() const;
     /// Returns the part of a bounded counter that no node can spend now. These are rights that earlier runs of a node
     /// still held when they ended, for example in a crash. value() includes them. They can be spent again after these
@@ -73,17 +73,17 @@ public:
     bool is_in_transaction() const;
     friend object const& object_in(pinned const& one) { return one.held(); }
     /// For get() and create(): stands for the object that exists now, and not for its key. With erase_wins, it never
-    /// reaches a later object of that key. Once the object is gone, reading a default throws not_found.
+    /// reaches a later object of that key. Once the object is gone, using its fields throws not_found.
     pinned tied(std::optional<std::uint64_t> to_life = {}) &&;
     /// The life (crdt/erase_wins.hpp) that a tied object or a snapshot stands for. Nothing for one from open().
     std::optional<std::uint64_t> life() const;
-    /// True if it is tied, and its object was erased or has expired since. An object that had only flags and
-    /// collections never counts as gone, because a program may empty these and fill them again.
+    /// True if it is tied, and its object was erased or has expired since. An object from open() that had only flags
+    /// and collections never counts as gone, because a program may empty these and fill them again.
     bool is_gone() const { return tie_.can_tell_end && has_ended(); }
-    /// Throws not_found if a change would bring back a part of such an object.
-    void refuse_revival() const;
-    /// From now on is_gone() is false. For a program that empties the object itself, and so knows of that.
-    void allow_revival() { tie_.can_tell_end = false; }
+    /// Throws not_found for such an object.
+    void require_not_gone() const;
+    /// Lets a tied object exist although the program empties its last value. This is a change.
+    void keep_existing() const;
     /// The object does not expire while the result lives.
     one_moment hold_time() const;
 

@@ -558,13 +558,24 @@ public:
     /// which are random without it. Returns their number. It works in batches, and has the result of a loop: after an
     /// error, which names its row, the earlier objects stay. A `fill` that throws or returns false may be called again.
     template <class Elements, class F, class Key = std::nullptr_t>
-    awaitable<std::size_t> create_many(Elements&& elements, F fill, Key key = {}) const;
+    awaitable<std::size_t> create_many(Elements&& elements, F fill, Key key = {}) const {
+        return create_each(std::forward<Elements>(elements), std::move(fill), std::move(key), false);
+    }
+    /// The same with get_or_create(): it leaves out the keys that exist, and needs no other node.
+    template <class Elements, class F, class Key>
+    awaitable<std::size_t> create_missing(Elements&& elements, F fill, Key key) const {
+        return create_each(std::forward<Elements>(elements), std::move(fill), std::move(key), true);
+    }
     ///@{
     /// The object with this key, or with this value of a unique field, and true if this call has created it.
     template <class F> awaitable<std::pair<ref<T>, bool>> get_or_create(object_key key, F fill) const;
     template <class M, base_of<T> B, class F>
     awaitable<std::pair<ref<T>, bool>> get_or_create(M B::*member, sought_in<M> value, F fill) const;
     ///@}
+
+private:
+    template <class Elements, class F, class Key>
+    awaitable<std::size_t> create_each(Elements&& elements, F fill, Key key, bool only_missing) const;
 };
 
 template <class H> template <class T> query_scope object_calls<H>::scope_for() const {

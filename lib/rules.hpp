@@ -5,8 +5,8 @@
 //   auto again = co_await node.get(&user::email, email);                            throws not_found
 //   co_await node.update(ada, [&](user& u) { u.email = other; });
 //
-// Errors  A call that sets a unique field needs a majority of the voters, and fails after 10 s. If it fails with
-//         no_majority, timed_out, unsaved or stopped, it may have taken effect.
+// Errors  A call that sets a unique field, or creates a chosen key, needs a majority of the voters, and fails after
+//         10 s. If it fails with no_majority, timed_out, unsaved or stopped, it may have taken effect.
 #pragma once
 #include "query.hpp"
 
@@ -50,11 +50,12 @@ struct scoped_field {
 };
 
 struct write_options {
-    /// False for dunlin itself and its bindings. Their functions can simply run again, and they warn in their own way.
+    /// False for dunlin itself and its bindings. Their functions can simply run again.
     bool is_of_program = true;
     /// For an update: it fails with not_found if this life has ended, see pinned::life().
     std::optional<std::uint64_t> life{};
-    bool shares_life = false; // for create_now(); see write_request
+    /// For create_now(), which refuses a key without one of these. With the first, it may return an existing object.
+    bool shares_life = false, needs_no_claim = false;
 };
 
 awaitable<pinned> create(query_scope in, struct_ops const& type, std::string key, filler fill, write_options how = {});
@@ -76,7 +77,8 @@ using getter = std::function<awaitable<pinned>()>;
 awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, struct_ops const& type, getter getting,
                                                  std::string key, filler fill);
 using new_object_source = std::function<std::pair<std::string, filler>(std::size_t)>;
-awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at);
+awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at,
+                                   bool only_missing);
 /// Without `change`, it erases them.
 awaitable<std::size_t> change_selected(query_builder of, filler change);
 
@@ -213,6 +215,10 @@ awaitable<std::vector<ref<T>>> object_calls<H>::load(std::vector<std::string> ke
 template <class T, class F> ref<T> space::create_now(object_key const& key, F fill) const {
     return ref<T>(rules::create_now(*this, type_here<T>(), key, rules::filler_of<T>(std::move(fill))));
 }
+template <class T, class F> ref<T> space::get_or_create_now(object_key const& key, F fill) const {
+    return ref<T>(rules::create_now(*this, type_here<T>(), rules::given_key(key), rules::filler_of<T>(std::move(fill)),
+                                    {.shares_life = true}));
+}
 template <class T, class F> auto space::update(ref<T> const& object, F change) const
     -> awaitable<std::conditional_t<names_its_home<T>, ref<T>, receipt>> {
     if constexpr (names_its_home<T>) {
@@ -232,7 +238,7 @@ template <class T> awaitable<std::size_t> basic_object_group<T>::erase() const {
 }
 
 template <class T> template <class Elements, class F, class Key>
-awaitable<std::size_t> objects_of<T>::create_many(Elements&& elements, F fill, Key key) const {
+awaitable<std::size_t> objects_of<T>::create_each(Elements&& elements, F fill, Key key, bool only_missing) const {
     using all = std::remove_cvref_t<Elements>;
     auto const taken = [&]() -> all {
         if constexpr (std::copy_constructible<all> &&
@@ -241,12 +247,13 @@ awaitable<std::size_t> objects_of<T>::create_many(Elements&& elements, F fill, K
         return std::forward<Elements>(elements);
     };
     auto const kept = std::make_shared<std::pair<all, F>>(taken(), std::move(fill));
-    return rules::create_many(this->built_.scope(), struct_of<T>(), std::size(kept->first), [=](std::size_t k) {
+    auto const at = [=](std::size_t k) {
         auto const element = std::begin(kept->first) + std::ptrdiff_t(k);
         std::string name;
         if constexpr (!std::is_null_pointer_v<Key>) name = rules::given_key(object_key(key(*element)));
         return std::pair(name, rules::filler_of<T>([=](T& object) { return kept->second(object, *element); }));
-    });
+    };
+    return rules::create_many(this->built_.scope(), struct_of<T>(), std::size(kept->first), at, only_missing);
 }
 template <class T> template <class F>
 awaitable<std::pair<ref<T>, bool>> objects_of<T>::get_or_create(object_key key, F fill) const {

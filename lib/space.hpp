@@ -77,9 +77,11 @@ public:
     /// threaded_node::run() waits for them.
     template <class T> ref<T> open_now(object_key const& key) const { return ref<T>(load_now(type_here<T>(), key)); }
 
-    /// create() inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key
-    /// becomes a UUID.
+    /// create() inside an atomic, for a type without unique fields. Its targets must be in this space. The key must be
+    /// empty, and becomes a UUID, because claiming a chosen one would have to wait.
     template <class T, class F> ref<T> create_now(object_key const& key, F fill) const;
+    /// The same for a chosen key. If that exists, it returns the object, and does not call `fill`.
+    template <class T, class F> ref<T> get_or_create_now(object_key const& key, F fill) const;
     ///@{
     /// As in object_calls, but it returns a receipt, unless the type names its sharded space.
     template <class T, class F> auto update(ref<T> const& object, F change) const

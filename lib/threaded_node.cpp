@@ -137,11 +137,18 @@ pinned threaded_node::create(named_type type, std::string key, rules::filler fil
         return rules::create(in_transaction(at, scope_for(type.home)), type.ops, std::move(key), lent(fill));
     };
     if (!at.is_in_atomic()) return at.result(creating, freeze_one, {.is_change = true});
-    if (!existing(at.main(), type.ops, type.home, key).is_empty()) // the program may catch this, and go on
-        throw boost::system::system_error(node_errc::taken, printable(type.ops.name()) + " '" + printable(key) + "'");
+    return create_now(type, key, fill, false);
+}
+
+pinned threaded_node::create_now(named_type type, std::string const& key, rules::filler const& fill,
+                                 bool may_exist) const {
+    auto& at = *node_;
+    if (!at.is_in_atomic())
+        throw_bad_call("get_or_create_now() is for an atomic; outside, use all<T>().get_or_create()");
+    if (auto found = existing(at.main(), type.ops, type.home, key); may_exist && !found.is_empty()) return found;
     pinned made;
     try {
-        at.main().atomic([&] { made = rules::create_now(at.main(), type.ops, key, fill); });
+        at.main().atomic([&] { made = rules::create_now(at.main(), type.ops, key, fill, {.shares_life = may_exist}); });
     } catch (rules::declined const&) { return {}; }
     return made;
 }

@@ -84,8 +84,13 @@ public:
         return ref<T>(create(type_of<T>(), rules::given_key(std::move(key)), rules::filler_of<T>(std::move(fill))));
     }
     ///@}
+    /// For an atomic, which cannot claim a key: see space::get_or_create_now().
+    template <class T, class F> ref<T> get_or_create_now(object_key key, F fill) const {
+        return ref<T>(
+            create_now(type_of<T>(), rules::given_key(std::move(key)), rules::filler_of<T>(std::move(fill)), true));
+    }
     ///@{
-    /// The same with a completion token.
+    /// create() with a completion token.
     template <class T, class F, class Token>
     requires(!std::convertible_to<F, object_key>) auto create(F fill, Token&& token) const {
         return run([&](node& n) { return n.create<T>(std::move(fill), std::forward<Token>(token)); });
@@ -301,6 +306,7 @@ private:
     pinned fetch(named_type type, std::size_t offset, std::string value, bool needed) const;
     std::vector<pinned> load(named_type type, std::vector<std::string> keys) const;
     pinned create(named_type type, std::string key, rules::filler fill) const;
+    pinned create_now(named_type type, std::string const& key, rules::filler const& fill, bool may_exist) const;
     pinned update(named_type type, std::string_view key, rules::filler f, std::optional<std::uint64_t> life) const;
     bool erase(named_type type, std::string_view key, std::optional<std::uint64_t> life) const;
     /// These three call `after` under the lock, when the changes are made or undone.

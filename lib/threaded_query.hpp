@@ -232,6 +232,9 @@ public:
     template <class... A> std::size_t create_many(A&&... a) const {
         return result_of([&](Query const& q) { return q.create_many(std::forward<A>(a)...); });
     }
+    template <class... A> std::size_t create_missing(A&&... a) const {
+        return result_of([&](Query const& q) { return q.create_missing(std::forward<A>(a)...); });
+    }
     template <class... A> std::pair<ref<T>, bool> get_or_create(A&&... a) const {
         return result_of([&](Query const& q) { return q.get_or_create(std::forward<A>(a)...); });
     }

@@ -4,8 +4,9 @@
 // them out, and no operation can name them:
 //
 //   dunlin.life               I    the lives of the object (erase_wins.hpp)
-//   dunlin.created            F    lets a created object exist that has no single value
-//   dunlin.origin             Rs   one write for each get_or_create() that has made the object (origins.hpp)
+//   dunlin.created            F    lets a created object exist that has no single value, or was erased concurrently
+//   dunlin.erased             F    hides what concurrent writes add to an erased object. Its line turns that rule on
+//   dunlin.origin             Rs   one write for each creation that may have a rival (origins.hpp)
 //   dunlin.sequence           F    is never written. Its line tells an import that the keys come from a sequence
 //   dunlin.unique FIELD       F    is never written. Its line in the schema tells other programs of the rule
 //   dunlin.cascade TYPE FIELD Rs   the life of the target (8 bytes), and a hash of its space and key (8 bytes)
@@ -75,6 +76,7 @@ inline std::string cascade_lines(std::string const& target) { return "dunlin.cas
 inline std::string protect_line(std::string const& target) { return "dunlin.protect " + target; }
 inline std::string seeds_line(std::string const& field) { return "dunlin.seeds " + field; }
 inline constexpr char const *transactional_line = "dunlin.transactional", *ordered_line = "dunlin.ordered";
+inline constexpr char const *created_line = "dunlin.created", *erased_line = "dunlin.erased";
 inline constexpr char const *origin_line = "dunlin.origin", *sequence_line = "dunlin.sequence";
 inline constexpr std::string_view cascade_targets = "dunlin.cascades";
 /// True if some program of the cluster erases objects with those of this type.

@@ -67,9 +67,9 @@ void const* origins::field() const {
     return found && found->type->kind() == "Rs" ? found->value : nullptr;
 }
 
-void origins::record(kind_registry& kinds, bool is_whole_entry) const {
+void origins::record(kind_registry& kinds, std::uint8_t rank) const {
     encoder out;
-    out.u8(is_whole_entry);
+    out.u8(rank);
     each([&](std::uint32_t id, char letter, void* value) {
         initial_part part{letter == 'C' ? static_cast<counter*>(value)->value() : 0, 0};
         with_sequence(letter, value, [&](auto const& sequence) { part = units_in(sequence.seen()); });
@@ -94,9 +94,12 @@ bool origins::are_several() const {
 std::optional<origins::origin> origins::late(writers const& table) const {
     if (!are_several()) return std::nullopt;
     auto all = raw_register('s').writes(field());
-    std::ranges::sort(all, {}, [&](auto const& one) { return std::pair(one.stamp, table.id(one.at.slot())); });
+    auto const rank_of = [](auto const& one) { return one.value.empty() ? in_atomic : std::uint8_t(one.value[0]); };
+    std::ranges::sort(all, {}, [&](auto const& one) {
+        return std::tuple(-std::max(rank_of(one), unclaimed), one.stamp, table.id(one.at.slot()));
+    });
     for (auto const& one : std::span(all).subspan(1))
-        if (one.value.starts_with('\1')) return origin{one.at, one.value.substr(1)};
+        if (rank_of(one) != in_atomic) return origin{one.at, one.value.substr(1)};
     return std::nullopt;
 }
 

@@ -204,11 +204,23 @@ void struct_ops::attach(void* v, header& h, unsigned) const {
     for (auto& m : members_) m.type->attach(at(v, m.offset), h, m.number);
 }
 
+bool struct_ops::hides(undeclared_fields const* others) {
+    if (!others) return false;
+    static auto const erased = field_id(erased_line, "F"), created = field_id(created_line, "F");
+    auto const is_set = [&](std::uint32_t id) {
+        auto const* const found = others->find(id);
+        return found && is_own_field(*found->name) && found->type->live(found->value);
+    };
+    return is_set(erased) && !is_set(created);
+}
+
 bool struct_ops::live(void const* v) const {
-    if (has_lives() && is_ending(v)) return false;
-    bool any = false;
-    each(v, [&](type_ops const& p, void* x) { any = any || (is_life(p) && p.live(x)); });
-    return any;
+    auto const* const others = unknown(v);
+    if ((has_lives() && is_ending(v)) || hides(others)) return false;
+    auto const is_live = [](type_ops const& p, void const* x) { return is_life(p) && p.live(x); };
+    for (auto const& m : members_)
+        if (is_live(*m.type, at(v, m.offset))) return true;
+    return others && std::ranges::any_of(*others, [&](auto const& one) { return is_live(*one.type, one.value); });
 }
 
 bool struct_ops::is_deadline(type_ops const& p) { return &p == &expiry::of(); }
@@ -231,7 +243,7 @@ std::int64_t struct_ops::deadline_ms(void const* v, deadline_setters* set_by) co
 
 bool struct_ops::shows(void const* v, std::int64_t now_ms) const {
     if (!may_end_ && !unknown(v)) return live(v);
-    if (deadline_ms(v) <= now_ms || (life_in(v) && is_ending(v))) return false;
+    if (deadline_ms(v) <= now_ms || (life_in(v) && is_ending(v)) || is_hidden(v)) return false;
     bool any = false;
     each(v, [&](type_ops const& p, void* x) { any = any || (!is_deadline(p) && is_life(p) && p.shows(x, now_ms)); });
     return any;
@@ -239,6 +251,7 @@ bool struct_ops::shows(void const* v, std::int64_t now_ms) const {
 
 struct_ops::support struct_ops::support_of(void const* v, bool undeclared_may_end) const {
     auto best = support::none;
+    if (is_hidden(v)) return best;
     auto const add = [&](type_ops const& p, void const* x, bool may_end) {
         if (best != support::lasting && !is_deadline(p) && is_life(p) && p.live(x))
             best = may_end || p.may_end() ? support::timed : support::lasting;

@@ -133,6 +133,8 @@ public:
     /// Adds the field to the registry and to the value, where it is missing.
     void* own_field(void* v, kind_registry& kinds, std::string const& name, std::string_view kind) const;
     static void const* find_own_field(void const* v, std::string const& name, std::string_view kind);
+    /// True if dunlin.erased hides it, and dunlin.created does not show it again. It is not live then.
+    static bool is_hidden(void const* v) { return hides(unknown(v)); }
 
     // ---- lives (erase_wins.hpp)
     bool has_lives() const { return !members_.empty() && !members_.front().id; }
@@ -193,6 +195,7 @@ private:
     static void* at(void const* v, std::size_t offset) {
         return const_cast<char*>(static_cast<char const*>(v)) + offset;
     }
+    static bool hides(undeclared_fields const* others);
     static bool is_deadline(type_ops const& p);
     static bool is_life(type_ops const& p) { return p.ephemerals() != ephemerals_in::all; }
     bool only_moves_rights(undeclared_fields const& others, bytes_view members) const;

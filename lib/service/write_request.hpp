@@ -84,6 +84,7 @@ struct write_request {
     confirmation confirm = confirmation::readable;
     std::size_t copies = 0;
     bool waits_for_rights = false;
+    bool has_new_key = false; // dunlin has chosen it, so nobody else has
     /// For each wait for tokens, rights, the disk or copies. Without it, the disk has no limit, and the others 10 s.
     std::optional<std::chrono::milliseconds> deadline{};
     bool shows_json = false;
@@ -94,7 +95,6 @@ struct write_request {
     struct_ops const* declared = nullptr;          // the type in the caller's program; the result then has the object
     bool is_of_program = false;                    // see rules::write_options
     std::chrono::milliseconds patience{30'000};    // for a holder; a unique value may take ten seconds
-    bool has_new_key = false;                      // dunlin has chosen it
     bool may_share_entry = false;                  // a single operation may stay in the running turn, unconfirmed
     std::function<bool()> may_begin{};             // asked after the waits
     selection_test is_selected{};                  // asked by the transaction that makes the change
@@ -110,6 +110,8 @@ struct write_request {
         return action == write_action::create ||
                (action == write_action::change && unless && std::ranges::count(*unless, "*"));
     }
+    /// Of several such requests for one key, one wins (rules/names.hpp).
+    bool claims_key() const { return creates() && !key.empty() && !has_new_key && !shares_life(); }
 };
 
 enum class verdict : std::uint8_t {

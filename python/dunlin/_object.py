@@ -141,7 +141,7 @@ class _Member:
             value = self.form.read(instance._field.member(self.name))
         except Exception as problem:  # noqa: BLE001
             raise _unreadable(instance, self.name, problem) from None
-        _native.warn_if_gone(instance)
+        _native.require_not_gone(instance)
         return read_from(instance, value) if self.form.has_origin else value
 
     def __set__(self, instance: "Object", value: object) -> None:
@@ -153,7 +153,7 @@ class _Member:
             raise refusal_of(type(instance), self.name, value, problem) from None
 
     def __delete__(self, instance: "Object") -> None:
-        _native.allow_revival(instance)
+        _native.keep_existing(instance)
         field = instance._field.member(self.name)
         field.erase()
         note_removal(field)
@@ -264,7 +264,7 @@ class Object(View, metaclass=_ObjectClass):
     """The base of your classes. Each annotation is a field. `del` empties it, and it then reads as its default.
 
     The type has the name of the class, unless you give another: `class Page(dunlin.Object, name="page")`.
-    With `erase_wins`, only `create` makes an object, and no concurrent change brings an erased one back. A Unique field
+    With `erase_wins`, only `create` and `get_or_create` make an object, and a write to a missing one fails. A Unique field
     and a cascade imply that. With `sharded`, the objects are in that sharded space. With `validate`, fields keep to the
     ranges and lengths in their annotations, such as `Annotated[int, Field(ge=0)]`. With `transactional`, only transactions
     change the objects; that implies `erase_wins`.
@@ -290,7 +290,6 @@ class Object(View, metaclass=_ObjectClass):
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
     _dunlin_key_type: ClassVar[type] = str
     _dunlin_key_sequence: ClassVar[bool] = False
-    _dunlin_fragile: ClassVar[str] = ""  # a required field that a race can lose, until that was said
     _dunlin_label: ClassVar[str] = ""
     _dunlin_columns: ClassVar[tuple[str, ...]] = ()
     _dunlin_sharded: ClassVar[Any] = None
@@ -300,7 +299,7 @@ class Object(View, metaclass=_ObjectClass):
     def __init_subclass__(
         cls,
         name: str | None = None,
-        erase_wins: bool | None = None,
+        erase_wins: bool = False,
         sharded: ShardedSpace | None = None,
         validate: bool | None = None,
         transactional: bool = False,
@@ -321,9 +320,6 @@ class Object(View, metaclass=_ObjectClass):
         cls._forms = _forms_of(cls, hints, structs)
         has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
         cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
-        may_break = erase_wins is None and not cls._dunlin_erase_wins
-        may_break = may_break and not any(isinstance(form, BoundedCounterForm) for form in cls._forms.values())
-        cls._dunlin_fragile = next((field for field, one in cls._dunlin_declared.items() if one.required and may_break), "")
         cls._dunlin_has_secret = any(form.has_secret for form in cls._forms.values())
         if cls._dunlin_has_secret:
             guard_fastapi()
@@ -395,7 +391,7 @@ class Object(View, metaclass=_ObjectClass):
             except Exception as problem:  # noqa: BLE001
                 raise _unreadable(self, name, problem) from None
 
-        _native.warn_if_gone(self)
+        _native.require_not_gone(self)
         own_key = [(self._dunlin_key, _own_key(self))] if self._dunlin_key else []
         fields = copied_fields(type(self)) if self._dunlin_has_secret else self._forms.items()
         return itertools.chain(own_key, ((name, read(name, form)) for name, form in fields))
@@ -521,16 +517,6 @@ def _meet_earlier_children(target: type[Object]) -> None:
                 raise error("bad_struct", f"the field '{name}' of '{child.__name__}': {problem}") from None
             _follow(child, target)
             refs._of = target
-
-
-def warn_of_fragments(cls: type[Object]) -> None:
-    """Not at the definition, because the class may be meant for elements, which cannot have erase_wins."""
-    if field := cls._dunlin_fragile:
-        cls._dunlin_fragile = ""
-        warn(
-            f"'{cls.__name__}.{field}' is required, but a write that races with an erase brings the object back without it. "
-            f"Write class {cls.__name__}(dunlin.Object, erase_wins=True), or erase_wins=False to accept that"
-        )
 
 
 def followers_of(cls: type[Object]) -> list[_native.Type]:
@@ -781,12 +767,11 @@ def exists(of: Object) -> bool:
 
 
 def erase(of: Object) -> None:
-    """Empties all fields. Changes that this node has not seen yet stay, unless the class has `erase_wins`."""
+    """Empties all fields. Changes that this node has not seen yet stay only in a class that is never used with `create`."""
     require_object(of, "erase")
     if is_snapshot(of):
         raise error("bad_call", "this is a snapshot of an object; erase the object with node.erase() or node.aerase()")
     if of._dunlin_followers and isinstance(space := origin(of)[0], _native.Space):
         declare_followers(type(of), space)
-    _native.allow_revival(of)
     of._field.erase()
     note_removal(of._field, only_parts=True)

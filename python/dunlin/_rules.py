@@ -1,24 +1,15 @@
 """Rules: create, get, update and erase, for one object or for many. lib/service/ does the work."""
 
-import re
 from collections.abc import Iterable
 from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
 from ._arguments import shown, text
 from ._attempt import Scope, for_each_run, note_write, origin_in, running
-from ._caller import warn
 from ._declarations import NO_DEFAULT
 from ._errors import Error, error
-from ._forms import BoundedCounterForm, CounterForm
-from ._object import (
-    Object,
-    declare_followers,
-    key,
-    refusal_of,
-    type_of,
-    warn_of_fragments,
-)
+from ._forms import BoundedCounterForm
+from ._object import Object, declare_followers, key, refusal_of, type_of
 from ._origins import MAY_HAVE_TARGETS, check_target_spaces, note_removal, read_from
 from ._references import Ref, key_text, typed_key
 from ._values import require
@@ -26,7 +17,6 @@ from ._waiting import Steps
 
 T = TypeVar("T", bound=Object)
 Row: TypeAlias = tuple[str, dict[str, Any], int | None]  # the key, the states of fields, and the life
-_COUNTS = re.compile(r"(indexed<|map<.*[ ,])?(bounded_)?counter>*")
 
 
 def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
@@ -143,19 +133,7 @@ def name_row(problem: Exception, row: str) -> None:
         problem.add_note(f"at {row}")
 
 
-def _warn_of_first_counts(cls: type[Object], values: dict[str, object], *, merges: bool) -> None:
-    for field, value in values.items():
-        form = cls._forms.get(field)
-        if form and _COUNTS.fullmatch(form.name) and value and not (merges and isinstance(form, CounterForm)):
-            other = "claim the key first" if isinstance(form, BoundedCounterForm) else "give the class erase_wins=True"
-            warn(
-                f"create() gives the counter '{cls.__name__}.{field}' a first value. If two processes create the same "
-                f"key at once, their values add up; leave out the key, or {other}"
-            )
-
-
-def new_row(cls: type[Object], scope: Scope, name: str | None, values: dict[str, object], *, merges: bool = False) -> Row:
-    """`merges`: it is for get_or_create()."""
+def new_row(cls: type[Object], scope: Scope, name: str | None, values: dict[str, object]) -> Row:
     if name is None and "key" not in cls._forms:
         name = key_text(cls, values.pop("key", None))
     if name is not None:
@@ -165,10 +143,6 @@ def new_row(cls: type[Object], scope: Scope, name: str | None, values: dict[str,
     for field, declared in cls._dunlin_declared.items():
         if field not in values and (declared.default_factory or declared.default is not NO_DEFAULT):
             values[field] = declared.default_factory() if declared.default_factory else declared.default
-    if cls._dunlin_fragile:
-        warn_of_fragments(cls)
-    if name and not cls._dunlin_erase_wins:
-        _warn_of_first_counts(cls, values, merges=merges)
     check_targets(cls, scope, values)
     return name or "", states_of(cls, values), None
 

@@ -26,7 +26,6 @@ from ._object import (
     place_of,
     require_object,
     type_of,
-    warn_of_fragments,
 )
 from ._object import key as key_of
 from ._origins import name_of_space, origin, read_from
@@ -220,7 +219,6 @@ class Space:
     def declare(self, cls: type[T]) -> type[T]:
         """Makes a type known before its first use, for example to an import. It can decorate the class."""
         place_of(cls).declare(self._of, type_of(cls))
-        warn_of_fragments(cls)
         return cls
 
     def all(self, cls: type[T]) -> Objects[T]:
@@ -357,8 +355,15 @@ class Space:
 
         It takes the rows as it needs them. After an error, the objects so far stay, unless an atomic or a transaction undoes them.
         """
+        return self._create_each("create", cls, rows)
+
+    def _create_missing(self, cls: type[Object], rows: Iterable[Mapping[str, object]], /) -> Steps[int]:
+        """Like `create_many`, but as `get_or_create` would: it leaves out the keys that exist, and needs no other node."""
+        return self._create_each("create_missing", cls, rows)
+
+    def _create_each(self, how: str, cls: type[Object], rows: Iterable[Mapping[str, object]]) -> Steps[int]:
         if isinstance(rows, Mapping):
-            raise TypeError("create_many() takes several dicts; for one, use create()")
+            raise TypeError("this call takes several dicts; for one, use create() or get_or_create()")
 
         def new_row(given: Mapping[str, object]) -> Steps[_RowAt]:
             values = {**given}
@@ -366,7 +371,7 @@ class Space:
             scope = yield from self._scope_to_create(cls, name)
             return cls, scope, _rules.new_row(cls, scope, name, values)
 
-        return _write_each("create", rows, new_row)
+        return _write_each(how, rows, new_row)
 
     def _update_many(self, objects: Iterable[Object | tuple[Object, Mapping[str, object]]], /, **fields: object) -> Steps[int]:
         """Calls `update` for each object, or for each pair of an object and its own values. Returns how many still existed."""
@@ -385,13 +390,13 @@ class Space:
 
         def row_of(one: Object) -> Steps[_RowAt]:
             scope = yield from self._scope_of(one, "erase_many")
-            _native.allow_revival(one)
             return type(one), scope, _rules.row_of(one, scope, {})
 
         _refuse_query(objects, "erase")
         return _write_each("erase", objects, row_of)
 
     create_many, acreate_many = twins(_create_many)
+    create_missing, acreate_missing = twins(_create_missing)
     update_many, aupdate_many = twins(_update_many)
     erase_many, aerase_many = twins(_erase_many)
     backfill, abackfill = twins(_backfill)
@@ -480,7 +485,7 @@ class Space:
         if (found := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:  # so no factory runs in vain
             return found, False
         values = {field: value for field, value in fields.items() if field in cls._forms} | dict(defaults)  # without lookups
-        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, _given_key(cls, name, values), values, merges=True), sought))
+        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, _given_key(cls, name, values), values), sought))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
         scope = in_transaction((yield from self._scope_of(of, "update")))
@@ -489,7 +494,6 @@ class Space:
 
     def _erase(self, of: Object) -> Steps[None]:
         yield from _rules.erase(of, (yield from self._scope_of(of, "erase")))
-        _native.allow_revival(of)
 
     def _load(self, what: Any, keys: Iterable[AnyKey] | None) -> Steps[dict[Any, Any]]:
         if keys is None:

@@ -52,7 +52,7 @@ def _begin(space: Space, stored: Document) -> None:
         name = key_of(stored)
         with space.atomic():
             scope = space._now()
-            wait(write(Document, scope, "create", new_row(Document, scope, name, {}, merges=True), name))
+            wait(write(Document, scope, "create", new_row(Document, scope, name, {}), name))
 
 
 def erase_for_good(space: Space, stored: Document, marker: Marker) -> None:

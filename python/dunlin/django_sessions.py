@@ -25,6 +25,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 
 from . import Expiry, Map, Node, NotFound, Object, Receipt, Taken, _life, field
+from ._rules import new_row, write
 from ._slots import sync_folder
 from ._tokens import USUAL_WAIT, level_with_peers
 from ._waiting import wait
@@ -141,11 +142,17 @@ class _Entry:
             raise refusal
         try:
             with self._node.atomic():
-                session = self._node.update(self._session, data=data) if self._session else self._node.create(DjangoSession, self._key, data=data)
+                session = self._node.update(self._session, data=data) if self._session else self._create(data)
                 session.expires.after(age)  # not a date, because a test may have frozen Python's clock
         except (NotFound, Taken):
             raise refusal from None
         self._publish()
+
+    def _create(self, data: str) -> DjangoSession:
+        """Django's keys are random, so this needs no claim, and works without a majority."""
+        scope = self._node._now()
+        made: DjangoSession = wait(write(DjangoSession, scope, "create_new", new_row(DjangoSession, scope, self._key, {"data": data})))[0]
+        return made
 
     def erase(self) -> bool:
         """True if this call has ended the session."""

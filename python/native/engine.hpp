@@ -211,7 +211,7 @@ public:
         engine::change const locked(box_->of, marking.is_refused);
         if constexpr (std::same_as<T, dynamic_field>) {
             auto const moment = box_->value.hold_time();
-            box_->value.refuse_revival();
+            box_->value.require_not_gone();
             return f(box_->value);
         } else {
             return f(box_->value);

@@ -169,24 +169,14 @@ any_field const* field_with(nb::handle object, field_form::member const* member)
     return !std::less()(member, all.data()) && std::less()(member, all.data() + all.size()) ? f : nullptr;
 }
 
-/// Programs of release 0.5 may rely on the empty fields, so this does not raise.
-void warn_of_end(nb::handle instance) {
-    nb::module_::import_("dunlin._caller")
-        .attr("warn")(
-            nb::str("this {} was erased or has expired since it was fetched, so its fields read as empty; take a "
-                    "dunlin.snapshot() of it first, or test dunlin.exists()")
-                .format(instance.type().attr("__name__")));
+void require_not_gone(nb::handle instance) {
+    auto const object = field_slot.get(instance);
+    if (auto const* const f = as_field(object)) f->read([](dynamic_field const& d) { d.require_not_gone(); });
 }
 
-void warn_if_gone(nb::handle instance) {
+void keep_existing(nb::handle instance) {
     auto const object = field_slot.get(instance);
-    if (auto const* const f = as_field(object); f && f->read([](dynamic_field const& d) { return d.is_gone(); }))
-        warn_of_end(instance);
-}
-
-void allow_revival(nb::handle instance) {
-    auto const object = field_slot.get(instance);
-    if (auto const* const f = as_field(object)) f->read([](dynamic_field& d) { d.allow_revival(); });
+    if (auto const* const f = as_field(object)) f->change([](dynamic_field const& d) { d.keep_existing(); });
 }
 
 PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
@@ -197,7 +187,7 @@ PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
         if (auto const* const f = as_field(object)) {
             auto const make = [&](bool&) {
                 auto count = read_count(*f, member);
-                if (!PyObject_IsTrue(count.ptr())) warn_if_gone(instance);
+                if (!PyObject_IsTrue(count.ptr())) require_not_gone(instance);
                 return count;
             };
             return read_once(*f, member, field_with(object, member) ? 1 : 0, make).release().ptr();
@@ -213,7 +203,7 @@ int set_counter(PyObject* self, PyObject* instance, PyObject* value) {
         auto const* const f = as_field(object);
         if (!f) throw_foreign();
         auto const* const member = member_of<counter_member>(self);
-        if (!value) allow_revival(instance);
+        if (!value) keep_existing(instance);
         value ? store_count(*f, member, value) : f->change([&](dynamic_field const& d) { d[*member].erase(); });
         return 0;
     } catch (...) { return raise_in_python(), -1; }
@@ -228,9 +218,10 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
         if (!f) return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
         auto const make = [&](bool& keeps) {
             encoder bytes;
-            auto const [kind, is_gone] =
-                f->read([&](dynamic_field const& d) { return std::pair(d.put_value_of(*member, bytes), d.is_gone()); });
-            if (is_gone) warn_of_end(instance);
+            auto const kind = f->read([&](dynamic_field const& d) {
+                d.require_not_gone();
+                return d.put_value_of(*member, bytes);
+            });
             auto native = from_value(kind, bytes.view());
             auto const from_native = from_native_slot.peek(self);
             // Free threads that count the references of one string lose more than decoding it would cost.
@@ -262,8 +253,8 @@ void share_between_threads([[maybe_unused]] nb::handle object) {
 void bind_members(nb::module_& m) {
     m.def("instances", instances_around);
     m.def("instances_by_key", instances_by_key);
-    m.def("warn_if_gone", warn_if_gone);
-    m.def("allow_revival", allow_revival);
+    m.def("require_not_gone", require_not_gone);
+    m.def("keep_existing", keep_existing);
     m.def("share_between_threads", share_between_threads);
     static PyType_Slot const of_counter[] = {{Py_tp_descr_get, reinterpret_cast<void*>(get_counter)},
                                              {Py_tp_descr_set, reinterpret_cast<void*>(set_counter)},

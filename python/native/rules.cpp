@@ -82,15 +82,18 @@ template <class T> void bind_reads(nb::module_& m) {
     });
 }
 
-/// `how` is create, update, erase, call, or fill: that updates one field, unless it has a value.
+/// `how` is create, update, erase, call, or fill: that updates one field, unless it has a value. create_missing is as
+/// in get_or_create(), and create_new is for a key that nobody else can have.
 write_request request_of(dynamic_type type, std::string const& how, std::string key, nb::dict const& states,
                          life_id life) {
-    auto const action = how == "create"  ? write_action::create
-                        : how == "erase" ? write_action::erase
-                        : how == "call"  ? write_action::call
-                                         : write_action::update;
+    auto const action = how.starts_with("create") ? write_action::create
+                        : how == "erase"          ? write_action::erase
+                        : how == "call"           ? write_action::call
+                                                  : write_action::update;
     write_request r{type.name(), std::move(key), action, draft_of(type, states), {life}};
     r.declared = &static_cast<struct_ops const&>(type);
+    r.has_new_key = how == "create_new";
+    if (how == "create_missing") service::share_life(r);
     if (auto const* const m = how == "fill" ? r.as<service::draft>()->fields.at(0).first : nullptr)
         r.condition.unwritten = field_id(m->stored_name, m->form->ops->kind());
     return r;

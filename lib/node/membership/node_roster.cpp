@@ -437,6 +437,7 @@ void node_roster::name_nodes(cluster_view& view) const {
         if (!gone) (may_have_file ? view.members : view.others).insert(p.node);
         if (may_have_file && !here) view.absent.insert(p.node);
     }
+    view.size = std::max(view.members.size() + view.others.size(), linked_.size() + 1);
 }
 
 void node_roster::name_standings(cluster_view& view) const {

@@ -290,6 +290,7 @@ void space_lines::tell_holders(std::string const& name) {
     cluster_view view;
     view.is_known = all.is_known;
     view.is_founded = all.is_founded;
+    view.size = all.size;
     view.disks = all.disks;
     view.absent_anywhere = all.absent;
     std::set<node_id> members, awaited;

@@ -74,6 +74,10 @@ awaitable<void> settle_failure(query_scope in, write_request const& r, write_res
         auto const now = co_await rules::unless_missing(rules::get(in, *r.declared, r.key));
         is_left_out = now.is_empty() || (r.condition.life && now.life() != r.condition.life);
     }
+    if (r.shares_life() && has_code(done.failure, node_errc::taken)) { // or one of its unique values is taken
+        auto const now = co_await rules::unless_missing(rules::get(in, *r.declared, r.key));
+        is_left_out = !now.is_empty();
+    }
     if (is_left_out) done = {verdict::no_match};
 }
 
@@ -167,12 +171,6 @@ write_request request_for(struct_ops const& type, std::string key, write_action 
     return r;
 }
 
-pinned created(query_scope const& in, bool has_given_key, service::write_result done) {
-    if (has_given_key && done.is == service::verdict::made && !done.object.is_frozen())
-        warn_of_first_counts(*in.in().body(), object_in(done.object));
-    return std::move(done.object);
-}
-
 } // namespace
 
 filler filler_of(void* f, void (*destroy)(void*), bool (*call)(void* f, pinned const& object)) {
@@ -185,7 +183,7 @@ awaitable<pinned> create(query_scope in, struct_ops const& type, std::string key
     if (service::may_join(in)) co_await service::join(in, type, service::use::write);
     try {
         auto done = co_await service::write(in, request_for(type, key, write_action::create, std::move(fill), how));
-        co_return created(in, how.is_of_program && !key.empty(), std::move(done));
+        co_return std::move(done.object);
     } catch (declined const&) { co_return pinned(); }
 }
 
@@ -224,11 +222,12 @@ awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, struct_ops cons
     try {
         auto done = co_await service::write_unless_found(in, std::move(r), std::move(getting));
         bool const is_new = done.is == service::verdict::made;
-        co_return std::pair(created(in, !key.empty(), std::move(done)), is_new);
+        co_return std::pair(std::move(done.object), is_new);
     } catch (declined const&) { co_return std::pair(pinned(), false); }
 }
 
-awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at) {
+awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::size_t count, new_object_source at,
+                                   bool only_missing) {
     if (service::may_join(in)) co_await service::join(in, type, service::use::write);
     std::size_t made = 0;
     for (std::size_t first = 0; first < count; first += service::batch_max) {
@@ -238,14 +237,14 @@ awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::
             while (rows.size() < std::min(service::batch_max, count - first)) {
                 auto [key, fill] = at(first + rows.size());
                 rows.push_back(request_for(type, std::move(key), write_action::create, std::move(fill), {}));
+                if (only_missing) service::share_life(rows.back());
             }
         } catch (...) { failure = std::current_exception(); }
-        bool const has_keys = !rows.empty() && !rows.front().key.empty();
         auto results = co_await service::write_many(in, std::move(rows));
         if (failure) results.push_back({.failure = failure});
-        for (auto row = first; auto& done : results) {
+        for (auto row = first; auto const& done : results) {
             if (done.failure) service::throw_at(done.failure, "row " + std::to_string(row));
-            made += !created(in, has_keys, std::move(done)).is_empty();
+            made += done.is == service::verdict::made;
             ++row;
         }
     }

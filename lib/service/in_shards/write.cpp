@@ -88,7 +88,7 @@ void prepare(sharding::address const& in, space const& main, write_request& r) {
     auto const& context = main.body()->context();
     bool const creates = r.action == write_action::create, has_values = r.as<draft>() || r.as<rules::filler>();
     sharding::declare(in, *r.declared);
-    if (creates && r.key.empty()) r.key = rules::new_key_for(*r.declared, context);
+    if (creates && r.key.empty()) r.key = rules::new_key_for(*r.declared, context), r.has_new_key = true;
     if (auto const* const values = r.as<draft>()) values->check(creates ? &r.key : nullptr);
     if (creates && r.as<rules::filler>()) r.change = operation_list{rehearsal().run(r, {}, context.now_ms())};
     r.lines = has_values ? schema_lines(*r.declared) : std::vector<std::string>();

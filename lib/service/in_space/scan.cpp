@@ -24,7 +24,7 @@ public:
     void take(object const& o, known is = known::nothing) {
         if (at_.pin && (past_.has_state_of(at_.pin, o) || !taken_.insert(hash_bytes(o.key)).second)) return;
         if (!at_.time_ms || !o.made_by()->may_end()) return add(o, is);
-        if (o.made_by()->deadline_ms(o.value()) <= at_.time_ms) return;
+        if (o.is_hidden() || o.made_by()->deadline_ms(o.value()) <= at_.time_ms) return;
         o.is_over() ? add(*past_.at_time(o, at_.time_ms)) : add(o);
     }
     void take_changed(object_type const& type) {

@@ -104,6 +104,7 @@ awaitable<void> space_writer::open_declared() {
         co_await ready(in_);
         if (auto const why = body_.context().ended()) throw boost::system::system_error(why);
         r_.key = rules::new_key_for(*r_.declared, body_.context());
+        r_.has_new_key = true;
         // Nobody has had this key, so the file need not be asked.
         if (rules::makes_uuids(*r_.declared))
             result_.object = pinned(in_.body(), &body_.objects().create(type, r_.key));
@@ -121,7 +122,7 @@ bool space_writer::needs_rules() const {
     if (r_.action != write_action::change) return r_.action != write_action::erase;
     auto const& type = *found().type();
     auto const* const list = r_.as<operation_list>();
-    return type.has_lives && list && (r_.creates() || sets_guarded_field(type, list->all));
+    return list && (r_.creates() || sets_guarded_field(type, list->all));
 }
 
 bool space_writer::needs_atomic() const {
@@ -176,7 +177,8 @@ rules::change space_writer::for_rules() {
             false,
             r_.condition.life,
             r_.is_of_program ? &r_.first_run : nullptr,
-            r_.shares_life()};
+            r_.shares_life(),
+            r_.claims_key()};
 }
 
 void space_writer::take(rules::written const& done) {
@@ -221,6 +223,7 @@ awaitable<write_results> space_writer::write_together(space in, std::span<write_
         if (!writers[k].r_.first_run) continue;
         rows[k].first_run = writers[k].r_.first_run;
         rows[k].key = writers[k].r_.key;
+        rows[k].has_new_key = writers[k].r_.has_new_key;
     }
     co_return results;
 }
@@ -342,25 +345,31 @@ awaitable<write_result> space_writer::write() {
     co_return std::move(result_);
 }
 
-write_result create_at_once(space const& in, write_request const& r) {
+write_result create_at_once(space const& in, write_request const& r, bool is_only_node = false) {
     auto const& type = *r.declared;
+    if (r.shares_life())
+        if (auto found = rules::insider::open_now(in, type, r.key); found.exists())
+            return {.is = verdict::has_match, .object = std::move(found).tied()};
     // The program may catch an error, and go on with its atomic. Any valid key stands for a random one.
     std::string const key = !r.key.empty()             ? r.key
                             : rules::makes_uuids(type) ? "00000000-0000-0000-0000-000000000000"
                                                        : "0";
     if (auto const* const values = r.as<draft>()) values->check(&key);
     auto const fill = [&](pinned const& to) { apply_change(r, to, nullptr); };
-    return {.object = rules::create_now(in, type, r.key, fill, {r.is_of_program, {}, r.shares_life()})};
+    return {.object = rules::create_now(in, type, r.key, fill,
+                                        {r.is_of_program, {}, r.shares_life(), r.has_new_key || is_only_node})};
 }
 
 /// A type without lives has no rule that could wait. It ends after a failure, or before a key that needs more.
 write_results create_without_rules(space const& in, std::span<write_request const> rows) {
     write_results all;
     all.reserve(rows.size());
+    bool const is_only_node = in.body()->features().cleanups.is_only_node();
     try {
         for (auto const& r : rows) {
             if (r.key.empty() ? !rules::makes_uuids(*r.declared) : !rules::can_be_key(r.key)) break;
-            all.push_back(create_at_once(in, r));
+            if (r.claims_key() && !is_only_node) break;
+            all.push_back(create_at_once(in, r, is_only_node));
         }
     } catch (...) { all.push_back({.failure = std::current_exception()}); }
     return all;

@@ -124,6 +124,7 @@ awaitable<bool> has_life_in_any_type(space here, holding one) {
 awaitable<std::string> tell_holder(space here, std::string arguments) {
     auto const all = read_holdings(std::get<0>(sharding::decoded<std::string>(arguments)));
     if (all.size() != 1) sharding::throw_other_types();
+    if (all[0].life == holding::no_life) co_return sharding::encoded(std::uint8_t(standing::held)); // a note frees it
     bool is_held = co_await has_life_in_any_type(here, all[0]);
     bool is_sure = is_held || has_entry(*here.body(), all[0].token);
     if (!is_sure) is_sure = co_await is_lost(here, all[0].token);

@@ -2,7 +2,7 @@
 //
 // Each node erases the children that it has when it sees a note. A node that has the erase cannot make further ones. So
 // when all nodes have the note, and this one has all their changes, one more round finds the last children. Then the
-// names are freed, and the note is erased. While a node is away, notes stay.
+// names are freed, a hidden object is removed, and the note is erased. While a node is away, notes stay.
 //
 // Errors   A failure leaves the note, so its work is done again later.
 // Threads  It runs on the executor of the space, and ends when that stops.
@@ -150,6 +150,7 @@ awaitable<bool> finish(space in, std::vector<note_content> notes) {
     }
     if (!names.empty()) co_await save_all(in); // the proofs
     auto const beside = co_await space_of_children(in);
+    auto const known_everywhere = body.known().applied();
     bool is_level = co_await level_with_all(in);
     if (is_level && beside.name() != in.name())
         is_level = co_await run_at(in, beside.executor(), level_with_all(beside));
@@ -157,6 +158,10 @@ awaitable<bool> finish(space in, std::vector<note_content> notes) {
     co_await name_claim::release(names);
     std::vector<std::string> done;
     for (auto const& note : notes) {
+        if (note.target.lives.empty() && note.names.empty()) {
+            auto const erased = co_await held_object::open(in, note.type, note.target.key);
+            body.turns().finish_erase(*erased, known_everywhere);
+        }
         bool const is_complete = co_await cascade(in, note);
         if (is_complete) done.push_back(note.own_key);
     }
@@ -261,18 +266,11 @@ awaitable<void> do_work(space in, cleanups::work work, bool gathers) {
     if (!is_complete) in.body()->features().cleanups.finish_later();
 }
 
-/// A lone node finishes its notes at once. But after a start, only the roster tells whether it is alone.
-awaitable<void> await_roster(space in) {
-    auto const& context = in.body()->context();
-    try {
-        for (int tries = 0; tries < 300 && context.setup.alone && !context.cluster.is_known; ++tries)
-            co_await pause(in, 10ms);
-    } catch (boost::system::system_error const&) {} // the space has stopped, which the work notices
-}
-
 awaitable<void> clean_up(space in) {
     auto& body = *in.body();
-    co_await await_roster(in);
+    try {
+        co_await await_roster(in);                  // a lone node finishes its notes at once
+    } catch (boost::system::system_error const&) {} // the space has stopped, which the work notices
     for (int rounds = 0; auto work = body.features().cleanups.take(); rounds = std::min(rounds + 1, 3)) try {
             co_await do_work(in, std::move(*work), rounds == 3);
         } catch (std::exception const& e) {

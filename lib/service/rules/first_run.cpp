@@ -16,10 +16,10 @@ json_value const& part_of(json_value const& whole, std::string_view name) {
 }
 } // namespace
 
-/// The creation records that again.
-static bool changes_only_origin(object const& o) {
-    return o.undeclared() && std::ranges::all_of(*o.undeclared(), [](auto const& one) {
-               return !one.head().dirty || *one.name == origin_line;
+/// The creation records these again.
+static bool changes_only_marks(object const& o, bool is_own) {
+    return o.undeclared() && std::ranges::all_of(*o.undeclared(), [&](auto const& one) {
+               return !one.head().dirty || *one.name == origin_line || (is_own && *one.name == created_line);
            });
 }
 
@@ -56,7 +56,7 @@ first_run::first_run(space const& in, object const& own) : body_(*in.body()) {
         auto const* const life = o.made_by()->life_in(o.value());
         // An erase does more than to change fields.
         bool const is_plain =
-            !(dirty & header::erased) && (!(dirty & header::undeclared_left) || changes_only_origin(o));
+            !(dirty & header::erased) && (!(dirty & header::undeclared_left) || changes_only_marks(o, &o == &own));
         body_.objects().pin(o);
         all_.push_back({pinned(in.body(), &o), &o, is_plain ? o.made_by()->redo(o.value()) : redo_step(), dirty,
                         life && !life->beginning() && &o != &own ? life->shown() : 0});

@@ -50,7 +50,10 @@ standing standing_in(space_body& body, object const& o, holding_question const& 
     bool const is_confirmed = q.of.at == holding::stage::confirmed,
                has_token = is_token_lost || has_entry(body, q.of.token);
     bool is_over = false;
-    if (auto const* const fields = fields_of(o, q.of.life)) {
+    if (q.of.life == holding::no_life) {
+        if (o.shows()) return standing::held;
+        is_over = has_token || q.of.at == holding::stage::revoked;
+    } else if (auto const* const fields = fields_of(o, q.of.life)) {
         if (q.field.empty()) return standing::held;
         auto const& m = member_of(o, q.field);
         if (has_name(o, fields, m, q.hash)) return standing::held;
@@ -155,7 +158,7 @@ awaitable<std::string> make_void(space here, std::string arguments) {
     auto const q = holding_question::read(arguments);
     auto const o = co_await held_object::open(here, q.type, q.of.key);
     auto& body = *here.body();
-    if (standing_in(body, *o, q) != standing::unfinished) co_return std::string();
+    if (q.of.life == holding::no_life || standing_in(body, *o, q) != standing::unfinished) co_return std::string();
     auto const* const fields = fields_of(*o, q.of.life);
     if (rare_path<"names: a rename is outranked">(fields == o->value())) {
         co_await outrank_rename(here, o, q);
@@ -257,6 +260,10 @@ bool name_claim::has_own_holding() const {
     return std::ranges::count(read_holdings(record_), mine_.nonce, &holding::nonce) != 0;
 }
 
+std::size_t name_claim::revoked_holdings() const {
+    return std::size_t(std::ranges::count(read_holdings(record_), holding::stage::revoked, &holding::at));
+}
+
 awaitable<void> name_claim::void_write(holding dead) {
     auto all = read_holdings(record_);
     if (dead.at != holding::stage::revoked) {
@@ -325,9 +332,9 @@ awaitable<bool> name_claim::take(std::uint64_t least_version, bool only_renews) 
         co_await pause(in_, time);
         co_await read();
     }
-    throw boost::system::system_error(reworded(node_errc::timed_out, "another call is taking this value of " +
-                                                                         printable(type_ + "." + field_) +
-                                                                         ", so nothing was changed; try again"));
+    auto const what = field_.empty() ? "key of " + printable(type_) : "value of " + printable(type_ + "." + field_);
+    throw boost::system::system_error(
+        reworded(node_errc::timed_out, "another call is taking this " + what + ", so nothing was changed; try again"));
 }
 
 /// The holdings before ours are over, or are outranked by ours.
@@ -388,7 +395,9 @@ awaitable<bool> name_claim::is_left_by(std::string key, std::vector<std::uint64_
             continue;
         holding_question const q{type_, field_, hash_, one};
         auto const found = co_await find_standing(in_, q, false);
-        if (found != standing::over) co_return false;
+        bool const is_here = field_.empty() && found == standing::held &&
+                             (one.at != holding::stage::confirmed || has_entry(*in_.body(), one.token));
+        if (found != standing::over && !is_here) co_return false;
     }
     co_return !all.empty();
 }

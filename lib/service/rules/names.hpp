@@ -14,6 +14,10 @@
 // All paired fields of an object are written together, with one version and a holding for each of their names. So
 // merging never makes a pair that nobody has taken.
 //
+// A chosen key is claimed like a name, with the field "". Its record is deleted when all nodes have the object, because
+// each then finds the key itself. An object without a life cannot be barred, so there the creation that follows a
+// revoked one outranks it (crdt/type/origins.hpp).
+//
 // A node without peers saves a creation in the same commit as its holdings. Nobody can revoke these without seeing the
 // object, so it does not wait for the confirmation. A creation then takes one sync.
 //
@@ -35,7 +39,11 @@ struct holding {
     std::uint64_t version = 0; // 0 for a creation
     std::string token{};       // of the write once it is confirmed. Before that, of the beginning of the life, if any
 
-    bool is_of_same_object(holding const& other) const { return key == other.key && life == other.life; }
+    static constexpr std::uint64_t no_life = 2; // no life has this id
+
+    bool is_of_same_object(holding const& other) const {
+        return key == other.key && life == other.life && life != no_life;
+    }
 };
 std::string holdings_bytes(std::vector<holding> const& all);
 /// Leaves out what is malformed.
@@ -69,6 +77,7 @@ public:
     /// True if the holding counts only once the next entry is on disk (deciding::timing::early).
     bool is_early() const { return is_early_; }
     bool has_own_holding() const;
+    std::size_t revoked_holdings() const;
     /// For a node without peers.
     void confirm_later(std::string const& token) const;
 
@@ -82,7 +91,8 @@ public:
     /// Leaves to confirm() what has not worked at once.
     static awaitable<void> try_to_confirm(group all, std::string token);
     static awaitable<void> read(group all);
-    /// After read(): true if the record has holdings, and all are over and of the object with this key.
+    /// After read(): true if the record has holdings, and all are over and of the object with this key. A claim of
+    /// that key need not be over, if this node has its creation.
     awaitable<bool> is_left_by(std::string key, std::vector<std::uint64_t> ended_lives);
     /// Deletes the records that have not changed since that call. Every node must have what this one had then, and this
     /// one must have saved it.

@@ -275,6 +275,13 @@ awaitable<void> pause(space in, std::chrono::nanoseconds time) {
     co_await awaited(wait);
 }
 
+awaitable<void> await_roster(space in) {
+    auto const& context = in.body()->context();
+    for (auto time = std::chrono::microseconds(100);
+         time < std::chrono::seconds(2) && context.setup.alone && !context.cluster.is_known; time += time / 4)
+        co_await pause(in, time / 4);
+}
+
 awaitable<void> save_all(space in) {
     auto& body = *in.body();
     body.turns().try_seal();

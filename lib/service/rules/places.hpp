@@ -46,7 +46,6 @@ private:
 /// Throws `stopped` if it has ended.
 std::shared_ptr<node_body> living_node(space const& in);
 
-void warn_of_first_counts(space_body& in, object const& o);
 inline constexpr std::uint64_t least_random_key = 1'000'000'000'000'000;
 /// A key for create(): a UUID, or a whole number if the type has such keys.
 std::string new_key_for(struct_ops const& type, space_context const& in);
@@ -90,6 +89,8 @@ awaitable<void> require_first_data(space in);
 
 // ---- waits. They throw when the space stops
 awaitable<void> pause(space in, std::chrono::nanoseconds time);
+/// After a start, only the roster tells whether a node without `join` is alone. Waits at most two seconds.
+awaitable<void> await_roster(space in);
 /// Waits until all that the space has applied is on this node's disk.
 awaitable<void> save_all(space in);
 /// Waits until the space has the entries of its linked peers. Those that do not answer in a second count as away.

@@ -1,6 +1,5 @@
 #include "write.hpp"
 #include "../../../crdt/erase_wins.hpp"
-#include "../../../crdt/flag.hpp"
 #include "../../../crdt/type/description.hpp"
 #include "../../../crdt/type/origins.hpp"
 #include "../../../crdt/type/register_ops.hpp"
@@ -26,15 +25,23 @@ std::uint64_t shared_life(object const& o) {
     return lives ? lives->next_shared() : 0;
 }
 
-void record_origin(space_body& in, object& o, bool is_whole_entry) {
+void record_origin(space_body& in, object& o, std::uint8_t rank) {
     if (!o.has_lives() && !o.live()) return; // it has no initial values
+    for (auto const& m : o.made_by()->members())
+        if (rank < origins::claimed && m.type->kind() == "B" && m.type->live(field_in(o.value(), m)))
+            throw_bad_call("several nodes may create this key at once, so the first value of the bounded counter " +
+                           printable(o.type()->name + "." + m.name) + " could count twice; use create()");
     in.types().schema.add_own_field(*o.type(), origin_line, "Rs");
-    origins(*o.made_by(), o.value()).record(in.types().registry.kinds(), is_whole_entry);
+    origins(*o.made_by(), o.value()).record(in.types().registry.kinds(), rank);
 }
 
-void set_created(space_body& in, object& o) {
-    in.types().schema.add_own_field(*o.type(), "dunlin.created", "F");
-    static_cast<flag*>(o.made_by()->own_field(o.value(), in.types().registry.kinds(), "dunlin.created", "F"))->enable();
+[[noreturn]] void throw_unclaimed(std::string const& type) {
+    throw boost::system::system_error(
+        reworded(node_errc::no_majority,
+                 "create() with a chosen key needs a node that has caught up, and a majority of the voters; `dunlin "
+                 "decisions` says who is missing, and `dunlin remove` removes a member that is gone for good. "
+                 "get_or_create(), create_missing(), open() and create() without a key need no other node"),
+        printable(type));
 }
 
 /// Without a single value or a life, an object would cease to exist when its sets and maps are empty.
@@ -42,7 +49,7 @@ void mark_as_created(space_body& in, object& o) {
     auto const has_value = [&](auto const& m) {
         return m.type->kind()[0] == 'R' && m.type->live(field_in(o.value(), m));
     };
-    if (!o.has_lives() && std::ranges::none_of(o.made_by()->members(), has_value)) set_created(in, o);
+    if (!o.has_lives() && std::ranges::none_of(o.made_by()->members(), has_value)) in.turns().mark_created(o);
 }
 
 /// Throws `taken` if the key exists. Erases an expired object first, because a life needs a blank struct.
@@ -84,7 +91,9 @@ public:
 
     bool creates() const { return what_.creates; }
     bool is_of_program() const { return what_.first; }
-    bool needs_nothing() const { return wanted_.empty(); }
+    bool needs_nothing() const { return wanted_.empty() && !needs_key_; }
+    /// Gives a failure of the voters the words of a chosen key, if nothing else needs them.
+    void explain(boost::system::error_code failed) const;
     std::uint64_t life() const { return o_->has_lives() ? life_ : 0; }
 
 private:
@@ -107,6 +116,7 @@ private:
     std::vector<guard> wanted_;
     std::vector<target> targets_;
     std::vector<name> names_;
+    bool needs_key_ = false;
     std::optional<name_claim> key_; // see prepare()
 
     first_run const* first() const { return what_.first ? what_.first->get() : nullptr; }
@@ -126,13 +136,14 @@ std::vector<guard> writing::make_change() {
     for (auto const& m : o.made_by()->members())
         if (m.is_guarded()) all.emplace_back(o, m);
     bool const repeats = first() && first()->can_repeat();
+    if (what_.creates && !what_.is_import) body_.turns().let_erases_win(*o.type());
     if (what_.creates) begin(body_, o, life_);
     body_.turns().may_change_guarded = true;
     auto const end = [](bool* may) { *may = false; };
     std::unique_ptr<bool, decltype(end)> const permit(&body_.turns().may_change_guarded, end);
     repeats ? first()->repeat() : what_.make();
     if (first() && !repeats) first()->require_kept_values();
-    if (what_.shares_life) record_origin(body_, o, true);
+    if (what_.shares_life) record_origin(body_, o, origins::unclaimed);
     if (what_.creates) mark_as_created(body_, o);
     if (!o.live()) return {};
     if (what_.creates) fill_guarded_fields(o, what_.is_import);
@@ -247,7 +258,13 @@ bool writing::is_as_before() const {
            });
 }
 
+void writing::explain(boost::system::error_code failed) const {
+    if (needs_key_ && failed == node_errc::no_majority && std::ranges::none_of(wanted_, &guard::takes_name))
+        throw_unclaimed(what_.type);
+}
+
 awaitable<receipt> writing::try_change(bool may_stay) {
+    if (what_.claims_key && !body_.context().cluster.is_known) co_await await_roster(in_);
     // Otherwise the new object would have the children of the old one for a moment, and keep those without a binding.
     for (auto time = std::chrono::microseconds(200); what_.creates; time *= 2) {
         body_.turns().try_seal();
@@ -260,12 +277,13 @@ awaitable<receipt> writing::try_change(bool may_stay) {
     if (!what_.creates && (!o_->shows() || is_replaced)) throw_not_found(what_.type, what_.key);
     life_ = !what_.creates ? o_->life() : what_.shares_life ? shared_life(*o_) : new_life(body_);
     key_.reset();
+    needs_key_ = what_.claims_key && !body_.features().cleanups.is_only_node();
     choose_paired_version();
     targets_.clear();
     names_.clear();
     auto made = in_.atomic([&] {
         wanted_ = make_change();
-        bool const stays = may_stay && wanted_.empty();
+        bool const stays = may_stay && needs_nothing();
         if (!stays && what_.first) *what_.first = std::make_shared<first_run>(in_, *o_);
         return stays;
     });
@@ -276,11 +294,17 @@ awaitable<receipt> writing::try_change(bool may_stay) {
 /// A holding stands for the writes of one caller, so a creation that takes a name cannot share its life. But it has
 /// the voters anyway, and takes its key like a name.
 awaitable<void> writing::prepare() {
-    if (what_.shares_life && std::ranges::any_of(wanted_, &guard::takes_name)) {
-        life_ = new_life(body_);
+    bool const leaves_shared_life = what_.shares_life && std::ranges::any_of(wanted_, &guard::takes_name);
+    if (leaves_shared_life) life_ = new_life(body_);
+    // The claim of an object that all nodes had is gone, so this node must have that object.
+    while (needs_key_ && !in_.synced()) {
+        if (body_.context().now() >= deadline_) throw_unclaimed(what_.type);
+        co_await pause(in_, std::chrono::milliseconds(5));
+    }
+    if (needs_key_ || leaves_shared_life) {
         auto const scope = co_await scope_of(in_);
         key_.emplace(in_, scope, what_.type, "", hash_of_key(what_.key), deadline_)
-            .want({.key = what_.key, .life = life_});
+            .want({.key = what_.key, .life = o_->has_lives() ? life_ : holding::no_life});
     }
     names_.reserve(wanted_.size());
     for (auto const& one : wanted_)
@@ -302,6 +326,11 @@ bool writing::make(bool is_first) {
     for (auto const& one : targets_)
         bind_to_life(body_.types().registry.kinds(), o, *one.member, name_of(one.in), one.life);
     if (!freed.empty()) body_.features().cleanups.note(o, {}, freed);
+    if (needs_key_) body_.features().cleanups.note_claim(o);
+    if (needs_key_ && !o.has_lives()) {
+        body_.turns().mark_created(o); // an erase of an earlier object of this key may be on its way
+        record_origin(body_, o, std::uint8_t(origins::claimed + key_->revoked_holdings()));
+    }
     return true;
 }
 
@@ -312,6 +341,11 @@ void writing::erase_own_life() {
 awaitable<void> writing::finish(std::string token, bool is_confirmed) {
     bool has_key = true;
     if (key_ && !is_confirmed) has_key = co_await key_->confirm(token);
+    if (rare_path<"keys: a claim was revoked">(!has_key && !o_->has_lives()))
+        throw boost::system::system_error(
+            reworded(node_errc::timed_out, "this create() took so long that another call may have got its key; if "
+                                           "none has, it has taken effect"),
+            printable(what_.type) + " '" + printable(what_.key) + "'");
     if (!has_key) {
         erase_own_life();
         throw_key_taken(*o_);
@@ -481,7 +515,12 @@ awaitable<std::vector<written>> write_batch::attempt() {
         throw boost::system::system_error(reworded(
             node_errc::stopped, "the node was stopped while it saved this change, which may have taken effect"));
     }
-    if (failure) std::rethrow_exception(failure);
+    try {
+        if (failure) std::rethrow_exception(failure);
+    } catch (boost::system::system_error const& e) {
+        rows.front().explain(e.code());
+        throw;
+    }
     for (std::size_t k = 0; made && k < count_; ++k) results.push_back({made, rows[k].life(), rows[k].failure});
     co_return results;
 }
@@ -529,23 +568,6 @@ awaitable<std::vector<written>> write_together(space in, std::span<change const>
                    " got other values each time; compute them before the call, and not in its function");
 }
 
-/// Without lives, two nodes that create the same key both keep their additions.
-void warn_of_first_counts(space_body& in, object const& o) {
-    if (o.has_lives() || o.type()->has_warned_of_counts) return;
-    bool const counts_once = struct_ops::find_own_field(o.value(), origin_line, "Rs");
-    for (auto const& m : o.made_by()->members()) {
-        bool const adds_up = m.type->kind() == "B" || (m.type->kind() == "C" && !counts_once);
-        if (!adds_up || !m.type->live(field_in(o.value(), m))) continue;
-        o.type()->has_warned_of_counts = true;
-        node_alarm warning("create() gives the counter " + printable(o.type()->name + "." + m.name) +
-                               " a first value. If two nodes create the same key at once, their values add up; give "
-                               "the struct erase_wins, let create() choose the key, or claim the key first",
-                           severity::warning, "first counts of " + o.type()->name);
-        warning.kind = alarm_kind::setting;
-        return in.context().setup.alarm(warning);
-    }
-}
-
 bool makes_uuids(struct_ops const& type) { return !type.keys() || type.keys()->value.name != "digits"; }
 
 /// A random number needs no coordination. With 53 bits, JavaScript reads it exactly.
@@ -560,7 +582,7 @@ bool is_guarded(struct_ops const& type, std::string_view field) {
 }
 
 void keep_if_empty(space_body& in, object& o) {
-    if (!o.shows() && !o.is_over()) set_created(in, o);
+    if (!o.shows() && !o.is_over()) in.turns().mark_created(o);
 }
 
 pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill,
@@ -572,14 +594,22 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
     if (key.empty() && has_key_sequence(type))
         throw_bad_call(printable(type.name()) + " takes its keys from a sequence, so creating it must wait for other "
                                                 "nodes; do that outside of an atomic, or in a transaction");
+    if (!key.empty() && !how.shares_life && !how.needs_no_claim)
+        throw_bad_call(
+            "create() of " + printable(type.name()) + " '" + printable(key) +
+            "' must claim this key from the other nodes, and cannot wait for them here. Create it before the "
+            "atomic, leave out the key, or use get_or_create(), which in C++ is get_or_create_now()");
     bool const has_targets = std::ranges::any_of(type.members(), &struct_ops::member::is_guarded);
     auto& known = body.type_of(type);
     auto object = key.empty() && makes_uuids(type)
                       ? pinned(in.body(), &body.objects().create(known, new_key(body.context())))
                       : insider::open_now(in, type, key.empty() ? new_key_for(type, body.context()) : key);
     auto& o = *body.find(known, object.key());
-    if (!body.turns().in_atomic()) body.seal();
+    bool const is_in_atomic = body.turns().in_atomic();
+    if (!is_in_atomic) body.seal();
+    if (how.shares_life && o.shows()) return std::move(object).tied();
     make_room_for_life(body, o);
+    body.turns().let_erases_win(known);
     auto const make = [&] {
         begin(body, o, !o.has_lives() ? 0 : how.shares_life ? shared_life(o) : new_life(body));
         auto const end = [before = std::exchange(body.turns().new_with_targets, &o)](space_turns* turns) {
@@ -589,11 +619,10 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
         fill(object);
         if (has_targets) bind_in_space(in, o);
         check_new_object(type, o.key, o.value(), known.schema);
-        if (how.shares_life) record_origin(body, o, false);
+        if (how.shares_life) record_origin(body, o, is_in_atomic ? origins::in_atomic : origins::unclaimed);
         mark_as_created(body, o);
     };
-    body.turns().in_atomic() && !has_targets ? make() : void(in.atomic(make));
-    if (how.is_of_program && !key.empty()) warn_of_first_counts(body, o);
+    is_in_atomic && !has_targets ? make() : void(in.atomic(make));
     return std::move(object).tied();
 }
 

@@ -1,6 +1,6 @@
 // Write: the steps of create() and update() in one space, for one change or for a batch.
 //
-//   1. Try each change in an atomic, and undo it. A single one that sets no guarded field stays, and that is all.
+//   1. Try each change in an atomic, and undo it. A single one that needs no name, key or target stays.
 //   2. Find the targets of the references, and take all names in one decision. Only the first change waits for a name.
 //   3. Make the changes again (first_run.hpp), in one atomic. If the first needs other names now, begin anew.
 //   4. Save them, and confirm the names in one decision. If a target has ended meanwhile, follow its rule.
@@ -21,7 +21,7 @@ struct change {
     std::optional<std::uint64_t> life{}; // see write_options
     /// For a function of the program: keeps its first run. Null if `make` can simply run again.
     std::shared_ptr<first_run>* first = nullptr;
-    bool shares_life = false; // see write_request
+    bool shares_life = false, claims_key = false; // see write_request
 };
 
 struct written {

@@ -20,20 +20,6 @@ std::string new_key(space_context const& in) {
 
 namespace {
 std::string hash_of_sortable(bytes_view sortable) { return to_hex(view_of(hash128(sortable))); }
-/// A binding warns in its own way. A type with a bounded counter cannot have erase_wins.
-void warn_of_fragments(struct_ops const& type, space_context const& in) {
-    auto const required = std::ranges::find_if(type.members(), [](auto const& m) {
-        return m.description && m.description->is_required && !m.description->is_typed;
-    });
-    auto const is_bounded = [](auto const& m) { return m.type->kind() == "B"; };
-    if (required == type.members().end() || std::ranges::any_of(type.members(), is_bounded)) return;
-    node_alarm warning(printable(type.name() + "." + required->name) +
-                           " is required, but a write that races with an erase brings the object back without it; give "
-                           "the type erase_wins",
-                       severity::warning, "fragments of " + type.name());
-    warning.kind = alarm_kind::setting;
-    in.setup.alarm(warning);
-}
 
 /// The sortable value of an optional is this, and then that of its content.
 std::string head_of_optional(char kind) { return {'\1', kind}; }
@@ -70,6 +56,12 @@ cleanups::cleanups(space_parts const& parts, std::function<object_type&()> note_
         if (auto& keys = due_.expired[o.type()->name]; keys.size() < keys_max) keys.insert(o.key);
         wake();
     };
+    parts.turns.before_hiding = [this](object& o) {
+        if (is_only_node()) return false;
+        type_ = &note_type_();
+        note(o, {}, {});
+        return true;
+    };
     parts.turns.before_ending = [this](object& o) {
         auto const* const life = o.made_by()->life_in(o.value());
         names freed;
@@ -100,6 +92,11 @@ void cleanups::note(object const& o, std::vector<std::uint64_t> const& lives, na
     if (erased_.size() < keys_max) erased_.insert(o.hash);
     for (auto const& member : away_of_parent_ ? *away_of_parent_ : away()) fields.away.insert(member);
     fields.is_by_caller = !o.is_over();
+}
+
+void cleanups::note_claim(object const& o) {
+    type_ = &note_type_();
+    note(o, {}, {{"", {hash_of_key(o.key)}}});
 }
 
 cleanups::node_names cleanups::away() const {
@@ -140,6 +137,12 @@ void cleanups::add(std::string_view key, bool is_remote) {
     space_.gossip.schedule();
 }
 
+/// Any node may finish the erases and claims of a type without rules, also if its program has used no such type.
+void cleanups::notice(object_type const& type) {
+    if (space_.types.registry.has_erased_lines() && type.name == public_name<cleanup_note>() && has_started())
+        started();
+}
+
 void cleanups::finish_later() {
     auto const spread = std::chrono::milliseconds(space_.context.setup.chance->next() % 10'000);
     finish_at_ = std::min(finish_at_, space_.context.now() + old_after + spread);
@@ -160,7 +163,7 @@ void cleanups::type_declared(object_type& type) {
     if (auto const& tell = space_.context.setup.needs_decisions;
         tell && type.ops->keys() && type.ops->keys()->has_sequence)
         tell();
-    if (!type.has_lives) return warn_of_fragments(*type.ops, space_.context);
+    if (!type.has_lives) return;
     unchecked_.push_back(type.ops);
     auto const is_unique = [](struct_ops::member const& m) { return m.rules && m.rules->is_unique; };
     if (auto const& tell = space_.context.setup.needs_decisions;
@@ -170,7 +173,9 @@ void cleanups::type_declared(object_type& type) {
 }
 
 void cleanups::started() {
-    if (unchecked_.empty()) return;
+    auto const& registry = space_.types.registry;
+    if (unchecked_.empty() && !(registry.has_erased_lines() && registry.kinds().knows(public_name<cleanup_note>())))
+        return;
     check_new_rules();
     space_.context.post([this] { // declaring may end the turn, which an event must not do
         type_ = &note_type_();
@@ -191,6 +196,7 @@ void cleanups::check_new_rules() {
 }
 
 void cleanups::look_at_all() {
+    if (!type_) return has_started() ? started() : void();
     if (type_ && space_.types.registry.kinds().knows(type_->name)) {
         due_.has_more = true;
         finish_later();

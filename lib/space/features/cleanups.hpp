@@ -1,5 +1,6 @@
-// Cleanups: notes what is left to do after an object with lives was erased or renamed. Its children must be erased, and
-// its names freed. A note is an object, so it shares the entry of its cause, and any node can finish the work.
+// Cleanups: notes what is left to do after an object was erased, renamed, or created with a claim. Its children must be
+// erased, its names freed, or its hidden rest removed. A note is an object, so it shares the entry of its cause, and
+// any node can finish the work.
 //
 // This class writes the notes, and says when there is work. lib/service/rules/cleanup.cpp does it.
 // Time     It sets no timer. A node without peers finishes each note at once. Others do so at a tick, when it is old.
@@ -35,7 +36,7 @@ std::string hash_of_name(struct_ops::member const& field, bytes_view value);
 /// All that a write must take. An optional field also takes the hash of its content, because other nodes may still
 /// declare the field as a plain one.
 std::vector<std::string> hashes_of_name(struct_ops::member const& field, bytes_view value);
-/// The name by which get_or_create() takes a key. Its field is "".
+/// The name by which a creation claims its key. Its field is "".
 std::string hash_of_key(bytes_view key);
 /// True if the value has this hash, as a plain value or as an optional one.
 bool is_hash_of(std::string const& hash, char kind, bytes_view value);
@@ -58,6 +59,8 @@ public:
 
     /// This is a change of the running turn.
     void note(object const& o, std::vector<std::uint64_t> const& lives, names const& freed);
+    /// The same for the claim of its key, which is freed when all nodes have the object.
+    void note_claim(object const& o);
     /// The members to which this node has no link. None of them can be the caller of an erase here.
     node_names away() const;
     /// Erases a child. Its own children then wait for the same members as it has. A leaf without unique values needs no
@@ -77,13 +80,18 @@ public:
     void repeat_later();
     /// Finishes the old notes now.
     void hurry();
+    /// True if no other node holds the space.
     bool is_alone() const;
+    /// True if no other node could open it either.
+    bool is_only_node() const { return space_.context.cluster.size <= 1 && is_alone(); }
 
     // ---- events
     void object_changed(object& o, object_change const& change) override {
+        if (!type_ && change.remote) notice(*o.type());
         if (o.type() == type_ && o.live()) add(o.key, change.remote);
     }
     void cold_object_changed(object_type& type, std::string_view key, object_change const& change) override {
+        if (!type_) notice(type);
         if (&type == type_ && !is_marked_as_erase(change.delta)) add(key, true);
     }
     void type_declared(object_type& type) override;
@@ -96,7 +104,7 @@ private:
     static constexpr std::size_t keys_max = 10'000;
     space_parts const space_;
     std::function<object_type&()> const note_type_;
-    object_type* type_ = nullptr; // null until the program has declared a type with lives
+    object_type* type_ = nullptr; // null until this node takes part in the work
     work due_;
     std::set<std::uint64_t> erased_, in_work_; // hashes of objects, before and after take()
     std::vector<struct_ops const*> unchecked_;
@@ -107,6 +115,7 @@ private:
 
     bool has_started() const { return space_.context.state.is(start_stage::done); }
     void add(std::string_view key, bool is_remote);
+    void notice(object_type const& type);
     void look_at_all();
     void check_new_rules();
     void wake();

@@ -1,6 +1,6 @@
-// Origin mender: if several nodes have created one object with get_or_create(), it retracts all initial values but the
-// first as soon as they meet (crdt/type/origins.hpp). A cold object is mended when it is loaded. Objects from create()
-// do not merge, so it warns of those.
+// Origin mender: if several nodes have created one object, it retracts the initial values of all but one as soon as
+// they meet (crdt/type/origins.hpp). A cold object is mended when it is loaded. Different lives do not merge, so it
+// warns of those.
 // Threads  Used only on the executor of the space.
 #pragma once
 #include "../../../crdt/erase_wins.hpp"
@@ -29,9 +29,9 @@ private:
 
     void warn_of_rival(object const& o) const {
         if (o.type()->name.starts_with("dunlin")) return;
-        space_.turns.warn_once("two nodes have called create() with the same key for '" + printable(o.type()->name) +
-                               "'. Only one of the objects is shown, without the changes of the other; call "
-                               "get_or_create(), which merges them");
+        space_.turns.warn_once("one key of '" + printable(o.type()->name) +
+                               "' was created twice at once, by an import, by create() beside get_or_create(), or by "
+                               "release 0.6. Only one of the objects is shown; create each class in one way");
     }
 
     /// If the space takes no change now, the next change or load of the object tries again.

@@ -1,5 +1,6 @@
 #include "space_turns.hpp"
 #include "../../../crdt/erase_wins.hpp"
+#include "../../../crdt/flag.hpp"
 #include "../../../crdt/set.hpp"
 #include "../../../crdt/type/origins.hpp"
 #include "../../../net/explain.hpp"
@@ -101,6 +102,7 @@ void space_turns::take_in_turn(object& o) {
         only_erases_ = true;
     }
     if (!turn_.add(o)) return;
+    if (o.is_hidden() && o.past()) to_mark_.push_back(&o);
     o.will_change();
     objects_.pin(o);
     if (turn_.is_atomic()) return;
@@ -117,29 +119,71 @@ bool space_turns::may_begin_anew(object& o) const {
            o.fields().may_erase(o.value()) && !has_too_many_writers(o.fields(), o.value());
 }
 
+/// A full disk must not refuse the note of an erase.
+template <class F> auto space_turns::as_erase(F f) {
+    is_erase_ = true;
+    auto const end = [](bool* is) { *is = false; };
+    std::unique_ptr<bool, decltype(end)> const erasing(&is_erase_, end);
+    return f();
+}
+
 void space_turns::erase(object& o) {
     thread_check::scope inside(context_.threads());
     if (o.type()->is_transactional) refuse_direct_change(o);
     if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
     if (!o.has_lives()) {
-        if (has_cascade_in(types_.registry.kinds(), o.type()->name) && o.live()) note_ending(o); // for newer programs
-        return erase_fields(o);
+        bool const is_listed = o.was_only_looked_at() && std::ranges::count(to_mark_, &o);
+        if (o.is_hidden() || is_listed) return;
+        if (has_cascade_in(types_.registry.kinds(), o.type()->name) && o.live())
+            as_erase([&] { before_ending(o); }); // for newer programs
+        bool const hides = o.type()->stays_erased && !o.type()->holds_rights && o.shows() &&
+                           as_erase([&] { return before_hiding(o); });
+        erase_fields(o);
+        if (hides) to_mark_.push_back(&o);
+        return;
     }
     auto const* const life = o.made_by()->life_in(o.value());
     if (o.made_by()->is_blank(o.value()) || (life && life->is_ending() && (!o.past() || o.past_kept))) return;
     change_lives(o, [&] {
-        note_ending(o);
+        as_erase([&] { before_ending(o); });
         is_erase_ = true;
         if (!life) o.made_by()->bar_life(o.value(), 0); // only the schema has the member
         erase_fields(o);
     });
 }
 
-void space_turns::note_ending(object& o) {
-    is_erase_ = true; // a full disk must not refuse it
-    auto const end = [](bool* is) { *is = false; };
-    std::unique_ptr<bool, decltype(end)> const erasing(&is_erase_, end);
-    before_ending(o);
+void space_turns::set_own_flag(object& o, char const* name) {
+    types_.schema.add_own_field(*o.type(), name, "F");
+    static_cast<flag*>(o.made_by()->own_field(o.value(), types_.registry.kinds(), name, "F"))->enable();
+}
+
+void space_turns::mark_created(object& o) { set_own_flag(o, created_line); }
+
+void space_turns::let_erases_win(object_type& type) {
+    if (!type.stays_erased && !type.has_lives && !type.holds_rights)
+        types_.schema.add_own_field(type, erased_line, "F");
+}
+
+/// Only the end of the turn shows whether the program has written an erased object again. One may be listed twice.
+void space_turns::mark_erases() {
+    for (auto* const o : std::exchange(to_mark_, {})) {
+        if (!o->in_turn || o->was_only_looked_at() || o->is_hidden()) continue;
+        rare_path<"erase: an object is written again">(o->made_by()->has_begun(o->value()))
+            ? mark_created(*o)
+            : set_own_flag(*o, erased_line);
+    }
+}
+
+void space_turns::finish_erase(object& o, version_vector const& known_everywhere) {
+    if (o.in_turn) seal();
+    auto* const mark = const_cast<void*>(struct_ops::find_own_field(o.value(), erased_line, "F"));
+    if (!mark || o.type()->is_transactional) return;
+    removal erases;
+    flag::of().collect(mark, erases);
+    if (!std::ranges::all_of(erases, [&](dot d) { return known_everywhere.covers(d); })) return;
+    if (!o.is_hidden()) return static_cast<flag*>(mark)->disable();
+    rare_path<"erase: a hidden object is removed">();
+    o.has_lives() ? erase(o) : erase_fields(o);
 }
 
 template <class F> void space_turns::change_lives(object& o, F f) {
@@ -159,7 +203,8 @@ template <class F> void space_turns::change_lives(object& o, F f) {
 void space_turns::begin_life(object& o, std::uint64_t id) {
     auto& kinds = types_.registry.kinds();
     change_lives(o, [&] {
-        id ? o.made_by()->begin_life(o.value(), id) : origins(*o.made_by(), o.value()).record(kinds, false);
+        id ? o.made_by()->begin_life(o.value(), id)
+           : origins(*o.made_by(), o.value()).record(kinds, origins::in_atomic);
     });
 }
 
@@ -271,6 +316,7 @@ void space_turns::describe_types() {
 std::uint64_t space_turns::seal_turn(std::size_t entry_bytes) {
     thread_check::scope inside(context_.threads());
     auto& observer = context_.observer();
+    if (!to_mark_.empty()) mark_erases();
     for (auto o : turn_.drop_unchanged()) objects_.unpin(*o);
     if (turn_.empty()) {
         observer.turn_ended();
@@ -378,6 +424,7 @@ void space_turns::begin_atomic() {
 }
 
 std::uint64_t space_turns::commit_atomic() {
+    mark_erases();
     describe_types();
     auto bytes = turn_.bytes();
     // An entry can name at most writers_erased_max writers. Count those of the turn only if the space knows more.
@@ -393,6 +440,7 @@ std::uint64_t space_turns::commit_atomic() {
 }
 
 void space_turns::roll_back() {
+    to_mark_.clear();
     end_atomic();
     auto changed = turn_.roll_back();
     auto schema = types_.schema.get();

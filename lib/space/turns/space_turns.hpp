@@ -7,6 +7,11 @@
 // Sealing makes the entry (entry_maker.hpp), gives it to the log and to the gossip, marks the objects as unsaved, and
 // then tells the observer. The entry now outlasts the process, because it is in the ring. If it is not, the seal blocks
 // until the next commit. If no commit can come, changes are refused while the ring still has room.
+//
+// In a type that stays erased, an erase sets the flag dunlin.erased, which hides what concurrent writes add. A write to
+// a hidden object empties it first, and sets dunlin.created, so that a late second erase does not hide it again. When
+// no concurrent write can come any more, a cleanup erases the flag and the rest (lib/service/rules/cleanup.cpp). These
+// are all ordinary changes, so nodes converge in any order, and no key stays behind.
 // Threads  Used only on the executor of the space.
 //
 // Folder lib/space/turns/: how a change becomes an entry, and how the entry of a peer is applied. Read next:
@@ -59,6 +64,13 @@ public:
     bool may_begin_anew(object& o) const;
     /// Throws rights_elsewhere if a bounded counter in the object has rights that are not in this run's pocket.
     void erase(object& o);
+    void mark_created(object& o);
+    /// From now on, an erase in this type wins. Types with lives or bounded counters stay as they are.
+    void let_erases_win(object_type& type);
+    /// Removes the flag of an erase, with all that it hides, if these entries include that erase.
+    void finish_erase(object& o, version_vector const& known_everywhere);
+    /// Called before an erase that should win. Returns false if no other node could write meanwhile. It may throw.
+    std::function<bool(object&)> before_hiding;
     void seed_texts(object& o);
     /// Seals, and makes entries that retract the later creations (crdt/type/origins.hpp). Needs may_housekeep().
     void retract_origins(object& o);
@@ -149,6 +161,7 @@ private:
     std::set<std::string> warnings_;           // those of warn_once()
     series sent_;                              // our last entry; kept here so that turns reuse its buffer
     std::vector<ephemeral_update> ephemerals_; // the values that the object being flushed has set
+    std::vector<object*> to_mark_;             // of the running turn; each will be hidden, or is created again
     std::size_t tombstones_ = 0;
     dot last_of_program_; // our last entry with an object that is not dunlin's own
     stall_watch stalls_;
@@ -169,7 +182,9 @@ private:
     void require_own_atomic() const;
     template <class F> void change_lives(object& o, F f);
     void erase_fields(object& o);
-    void note_ending(object& o);
+    template <class F> auto as_erase(F f);
+    void set_own_flag(object& o, char const* name);
+    void mark_erases();
     void end_turn();
     void end_open_turn() override;
     void keep_entries();

@@ -91,6 +91,7 @@ struct cluster_view {
     // In a space that only some nodes hold, `members`, `others` and `absent` name only these.
     std::set<node_id> absent_anywhere{}; // the members of the whole cluster that are not linked
     std::uint64_t stays = 0; // the sum of the stays of the holders (lib/node/membership/space_directory.hpp)
+    std::size_t size = 0;    // the nodes of the whole cluster
     bool is_founded = false; // false also while the view is not known
 
     // Only in the view of the whole cluster (lib/node/membership/probation.hpp):

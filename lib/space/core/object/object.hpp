@@ -115,7 +115,7 @@ struct object_type {
     bool holds_rights = false;                 // the struct or the schema has bounded counters
     bool has_lives = false;                    // the struct has erase_wins; without a struct, the schema
     bool is_transactional = false;             // the struct, the schema or a peer says so
-    bool has_warned_of_counts = false;         // see lib/service/rules/write.cpp
+    bool stays_erased = false;                 // the schema has the line dunlin.erased
     std::vector<std::size_t> rights;           // offsets of the bounded counters in the program's struct
     /// `may_end`: an object of this type may have a deadline (crdt/expiry.hpp), at any depth. `may_end_below`: it may
     /// have one in an element of a map.
@@ -220,10 +220,13 @@ public:
     bool live() const { return made_by()->live(value()); }
     /// True if the object is live and its deadline has not passed.
     bool shows() const { return made_by()->may_end() || undeclared() ? made_by()->shows(value(), now_ms()) : live(); }
+    /// True if it was erased, and may hold what others have written meanwhile (lib/space/turns/space_turns.hpp).
+    bool is_hidden() const { return undeclared() && struct_ops::is_hidden(value()); }
+    /// True if it has expired, or is hidden.
     bool is_over() const {
-        return (made_by()->may_end() || undeclared()) && made_by()->deadline_ms(value()) <= now_ms();
+        return (made_by()->may_end() || undeclared()) && (is_hidden() || made_by()->deadline_ms(value()) <= now_ms());
     }
-    /// Empties an expired object when the program uses it. If the program does not write to the object in the same
+    /// Empties an object that is over when the program uses it. If the program does not write to it in the same
     /// turn, the emptying is undone at the end of the turn, and no entry is made.
     void begin_anew();
     /// Called before the program uses the fields.

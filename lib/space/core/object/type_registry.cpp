@@ -30,6 +30,7 @@ object_type& type_registry::make(std::string_view name, struct_ops const* ops) {
     t->name_hash = hash_bytes(name);
     t->by_hash = std::make_shared<hash_order>();
     t->holds_rights = with_rights_.contains(name);
+    t->stays_erased = staying_erased_.contains(name);
     t->is_transactional = is_transactional_elsewhere(name);
     if (ops)
         adopt(*t, *ops);
@@ -77,6 +78,8 @@ bool type_registry::add_line(bytes_view text) {
     if (l.kind == bounded_counter::of().kind() && with_rights_.emplace(l.type).second)
         if (auto t = find(l.type)) t->holds_rights = true;
     if (auto t = l.kind == "I" ? find(l.type) : nullptr; t && !t->known) t->has_lives = true;
+    if (l.name == erased_line && staying_erased_.emplace(l.type).second)
+        if (auto t = find(l.type)) t->stays_erased = true;
     if (l.name == transactional_line && transactional_.emplace(l.type).second)
         if (auto t = find(l.type)) t->is_transactional = true;
     auto kind = kinds_.kind(l.kind);

@@ -60,6 +60,7 @@ public:
     }
     types::const_iterator begin() const { return types_.begin(); }
     types::const_iterator end() const { return types_.end(); }
+    bool has_erased_lines() const { return !staying_erased_.empty(); }
     bool has_transactional_lines() const { return !transactional_.empty(); }
     bool is_transactional(std::string_view type) const {
         auto const* const known = find(type);
@@ -76,7 +77,7 @@ private:
     dunlin::kind_registry kinds_;
     /// The names of the types that have bounded counters, deadlines or ephemeral fields, according to the schema.
     names with_rights_, with_deadlines_, with_ephemerals_;
-    names transactional_, transactional_at_peers_;
+    names transactional_, transactional_at_peers_, staying_erased_;
     bool has_markers_ = false;
     std::map<std::string, names, std::less<>> holders_; // struct name -> the types that contain that struct
 
