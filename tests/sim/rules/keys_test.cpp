@@ -1,6 +1,7 @@
 // With default settings, create() of a chosen key has one winner, and an object of a type that uses create() stays
 // erased. Neither leaves anything behind.
 #include "../decision_fixture.hpp"
+#include <boost/asio/detached.hpp>
 #include <dunlin/lib/any_objects.hpp>
 
 namespace chosen_keys {
