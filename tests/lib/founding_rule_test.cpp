@@ -40,19 +40,19 @@ TEST(founding_rule, founds_at_once_exactly_if_no_named_node_is_out_of_reach) {
     }
 }
 
-TEST(founding_rule, lets_only_a_majority_of_common_addresses_found_after_the_wait) {
+TEST(founding_rule, is_content_with_a_majority_only_of_the_founders) {
     for (unsigned named = 1; named < 32; ++named)
         for (unsigned side = 1; side < 32; ++side) {
             join_lists const joins(5, named);
             bool const is_most = 2 * std::popcount(named & side) > std::popcount(named);
-            ASSERT_EQ(founders_on(side, joins, {.has_waited = true}), is_most ? side : 0);
+            ASSERT_EQ(founders_on(side, joins, {.has_waited = true}), (named & ~side) == 0 ? side : 0);
             ASSERT_EQ(founders_on(side, joins, {.has_founders = true, .has_waited = true}), is_most ? side & named : 0);
         }
 }
 
 TEST(founding_rule, counts_the_workers_of_a_folder_as_one) {
-    join_lists const joins{0b1000, 0b1001, 0b1011, 0b1000};
-    dunlin::founding_facts facts{.has_waited = true};
+    join_lists const joins(4, 0b1111);
+    dunlin::founding_facts facts{.has_founders = true, .has_waited = true};
     EXPECT_NE(founders_on(0b0111, joins, facts), 0U);
     for (std::size_t i = 0; i < 3; ++i) facts.disks[id_of(i)] = "folder";
     EXPECT_EQ(founders_on(0b0111, joins, facts), 0U);
@@ -60,7 +60,7 @@ TEST(founding_rule, counts_the_workers_of_a_folder_as_one) {
 
 TEST(founding_rule, waits_for_a_host_name_that_leads_only_here) {
     EXPECT_EQ(founders_on(1, {1}, {.has_host_name = true}), 0U);
-    EXPECT_EQ(founders_on(1, {1}, {.has_host_name = true, .has_waited = true}), 1U);
+    EXPECT_EQ(founders_on(1, {1}, {.has_host_name = true, .has_waited = true}), 0U);
     EXPECT_EQ(founders_on(3, {3, 3}, {.has_host_name = true}), 3U);
 }
 

@@ -39,11 +39,26 @@ TEST(founding, is_not_repeated_by_new_nodes_that_reach_only_each_other) {
     EXPECT_EQ(score(c, 0, "p"), 5);
 }
 
-TEST(founding, needs_only_most_addresses_after_a_minute) {
+TEST(founding, waits_for_all_join_addresses) {
     cluster c(2, seed(2), join_three);
-    EXPECT_SAYS(try_claim(c, 0, "ada", "1", 55s).first, "have not answered: n2:1");
-    EXPECT_TRUE(claim(c, 0, "ada", "1"));
-    EXPECT_TRUE(has_alarm(c, 0, "without an answer from n2:1") || has_alarm(c, 1, "without an answer from n2:1"));
+    c.advance(5min);
+    auto const ec = try_claim(c, 0, "ada", "1").first;
+    EXPECT_SAYS(ec, "have not answered: n2:1");
+    EXPECT_SAYS(ec, "DUNLIN_FOUNDERS");
+    c.restart(c.add(join_three));
+    EXPECT_TRUE(value_of(try_claim(c, 0, "ada", "1", 1min)));
+}
+
+TEST(founding, is_not_repeated_by_new_nodes_that_are_most_of_their_join_addresses) {
+    cluster c(1, seed(6));
+    ASSERT_TRUE(claim(c, 0, "ada", "first"));
+    for (int k = 0; k < 2; ++k) c.add(join_three);
+    c.partition({1, 2}, {});
+    for (std::size_t const i : {1, 2}) c.restart(i);
+    c.advance(5min);
+    EXPECT_EQ(try_claim(c, 1, "ada", "second").first, node_errc::no_majority);
+    c.heal();
+    EXPECT_FALSE(value_of(try_claim(c, 1, "ada", "second", 2min)));
 }
 
 TEST(founding, is_left_to_most_of_the_founders) {

@@ -32,6 +32,8 @@ inline awaitable<void> put_sensor(dunlin::space here, std::string key, std::stri
 
 class fleet : public cluster {
     static void join_first(std::size_t i, dunlin::options& o) { o.join(i == 0 ? "n1:1" : "n0:1 n1:1 n2:1"); }
+    /// A founding needs an answer from each address.
+    static void join_pair(std::size_t i, dunlin::options& o) { o.join(i == 0 ? "n1:1" : "n0:1 n1:1"); }
 
 public:
     struct offers {
@@ -45,9 +47,10 @@ public:
     int begun = 0, ended = 0; // runs of `act`
     std::function<void(std::size_t, dunlin::node&)> declares_more;
 
-    fleet(std::size_t nodes, std::uint64_t of_seed, dunlin::shard_options o, adjuster const& adjust = join_first,
+    fleet(std::size_t nodes, std::uint64_t of_seed, dunlin::shard_options o, adjuster const& adjust = {},
           dunlin::thresholds const& t = {})
-        : cluster(nodes, of_seed, adjust, false), terms(std::move(o)) {
+        : cluster(nodes, of_seed, adjust ? adjust : adjuster(nodes == 2 ? join_pair : join_first), false),
+          terms(std::move(o)) {
         set_thresholds(t);
         before_start([this](std::size_t i, dunlin::node& n) {
             auto const players = n.sharded("players", terms);

@@ -213,8 +213,10 @@ std::string founding::obstacle() const {
         return "this node has join addresses, and has not reached another member. If it is the only one, start it "
                "without them, or with DUNLIN_EXPECT=1";
     return "this node has not found its cluster, and these addresses have not answered: " + address_list(missing) +
-           ". Start those nodes, or correct the addresses or the key. For a new cluster, a majority of them is enough "
-           "after a minute";
+           ". Start those nodes, or correct the addresses or the key. " +
+           (node_.settings.founders().empty()
+                ? "A new cluster needs all of them; to found it with a majority, set DUNLIN_FOUNDERS on all nodes"
+                : "For a new cluster, a majority of them is enough after a minute");
 }
 
 void founding::write(after_change const& next) {
@@ -223,11 +225,6 @@ void founding::write(after_change const& next) {
     auto now = judges ? verdict() : founding_verdict();
     now.founds = now.founds && may_begin_cluster();
     if (now.founds && node_.waits_for_cluster()) stop_waiting();
-    if (now.founds && !now.missing.empty() && node_.settings.founders().empty())
-        node_.alarm(
-            {alarm_kind::membership,
-             "a new cluster was founded without an answer from " + address_list(now.missing) +
-                 "; if a cluster runs there, what is decided here will be overruled. DUNLIN_FOUNDERS prevents this"});
     is_founded_ = is_founded_ || now.founds;
     if (is_founded_ && saved_)
         return change_object<newcomer_entry>(

@@ -25,8 +25,9 @@ founding_verdict judge_founding(founding_facts const& facts) {
     bool const is_named = disks.contains(disk_of(facts.self));
     bool const may_lack_others = facts.has_host_name && is_named && disks.size() == 1;
     bool const is_complete = verdict.missing.empty() && !may_lack_others;
-    verdict.founds =
-        (is_named || !facts.has_founders) && disks.size() > verdict.missing.size() && (is_complete || facts.has_waited);
+    // Two majorities of the founders overlap. Most addresses in `join` may be new machines beside a running cluster.
+    bool const is_enough = is_complete || (facts.has_founders && facts.has_waited);
+    verdict.founds = (is_named || !facts.has_founders) && disks.size() > verdict.missing.size() && is_enough;
     verdict.disks = disks.size();
     if (facts.expected) verdict.founds = is_named && verdict.missing.empty() && disks.size() >= facts.expected;
     return verdict;

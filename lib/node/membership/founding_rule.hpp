@@ -1,10 +1,10 @@
 // Founding rule: says whether nodes that know no cluster may found one. It only computes.
 //
 // Such a node is a *newcomer*. It looks at its join addresses, at those of the newcomers that have answered there, and
-// so on. If a newcomer has answered at each, nobody knows a cluster. After a minute, most of them are enough. Addresses
-// that lead to one disk count as one.
+// so on. If a newcomer has answered at each, nobody knows a cluster. Addresses that lead to one disk count as one.
 //
-// With options::founders, only these addresses count, and this node must be at one of them.
+// With options::founders, only these addresses count, and this node must be at one of them. After a minute, most of
+// them are enough.
 //
 // With options::expect, each address must have answered, this node must be at one of them, and they must lead to so
 // many disks. The caller then waits until that has been true for longer than DNS may lag.
