@@ -63,7 +63,10 @@
     X(too_many_spaces, "the other node names more than 65,536 spaces, and the further ones are not replicated with "   \
                        "it; close or drop spaces there")                                                               \
     X(other_cluster, "the other node belongs to another cluster, because one of the two comes from `dunlin restore "   \
-                     "--new-cluster`; correct DUNLIN_JOIN, or start a node that should join with an empty folder")
+                     "--new-cluster`; correct DUNLIN_JOIN, or start a node that should join with an empty folder")     \
+    X(other_user, "without a key, a node talks only to programs of its own system user, and the system has not "       \
+                  "confirmed that; run both as one user, or make a key with `dunlin key new FILE` and give both "      \
+                  "DUNLIN_KEY_FILE")
 
 namespace dunlin {
 

@@ -30,7 +30,7 @@ constexpr std::string_view pattern_name = "XXpsk3";
 
 // Why the answerer refuses a caller. It is sent unencrypted, so that the caller can tell its user what to do. The
 // numbers are part of the protocol.
-enum class reason : std::uint8_t { version = 1, needs_key = 2, has_no_key = 3, other_key = 4 };
+enum class reason : std::uint8_t { version = 1, needs_key = 2, has_no_key = 3, other_key = 4, other_user = 5 };
 
 net_error error_of(std::uint8_t code) {
     switch (reason(code)) {
@@ -42,6 +42,8 @@ net_error error_of(std::uint8_t code) {
         return net_error::peer_without_key;
     case reason::other_key:
         return net_error::wrong_key;
+    case reason::other_user:
+        return net_error::other_user;
     }
     return net_error::not_dunlin;
 }
@@ -278,6 +280,8 @@ struct greeting {
         co_await write(first);
         auto introduction = co_await read_frame();
         meet(introduction, nullptr);
+        // Another user may have taken the port of a peer that is down.
+        if (!o.is_tool && l.stream_->is_of_other_user()) refuse(net_error::other_user);
     }
 
     awaitable<void> answer_in_clear() {
@@ -287,6 +291,10 @@ struct greeting {
             refuse(net_error::peer_without_key);
         }
         if (!is_loopback(l.remote_address())) refuse(net_error::insecure_not_loopback);
+        if (l.stream_->is_of_other_user()) {
+            co_await turn_away(reason::other_user);
+            refuse(net_error::other_user);
+        }
         if (admit && !admit()) refuse(net_error::busy);
         auto own = plain_frame(introduction_of(o));
         co_await write(own);

@@ -22,7 +22,8 @@
 // Each direction changes its key every 2^16 frames.
 //
 // Nodes without a cluster key talk on loopback only. They send the key id 0 and no mac1, and encrypt nothing. Nothing
-// proves their node ids. A node with a key refuses such links.
+// proves their node ids, so a node takes only those of its own system user and of root. A node with a key refuses such
+// links.
 //
 // Messages are encrypted when they are queued, and written together. Each flush needs one write, and a message needs no
 // allocation of its own.
@@ -70,7 +71,8 @@ struct link_options {
     std::uint32_t protocol = protocol_number;
     std::vector<cluster_key> other_keys; // accepted too; dial() tries them if `key` is refused
     cluster_id cluster = 0;
-    std::optional<node_id> expected;                           // if set, any other node is refused
+    bool is_tool = false;            // it has no data to protect, so root's tool may dial the node of any user
+    std::optional<node_id> expected; // if set, any other node is refused
     std::size_t message_max_bytes = (4u << 20) + (256u << 10); // the largest entry, plus the framing around it
     std::size_t queue_max_bytes = 8u << 20;
     std::chrono::nanoseconds handshake_time = std::chrono::seconds(5);

@@ -4,6 +4,7 @@
 #include "../system/address.hpp"
 #include "../system/lookup.hpp"
 #include "../system/parent_only.hpp"
+#include "../system/platform.hpp"
 #include "folder_sockets.hpp"
 #include <algorithm>
 #include <boost/asio/associated_cancellation_slot.hpp>
@@ -81,6 +82,12 @@ public:
         socket_.close(ignored);
     }
     std::string remote_address() const override { return remote_; }
+    bool is_of_other_user() override {
+        if (std::is_same_v<Socket, local::socket>) return false; // only the owner of the folder can open its sockets
+        auto const user = platform::user_at_other_end(socket_.native_handle());
+        if (user == platform::peer_user::gone) throw system_error(asio::error::connection_reset, remote_);
+        return user != platform::peer_user::own_or_root;
+    }
 };
 
 std::unique_ptr<stream> stream_of(tcp::socket socket) {

@@ -41,6 +41,7 @@ awaitable<std::shared_ptr<questioner>> connect_tool(seams const& world, std::str
     h.tool = true;
     terms.key = key, terms.hello = h.write(), terms.message_max_bytes = wire_bounds::frame_max;
     terms.cluster.reset();
+    terms.is_tool = true;
     auto tool = std::make_shared<questioner>();
     tool->over = co_await dial(world.transport, std::move(address), terms);
     co_return tool;

@@ -1,11 +1,15 @@
 #include "platform.hpp"
 #include <cerrno>
+#include <cstring>
 #include <fcntl.h>
 #include <fstream>
+#include <netinet/in.h>
 #include <pthread.h>
 #include <sstream>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <unistd.h>
+#include <vector>
 #ifdef __APPLE__
 #include <libproc.h>
 #include <mach/mach_init.h>
@@ -13,6 +17,10 @@
 #include <sys/proc.h>
 #include <uuid/uuid.h>
 #else
+#include <linux/inet_diag.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <netinet/tcp.h>
 #include <sys/vfs.h>
 #endif
 
@@ -89,6 +97,56 @@ std::string machine_id() {
     return text;
 }
 
+namespace {
+std::optional<tcp_sockinfo> tcp_socket_of(int process, int descriptor) {
+    socket_fdinfo found{};
+    if (::proc_pidfdinfo(process, descriptor, PROC_PIDFDSOCKETINFO, &found, sizeof found) != sizeof found ||
+        found.psi.soi_kind != SOCKINFO_TCP)
+        return std::nullopt;
+    return found.psi.soi_proto.pri_tcp;
+}
+
+bool are_ends_of_one_connection(in_sockinfo const& a, in_sockinfo const& b) {
+    auto const leads_to = [](in_sockinfo const& from, in_sockinfo const& to) {
+        if (from.insi_fport != to.insi_lport || (from.insi_vflag & INI_IPV4) != (to.insi_vflag & INI_IPV4))
+            return false;
+        return from.insi_vflag & INI_IPV4
+                   ? from.insi_faddr.ina_46.i46a_addr4.s_addr == to.insi_laddr.ina_46.i46a_addr4.s_addr
+                   : std::memcmp(&from.insi_faddr.ina_6, &to.insi_laddr.ina_6, sizeof(in6_addr)) == 0;
+    };
+    return leads_to(a, b) && leads_to(b, a);
+}
+
+/// `list` fills a buffer and returns its bytes. Without a buffer, it returns how many it needs.
+template <class T, class List> std::vector<T> listed_by(List list) {
+    constexpr std::size_t spare = 64; // for those that come meanwhile
+    auto const count_of = [](int bytes) { return bytes > 0 ? std::size_t(bytes) / sizeof(T) : 0; };
+    std::vector<T> all(count_of(list(nullptr, 0)) + spare);
+    all.resize(count_of(list(all.data(), int(all.size() * sizeof(T)))));
+    return all;
+}
+
+bool has_other_end(int process, in_sockinfo const& own) {
+    auto const list = [=](void* into, int bytes) { return ::proc_pidinfo(process, PROC_PIDLISTFDS, 0, into, bytes); };
+    for (auto const& file : listed_by<proc_fdinfo>(list)) {
+        if (file.proc_fdtype != PROX_FDTYPE_SOCKET) continue;
+        auto const one = tcp_socket_of(process, file.proc_fd);
+        if (one && are_ends_of_one_connection(own, one->tcpsi_ini)) return true;
+    }
+    return false;
+}
+} // namespace
+
+/// macOS may hide its table of all sockets, so this searches the processes of this user.
+peer_user user_at_other_end(int socket) {
+    auto const list = [](void* into, int bytes) { return ::proc_listpids(PROC_UID_ONLY, ::geteuid(), into, bytes); };
+    if (auto const own = tcp_socket_of(::getpid(), socket))
+        for (auto const process : listed_by<pid_t>(list))
+            if (has_other_end(process, own->tcpsi_ini)) return peer_user::own_or_root;
+    auto const own = tcp_socket_of(::getpid(), socket);
+    return own && own->tcpsi_state != TSI_S_ESTABLISHED ? peer_user::gone : peer_user::other_or_unknown;
+}
+
 #else
 
 int sync(int descriptor) { return ::fsync(descriptor); }
@@ -139,6 +197,68 @@ std::string machine_id() {
     std::string id;
     std::ifstream("/etc/machine-id") >> id;
     return id;
+}
+
+namespace {
+void copy_endpoint(sockaddr_storage const& from, __be16& port, __be32 (&address)[4]) {
+    sockaddr_in v4{};
+    sockaddr_in6 v6{};
+    std::memcpy(&v4, &from, sizeof v4);
+    std::memcpy(&v6, &from, sizeof v6);
+    port = from.ss_family == AF_INET ? v4.sin_port : v6.sin6_port;
+    if (from.ss_family == AF_INET)
+        address[0] = v4.sin_addr.s_addr;
+    else
+        std::memcpy(address, &v6.sin6_addr, sizeof address);
+}
+
+/// Asks the kernel for the socket whose addresses mirror those of this one; see sock_diag(7).
+std::optional<uid_t> owner_of_other_end(int socket) {
+    sockaddr_storage here{}, there{};
+    socklen_t here_size = sizeof here, there_size = sizeof there;
+    if (::getsockname(socket, reinterpret_cast<sockaddr*>(&here), &here_size) != 0 ||
+        ::getpeername(socket, reinterpret_cast<sockaddr*>(&there), &there_size) != 0)
+        return std::nullopt;
+    struct {
+        nlmsghdr header;
+        inet_diag_req_v2 body;
+    } question{};
+    question.header.nlmsg_len = sizeof question;
+    question.header.nlmsg_type = SOCK_DIAG_BY_FAMILY;
+    question.header.nlmsg_flags = NLM_F_REQUEST;
+    question.body.sdiag_family = std::uint8_t(here.ss_family);
+    question.body.sdiag_protocol = IPPROTO_TCP;
+    auto& sought = question.body.id;
+    copy_endpoint(there, sought.idiag_sport, sought.idiag_src);
+    copy_endpoint(here, sought.idiag_dport, sought.idiag_dst);
+    sought.idiag_cookie[0] = sought.idiag_cookie[1] = INET_DIAG_NOCOOKIE;
+
+    int const kernel = ::socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_SOCK_DIAG);
+    if (kernel < 0) return std::nullopt;
+    struct {
+        nlmsghdr header;
+        inet_diag_msg body; // the attributes that follow are cut off
+    } answer{};
+    // The kernel answers during the send.
+    bool const is_found = ::send(kernel, &question, sizeof question, 0) == ssize_t(sizeof question) &&
+                          ::recv(kernel, &answer, sizeof answer, 0) == ssize_t(sizeof answer) &&
+                          answer.header.nlmsg_type == SOCK_DIAG_BY_FAMILY;
+    ::close(kernel);
+    // Without such a connection, the kernel may name a listener at that port. A socket that its process has closed has
+    // no inode, and may show the user 0.
+    if (!is_found || answer.body.id.idiag_dport != sought.idiag_dport || !answer.body.idiag_inode) return std::nullopt;
+    return answer.body.idiag_uid;
+}
+} // namespace
+
+peer_user user_at_other_end(int socket) {
+    auto const owner = owner_of_other_end(socket);
+    tcp_info own{};
+    socklen_t size = sizeof own;
+    if (::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &own, &size) != 0) return peer_user::other_or_unknown;
+    if (own.tcpi_state == TCP_CLOSE) return peer_user::gone; // after a reset, a new socket may have those addresses
+    if (!owner) return own.tcpi_state == TCP_ESTABLISHED ? peer_user::other_or_unknown : peer_user::gone;
+    return *owner == ::geteuid() || *owner == 0 ? peer_user::own_or_root : peer_user::other_or_unknown;
 }
 
 #endif

@@ -35,4 +35,9 @@ std::optional<double> process_start(int process);
 /// Stays the same across reboots. Empty if the machine has none.
 std::string machine_id();
 
+enum class peer_user { own_or_root, other_or_unknown, gone };
+/// Who has the other end of a TCP connection over loopback. That end must have been accepted. On macOS, only root can
+/// recognize root.
+peer_user user_at_other_end(int socket);
+
 } // namespace dunlin::platform

@@ -86,6 +86,9 @@ public:
     /// is unread input, TCP may discard output that has not reached the other side yet.
     virtual void close() = 0;
     virtual std::string remote_address() const = 0;
+    /// For a loopback address, once the other side has sent something: true unless the system confirms that it runs as
+    /// this user or as root. Throws connection_reset if it has gone, so that nobody can tell.
+    virtual bool is_of_other_user() { return false; }
 };
 
 class acceptor {

@@ -4,6 +4,7 @@
 #include <boost/asio/error.hpp>
 #include <boost/asio/post.hpp>
 #include <dunlin/net/error.hpp>
+#include <dunlin/net/link/link.hpp>
 #include <dunlin/net/link/tcp.hpp>
 #include <dunlin/net/system.hpp>
 #include <dunlin/net/system/address.hpp>
@@ -111,12 +112,84 @@ awaitable<void> link_both(tcp_transport& transport, any_io_executor executor, li
     both.answerer = co_await both.door->accept();
 }
 
+TEST_F(tcp, knows_its_own_user_at_the_other_end_until_that_has_closed) {
+    linked_pair both;
+    test::run(io, link_both(transport, executor, both));
+    EXPECT_FALSE(both.caller->is_of_other_user());
+    EXPECT_FALSE(both.answerer->is_of_other_user());
+    both.caller->close();
+    test::run(io, read_all(*both.answerer));
+    EXPECT_THROW(both.answerer->is_of_other_user(), system_error);
+}
+
+/// The sockets that are made meanwhile belong to another user.
+struct as_other_user {
+    as_other_user() { EXPECT_EQ(::seteuid(12345), 0); }
+    ~as_other_user() { EXPECT_EQ(::seteuid(0), 0); }
+};
+
+struct keyless_tcp : tcp {
+    using errors = std::pair<boost::system::error_code, boost::system::error_code>;
+    machine_clock clock;
+    machine_chance chance;
+    std::unique_ptr<acceptor> door = transport.listen(executor, "127.0.0.1:0");
+    std::unique_ptr<stream> caller, answerer;
+
+    void SetUp() override {
+        if (::geteuid() != 0) GTEST_SKIP() << "only root can act as another user";
+    }
+    awaitable<void> connect() { caller = co_await transport.connect(executor, door->local_address()); }
+    awaitable<void> accept() { answerer = co_await door->accept(); }
+
+    /// The errors of the caller and of the answerer.
+    errors shake_hands(bool is_tool) {
+        link_options calling(clock, chance, identity::make(chance));
+        calling.is_tool = is_tool;
+        auto const answering = std::make_shared<link_options const>(clock, chance, identity::make(chance));
+        errors found;
+        std::vector<std::unique_ptr<link>> made;
+        auto const noting = [&](boost::system::error_code& into) {
+            return [&made, &into](std::exception_ptr const& e, std::unique_ptr<link> one) {
+                made.push_back(std::move(one));
+                try {
+                    if (e) std::rethrow_exception(e);
+                } catch (system_error const& failure) { into = failure.code(); }
+            };
+        };
+        boost::asio::co_spawn(executor, initiate(std::move(caller), calling), noting(found.first));
+        boost::asio::co_spawn(executor, respond(std::move(answerer), answering, {}), noting(found.second));
+        for (io.restart(); made.size() < 2;) io.run_one();
+        return found;
+    }
+};
+
+TEST_F(keyless_tcp, refuses_the_tool_of_another_user_and_tells_it_why) {
+    {
+        as_other_user const other;
+        test::run(io, connect());
+    }
+    test::run(io, accept());
+    EXPECT_EQ(shake_hands(true), errors(net_error::other_user, net_error::other_user));
+}
+
+TEST_F(keyless_tcp, lets_only_a_tool_link_to_the_port_of_another_user) {
+    for (bool const is_tool : {false, true}) {
+        test::run(io, connect());
+        {
+            as_other_user const other;
+            test::run(io, accept());
+        }
+        auto const refusal = shake_hands(is_tool).first;
+        EXPECT_EQ(refusal, is_tool ? boost::system::error_code() : make_error_code(net_error::other_user));
+    }
+}
+
 TEST_F(tcp, no_program_that_is_started_inherits_a_socket) {
     linked_pair both;
     test::run(io, link_both(transport, executor, both));
     int sockets = 0;
     for (int fd = 0; fd < 256; ++fd) {
-        struct stat is{};
+        struct stat is {};
         if (::fstat(fd, &is) != 0 || !S_ISSOCK(is.st_mode)) continue;
         sockaddr_storage at{};
         socklen_t size = sizeof at;

@@ -29,7 +29,8 @@ static node_alarm link_alarm(std::string const& address, std::string const& sett
                                      net_error::insecure_not_loopback,
                                      net_error::cluster_full,
                                      net_error::too_many_spaces,
-                                     net_error::other_cluster};
+                                     net_error::other_cluster,
+                                     net_error::other_user};
     node_alarm a;
     a.kind = alarm_kind::link;
     a.cause = "link " + address;
@@ -80,8 +81,8 @@ link_alarms::link_alarms(node_context& node, mesh& links, std::set<node_id> cons
         if (!ec) return end_troubles([&](auto const& cause) { return cause == "link " + address; });
         auto& joined = node_.settings.join();
         bool was_set = std::find(joined.begin(), joined.end(), address) != joined.end();
-        bool const is_about_keys =
-            ec == net_error::wrong_key || ec == net_error::key_missing || ec == net_error::peer_without_key;
+        bool const is_about_keys = ec == net_error::wrong_key || ec == net_error::key_missing ||
+                                   ec == net_error::peer_without_key || ec == net_error::other_user;
         if ((is_about_keys || ec == net_error::other_cluster) && (was_set || node_at(address)))
             refusing_[address] = is_about_keys ? readiness::wrong_key : readiness::refused;
         auto const* const option = std::ranges::count(node_.settings.founders(), address) ? "founders" : "join";
