@@ -4,8 +4,10 @@
 #include "system/platform.hpp"
 #include <cerrno>
 #include <filesystem>
+#include <fstream>
 #include <map>
 #include <mutex>
+#include <sstream>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -299,11 +301,20 @@ std::string path_problem(std::string const& path, file_use use) {
     return folder_problem(folder_of(path), use);
 }
 
+/// The numbers of the devices cannot tell: in an overlay, a file and its folder may differ in them.
 bool is_mounted_alone(std::string const& path) {
-    struct stat file {
-    }, folder{};
-    return ::lstat(path.c_str(), &file) == 0 && ::stat(folder_of(path).c_str(), &folder) == 0 &&
-           file.st_dev != folder.st_dev;
+    constexpr int mount_point_field = 5; // see proc_pid_mountinfo(5)
+    std::error_code failed;
+    std::string sought;
+    for (char const c : (files::canonical(folder_of(path), failed) / files::path(path).filename()).string())
+        sought += c == ' ' ? "\\040" : c == '\\' ? "\\134" : std::string(1, c);
+    std::ifstream mounts("/proc/self/mountinfo");
+    for (std::string line, field; !failed && std::getline(mounts, line);) {
+        std::istringstream fields(line);
+        for (int k = 0; k < mount_point_field; ++k) fields >> field;
+        if (field == sought) return true;
+    }
+    return false;
 }
 
 bool is_no_place_for_a_file(std::string const& path) {

@@ -49,7 +49,7 @@ enum class file_use { read, write };
 std::string path_problem(std::string const& path, file_use use);
 /// True if the path names something other than a file, or its folder is missing. Then no attempt can succeed.
 bool is_no_place_for_a_file(std::string const& path);
-/// True if the file is on another disk than its folder, as when a single file is mounted into a container.
+/// True if the file is a mount point, as when a single file is mounted into a container.
 bool is_mounted_alone(std::string const& path);
 
 } // namespace dunlin

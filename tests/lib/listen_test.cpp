@@ -18,10 +18,10 @@ struct start_result {
     std::string address;
 };
 
-start_result try_start(dunlin::options o) {
+start_result try_start(dunlin::options o, std::string const& data = ":memory:") {
     asio::io_context io;
     start_result r;
-    dunlin::node node{io.get_executor(), o.data(":memory:")};
+    dunlin::node node{io.get_executor(), o.data(data)};
     auto work = [&]() -> asio::awaitable<void> {
         auto [ec] = co_await node.start(asio::as_tuple(asio::deferred));
         r.error = ec;
@@ -78,6 +78,29 @@ TEST(listening, on_loopback_needs_no_key) {
         EXPECT_TRUE(r.address.starts_with("127.")) << r.address;
         EXPECT_FALSE(r.address.ends_with(":0")) << "the port that was taken";
     }
+}
+
+TEST(listening, on_a_copied_file_is_refused_while_the_original_exists) {
+    namespace fs = std::filesystem;
+    dunlin::test::temporary_folder const folder;
+    auto const start_in = [&](char const* name, char const* address = "127.0.0.1:0") {
+        return try_start(dunlin::options().listen(address), (folder.path / name / "data.db").string()).error;
+    };
+    fs::create_directory(folder.path / "real");
+    ASSERT_FALSE(start_in("real"));
+    for (auto const* const name : {"copy", "replacement"}) fs::copy(folder.path / "real", folder.path / name);
+    fs::create_directory_symlink(folder.path / "real", folder.path / "link");
+
+    EXPECT_FALSE(start_in("copy", "")) << "an experiment";
+    auto const refusal = start_in("copy");
+    EXPECT_EQ(refusal, dunlin::node_errc::bad_option);
+    EXPECT_NE(refusal.message().find("copy/data.db.home"), std::string::npos) << refusal.message();
+    for (auto const* const name : {"link", "real"}) EXPECT_FALSE(start_in(name)) << name;
+
+    fs::remove(folder.path / "replacement/data.db.home");
+    EXPECT_FALSE(start_in("replacement"));
+    fs::rename(folder.path / "real", folder.path / "moved");
+    EXPECT_FALSE(start_in("moved"));
 }
 
 TEST(listening, with_a_key_is_possible_everywhere) {

@@ -6,11 +6,12 @@
 #include "../../store/store_aside.hpp"
 #include "../context/settings_check.hpp"
 #include <filesystem>
+#include <fstream>
 
 namespace dunlin {
 
 namespace {
-constexpr char order_note[] = "repair", peers_note[] = "peers", copy_note[] = "copied";
+constexpr char order_note[] = "repair", peers_note[] = "peers", copy_note[] = "copied", home_note[] = "home";
 
 /// A note may have any content after a power loss.
 std::vector<std::string> addresses_in(std::string const& note) {
@@ -35,6 +36,18 @@ std::string encoded_number(std::uint64_t number) {
     encoder bytes;
     bytes.u(number);
     return bytes.take();
+}
+
+/// False if the data file at `original` has gone, has another identity by now, or is the file `own` itself. One that
+/// this user cannot read may still be in use.
+bool may_have_identity(std::string const& original, std::string const& own, identity const& keys) {
+    std::error_code failed;
+    auto const file = identity_file(original);
+    if (!std::filesystem::exists(original, failed) || !std::filesystem::exists(file, failed)) return bool(failed);
+    if (std::filesystem::equivalent(original, own, failed)) return false;
+    std::string text;
+    std::ifstream in(file);
+    return !in || (in >> text && text == keys.text());
 }
 
 std::size_t queue_bytes_of(options const& o) { return std::clamp<std::size_t>(o.memory() / 8, 1u << 20, 64u << 20); }
@@ -200,6 +213,29 @@ void data_file::check_path() const {
     if (given.starts_with("file:") && !std::filesystem::exists(given))
         refuse_start(node_errc::bad_option, name() + " is a URI: name the path alone");
     if (is_no_place_for_a_file(given)) throw boost::system::system_error(about(store_errc::unwritable));
+    if (!node_.outside && is_mounted_alone(path_))
+        refuse_start(node_errc::bad_option,
+                     name() +
+                         " is mounted without its folder, so its identity and its last saved changes would be lost "
+                         "with the container; mount the folder");
+}
+
+/// The note keeps the path at which the file has last belonged to a cluster or written an archive. Python checks whole
+/// folders instead, because it gives a copy a cluster of its own (python/dunlin/_workers.py).
+void data_file::refuse_copy() const {
+    auto const& o = node_.settings;
+    bool const reaches_others = !node_.is_unlinked() || (!o.archive().empty() && !o.archive_read_only());
+    if (!reaches_others || is_simulated() || !o.folder().empty()) return;
+    auto const home = note(home_note);
+    if (home == path_) return;
+    if (!home.empty() && may_have_identity(home, path_, identity_.keys()))
+        refuse_start(
+            node_errc::bad_option,
+            name() + " is a copy of '" + printable(home) +
+                "', and would change the real data; to experiment, start it without DUNLIN_LISTEN, DUNLIN_JOIN, "
+                "DUNLIN_FOUNDERS and DUNLIN_ARCHIVE; if it replaces the original for good, delete '" +
+                printable(path_) + "." + home_note + "'");
+    (void)write_note(file_options(), home_note, path_); // a full disk must not prevent the start
 }
 
 std::string data_file::note(char const* name) const {
@@ -210,6 +246,7 @@ std::string data_file::note(char const* name) const {
 
 awaitable<std::shared_ptr<file_content>> data_file::open() {
     store_->on_state(node_.guarded([this](store_state s, error_code ec) { store_is(s, ec); }));
+    refuse_copy();
     order_ = repair_order::read(note(order_note));
     if (!node_.is_unlinked()) former_peers_ = addresses_in(note(peers_note));
     auto found = co_await read();

@@ -116,6 +116,7 @@ private:
 
     void enter(stage next);
     store_options file_options() const;
+    void refuse_copy() const;
     void check_restored(std::string const& owner);
     void write_run();
     ring_terms terms_of_ring(file_content const& found) const;

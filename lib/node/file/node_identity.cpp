@@ -49,12 +49,6 @@ void node_identity::read() {
     if (notes.exposed)
         node_.alarm(
             {alarm_kind::setting, explained(net_error::identity_exposed, "'" + printable(file) + "'").message()});
-    if (!node_.outside && is_mounted_alone(data_path_))
-        node_.alarm({alarm_kind::setting,
-                     setting_text("data", node_.settings.data()) +
-                         " is mounted without its folder: the files beside it, which hold its identity and what was "
-                         "saved last, are lost with the container; mount the folder",
-                     severity::error});
 }
 
 /// Called with the result of start(). If `ec` says that no node can use the data file, deletes the identity file that
