@@ -3,7 +3,9 @@
 #include "../../net/explain.hpp"
 #include "../archive/node_archive.hpp"
 #include "../call/awaited.hpp"
+#include "../decide/decisions_body.hpp"
 #include "../decide/pause.hpp"
+#include "../jobs/job_entry.hpp"
 #include "../leave/leave.hpp"
 #include "../metrics.hpp"
 #include "../node/node_status.hpp"
@@ -133,6 +135,69 @@ awaitable<bool> are_jobs_paused(node_body& node) {
     co_return co_await node.context.tasks.call<bool>(read);
 }
 
+/// The next jobs in the order of their keys, each with whether it is due. Empty at the end, after a failure, and after
+/// `patience`.
+awaitable<std::map<std::string, bool>> jobs_after(node_body& node, std::string key, std::chrono::nanoseconds patience) {
+    using jobs = std::map<std::string, bool>;
+    constexpr std::size_t page_jobs = 64;
+    auto const limit = node.context.make_timer();
+    auto const read = [&](auto done) {
+        limit->expires_after(patience, [done] { done(jobs()); });
+        auto const main = node.spaces.at("main");
+        auto listed = [done, now = main->context().now_ms()](boost::system::error_code, objects_page const& page) {
+            jobs found;
+            if (!page.end && !page.last_key.empty()) found[page.last_key] = false;
+            for (auto const& o : page.objects) {
+                if (!o->live()) continue;
+                auto const& job = *static_cast<job_entry const*>(std::as_const(*o).value());
+                auto const progress = job.present_progress();
+                found[o->key] = job.order->serial && !progress.is_set_aside && progress.next_ms <= now;
+            }
+            done(std::move(found));
+        };
+        main->lister().list(main->type_of(struct_of<job_entry>(), true), key_range{{}, key}, page_jobs, listed);
+    };
+    co_return co_await node.context.tasks.call<jobs>(read);
+}
+
+/// False also if the voters do not answer. A node has no decisions as long as no node has called work().
+awaitable<bool> lacks_worker(node_body& node, std::string queue, std::chrono::nanoseconds patience) {
+    if (!node.decisions.figures()) co_return node.context.has_file() || node.context.is_unlinked();
+    auto const ask = [&](auto done) {
+        auto const& decisions = node.decisions.body();
+        decisions->ask({deciding::operation::find_owner, "queue/" + queue}, decisions->deadline_after(patience),
+                       [done](boost::system::error_code failed, deciding::result const& owner) {
+                           done(!failed && !owner.is_yes());
+                       });
+    };
+    co_return co_await node.context.tasks.call<bool>(ask);
+}
+
+/// The queues with a due job that no node works on, as far as they are found in two seconds.
+awaitable<std::vector<std::string>> neglected_queues(request const& r) {
+    auto const deadline = r.node().context.now() + std::chrono::seconds(2);
+    auto const time_left = [&] { return deadline - r.node().context.now(); };
+    std::vector<std::string> found;
+    std::string after, without_worker;
+    while (time_left().count() > 0) {
+        auto const jobs = co_await jobs_after(r.node(), after, time_left());
+        if (jobs.empty()) break;
+        for (auto const& [key, is_due] : jobs) {
+            if (key <= after) continue;
+            after = key;
+            auto const queue = key.substr(0, key.find('/'));
+            if (queue != without_worker) {
+                bool const lacks = co_await lacks_worker(r.node(), queue, time_left());
+                if (lacks) without_worker = queue;
+            }
+            if (queue == without_worker && !is_due) continue;
+            if (queue == without_worker) found.push_back(queue);
+            after = queue + char('/' + 1); // beyond all keys of this queue
+        }
+    }
+    co_return found;
+}
+
 void add_decision_problems(problem_list& out, decision_stats const& d, bool are_answered) {
     if (!are_answered)
         out.add("cluster", "this node gets no decisions, and runs no jobs",
@@ -213,6 +278,8 @@ awaitable<void> check_peers(node_body& node, std::string asker) {
 
 awaitable<std::string> health(request const& r) {
     bool const is_paused = co_await are_jobs_paused(r.node());
+    std::vector<std::string> neglected;
+    if (!is_paused) neglected = co_await neglected_queues(r);
     auto const asker = "dunlin.tool " + std::to_string(r.from);
     co_await awaited([&](auto done) { r.node().context.tasks.spawn(check_peers(r.node(), asker), done); });
     auto& node = r.node();
@@ -236,6 +303,10 @@ awaitable<std::string> health(request const& r) {
         found.add("cluster", "it is not founded", node.members.links()->roster.founding().obstacle());
     } else if (belongs) {
         if (s.decisions) add_decision_problems(found, *s.decisions, s.health.gets_decisions);
+        for (auto const& queue : neglected)
+            found.add(
+                "cluster", "the queue '" + printable(queue) + "' has due jobs, and no node works on it",
+                "run a program that calls work() for it; in Python, that must be a web server or call node.start()");
         auto const members = std::max<std::size_t>(node.members.links()->roster.members().size(), 1);
         for (auto const& one : s.sharded) add_shard_problems(found, one, members);
         add_catalog_problems(found, node);
