@@ -26,6 +26,9 @@ boost::system::error_code check_job(std::string const& payload, std::chrono::mil
     return {};
 }
 
+/// A script may end at any moment, so it leaves jobs and periodic work to the members.
+bool is_script(node_body const& node) { return !node.context.has_file() && node.context.settings.save_at_members(); }
+
 /// The keys of the jobs that were pushed with this id begin so.
 std::string prefix_of_pushes(std::string const& queue, std::string const& id) { return queue + "/" + id + "#"; }
 
@@ -118,6 +121,7 @@ void node::every(std::string name, time_span<std::chrono::milliseconds> period,
     deciding::require_name("the periodic work", name);
     if (period.length() <= std::chrono::milliseconds(0) || period.length() > longest_job_time || !work)
         throw_bad_call("every() needs a function, and a period between a millisecond and 100 years");
+    if (is_script(*body())) return;
     auto const decisions = body()->decisions.body();
     decisions->add(std::make_shared<periodic_work>(decisions, main_.body(), std::move(name), period, std::move(work)));
 }
@@ -254,8 +258,7 @@ void job_queue::work(handler run, job_options const& o) const {
                        "time limit must be above 0");
     auto const node = node_.lock();
     if (!node) throw boost::system::system_error(node_errc::stopped);
-    if (!node->context.has_file() && node->context.settings.save_at_members())
-        return; // a script leaves them to members
+    if (is_script(*node)) return;
     if (!node->context.has_file() && !node->context.is_unlinked())
         throw_bad_call("a node of a cluster runs jobs only if it has a data file, because a job runs only after it is "
                        "saved; set DUNLIN_DATA");

@@ -97,6 +97,8 @@ class Request:
     __slots__ = ("_gates", "_is_safe", "_unconfirmed", "is_answered", "marks", "sent")
 
     def __init__(self, method: str, gate: Gate) -> None:
+        if not gate._life.takes_work:
+            gate._life.take_work()
         self._is_safe = method in _SAFE_METHODS
         self.marks = _native.Marks(not self._is_safe)
         _marks.present.set(self.marks)
@@ -109,6 +111,8 @@ class Request:
     def add(self, gate: Gate) -> bool:
         """For a gate further in. True if it is the first of its node."""
         life = gate._life
+        if not life.takes_work:
+            life.take_work()
         is_first = all(one._life is not life for one in self._gates)
         if is_first or not gate._is_default:
             self._gates = [*(one for one in self._gates if not (one._is_default and one._life is life)), gate]

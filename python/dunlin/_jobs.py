@@ -92,6 +92,8 @@ class Queue:
     ) -> Callable[[F], F]:
         """Decorates the function that runs a job. If it raises, the job runs again after a growing pause.
 
+        Jobs run only in a web server, and after `Node.start` or a with statement. So a script takes none.
+
         Args:
             concurrency: How many jobs run at once, from 1 to 10,000.
             attempts: After so many failures the job stops, and `failed` lists it. With 0, it never stops.
@@ -115,13 +117,11 @@ class Queue:
             def setup(_: _native.Node, dispatcher: Dispatcher) -> None:
                 handler = Handler(function, lambda sent: (_job_of(sent),), threads=concurrency, time_limit=limit)
                 number = dispatcher.add(handler)
-                if folder := self._part.life.folder:
-                    folder.runs_jobs = True
                 self._part.native.work(
                     dispatcher.mailbox, number, concurrency, attempts, between, handler.limit_for_node(), spread
                 )
 
-            self._part.life.set_up(setup)
+            self._part.life.set_up_work(setup)
             return function
 
         return offer

@@ -19,7 +19,7 @@ from ._errors import Error, Stopped, error
 from ._gathering import gather
 from ._hosts import Hosts
 from ._lifespans import Lifespans
-from ._servers import is_worker
+from ._servers import is_server, is_worker
 from ._shard_changes import ShardChanges
 from ._shutdown import Shutdown
 from ._slots import Slot
@@ -132,6 +132,9 @@ class Life:
         self._dispatcher: Dispatcher | None = None
         self._setups: dict[Setup, str | None] = {}  # with the space that each belongs to
         self._shard_setups: list[Setup] = []
+        self._work_setups: list[Setup] = []
+        self.takes_work = False  # see take_work
+        self._works = False  # in the present run
         self._stand_ins: StandIns | None = None
         self._shutdown: Shutdown | None = None
         self._locks: dict[object, threading.RLock] = {}
@@ -176,6 +179,26 @@ class Life:
             self._shard_setups.append(setup)
             if self._stand_ins:
                 self._stand_ins.recall()
+
+    def set_up_work(self, setup: Setup) -> None:
+        """Like `set_up`, for jobs and periodic work. A script would cut these off when it ends, so it skips them."""
+        with self._lock:
+            if self._works and self.node and self._dispatcher:
+                setup(self.node, self._dispatcher)
+            self._work_setups.append(setup)
+
+    def take_work(self) -> None:
+        """This process is no script: the program has started the node itself, or serves a request."""
+        with self._lock:
+            self.takes_work = True
+            if self.node and self._dispatcher:
+                self._begin_work(self.node, self._dispatcher)
+
+    def _begin_work(self, node: _native.Node, dispatcher: Dispatcher) -> None:
+        if not self._works:
+            self._works = True
+            for setup in self._work_setups:
+                setup(node, dispatcher)
 
     def allow_start(self) -> None:
         self._was_stopped = False
@@ -230,8 +253,6 @@ class Life:
         folder, shutdown = self._folder, self._shutdown
         try:
             try:
-                if folder:
-                    folder.warn_of_visit()
                 if not undoes_atomic:  # at the end of the program, nobody reads a total any more
                     yield from count_all(_COUNT_WITHIN) if _native.had_sigterm() else count_all()
                 has_left = node.has_left()
@@ -310,6 +331,8 @@ class Life:
         node = _native.make_node(texts, self._numbers | {"save_at_members": self._is_script and "join" in texts}, self._dispatcher.mailbox)
         for setup in list(self._setups):
             setup(node, self._dispatcher)
+        if self.takes_work or _is_testing or is_server():
+            self._begin_work(node, self._dispatcher)
         try:
             lender = fill_new_slot(node, self._folder) if self._folder else None
             wait(only(node.start()))
@@ -369,6 +392,7 @@ class Life:
         if self in _running_here():
             _running_here().remove(self)
         self.node = self._dispatcher = self._stand_ins = self._shutdown = None
+        self._works = False
         self.shard_changes = ShardChanges()
 
 

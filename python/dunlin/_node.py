@@ -12,7 +12,6 @@ from typing import Any, Self, SupportsFloat, TypeVar, overload
 
 from . import _native
 from ._arguments import Duration, require_function, seconds, shown, text, typed, whole
-from ._caller import warn
 from ._changes import keep_classes_declared, look_at_stored
 from ._decisions import Decisions
 from ._dispatcher import Dispatcher, Handler, log
@@ -130,8 +129,6 @@ class Node(Space, Decisions):
             workers = int(named)
         if workers is not None and (not isinstance(workers, SupportsFloat) or not workers >= 0):
             raise error("bad_option", f"workers={shown(workers)}: pass a number that is 0 or more")
-        if workers == 0 and texts.get("data", ":memory:") == ":memory:" and not texts.get("join", "").strip():
-            warn("workers=0 without `data` or `join` makes an empty cluster; name the folder or address of your server")
         self._life = Life(texts, numbers, workers)
         self._life.after_start = functools.partial(look_at_stored, self._life.sharded)
         self._life.set_up(keep_classes_declared)
@@ -141,9 +138,13 @@ class Node(Space, Decisions):
     # ---- starting and stopping
 
     def _start(self) -> Steps[None]:
-        """Opens the file and the port. A node that was stopped starts again; open its objects anew."""
+        """Opens the file and the port, and lets this process run jobs and periodic work.
+
+        A node that was stopped starts again; open its objects anew.
+        """
         put_gate_around(None, self._life)
         self._life.allow_start()
+        self._life.take_work()
         yield from self._life.started()
 
     def _stop(self) -> Steps[None]:
@@ -192,6 +193,7 @@ class Node(Space, Decisions):
         later = None
         try:
             self._life.allow_start()
+            self._life.take_work()
             later = None if self._life.try_start() else asyncio.create_task(self._start_later())
             yield
         finally:
@@ -252,7 +254,10 @@ class Node(Space, Decisions):
 
     @typed
     def every(self, name: str, period: Duration) -> Callable[[F], F]:
-        """Decorates a function that runs once in each `period` of seconds, on one node of the cluster."""
+        """Decorates a function that runs once in each `period` of seconds, on one node of the cluster.
+
+        Like a job, it runs only in a web server, and after `start` or a with statement.
+        """
         each = seconds(period, "period")
 
         def offer(function: F) -> F:
@@ -261,7 +266,7 @@ class Node(Space, Decisions):
             def setup(node: _native.Node, dispatcher: Dispatcher) -> None:
                 node.every(name, each, dispatcher.mailbox, dispatcher.add(Handler(function, lambda _: ())))
 
-            self._life.set_up(setup)
+            self._life.set_up_work(setup)
             return function
 
         return offer

@@ -58,6 +58,13 @@ def is_worker() -> bool:
     return _is_recycled or is_under_gunicorn() or _uvicorn_config() is not None
 
 
+def is_server() -> bool:
+    """True in a process of gunicorn, uvicorn or uWSGI. Other servers show by their first request (_gate.py)."""
+    handler = getattr(signal.getsignal(signal.SIGTERM), "__self__", None)
+    is_uvicorn = isinstance(handler, getattr(sys.modules.get("uvicorn"), "Server", ()))
+    return is_worker() or is_uvicorn or "uwsgi" in sys.modules
+
+
 def _sockets_of(process: int) -> dict[str, int]:
     """Their names and descriptors. Those of another user's process cannot be read."""
     found = {}

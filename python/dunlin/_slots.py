@@ -132,18 +132,18 @@ class Holder(NamedTuple):
 class Slot:
     def __init__(self, folder: Path, number: int) -> None:
         self.number = number
-        self._folder = folder
+        self.folder = folder
         self._lock: IO[str] | None = None
         self._opened: os.stat_result | None = None  # the data file of its node
 
     def path(self, kind: Literal["db", "copy", "slot", "home", "new", "spare", "wanted", "leaving", "stopping", "sigterm"]) -> Path:
-        return self._folder / f"{self.number}.{kind}"
+        return self.folder / f"{self.number}.{kind}"
 
     # ---- its data
 
     def file(self) -> Path:
         part = f".{self.number + 1}" if self.number else ""
-        files = [self.path("db"), self._folder / f"data.db{part}", self._folder / f"0.db{part}"]
+        files = [self.path("db"), self.folder / f"data.db{part}", self.folder / f"0.db{part}"]
         return next((file for file in files if file.exists()), files[0])
 
     def has_data(self) -> bool:
@@ -174,16 +174,16 @@ class Slot:
         file = self.file()
         if not (self._opened and file.exists() and os.path.samestat(self._opened, file.stat())):
             return  # somebody has replaced it, perhaps with a backup
-        if all(other == file for other in self._folder.glob("*.db")):  # the last one, so nothing else knows the cluster
-            Slot(self._folder, 0).take_peers_of(self)
-        if file != self._folder / "0.db":
+        if all(other == file for other in self.folder.glob("*.db")):  # the last one, so nothing else knows the cluster
+            Slot(self.folder, 0).take_peers_of(self)
+        if file != self.folder / "0.db":
             Path(f"{file}.peers").unlink(missing_ok=True)
         for suffix in (".identity", ".ring", "-wal", "-shm", ""):
             Path(f"{file}{suffix}").unlink(missing_ok=True)
         if self.file().exists():  # it was hidden so far, and may be of another cluster
             self.path("db").touch(0o600)
         for kind in ("ahead", "home", "new", "wanted", "leaving"):  # folders of release 0.3 have the first
-            (self._folder / f"{self.number}.{kind}").unlink(missing_ok=True)
+            (self.folder / f"{self.number}.{kind}").unlink(missing_ok=True)
 
     def take_peers_of(self, other: "Slot") -> None:
         theirs, own = Path(f"{other.file()}.peers"), Path(f"{self.path('db')}.peers")
@@ -264,7 +264,7 @@ class Slot:
         """For a free slot. If it has no home yet, a holder that lives without the lock shows that this is a copy."""
         is_copy = self.identity() and self.has_living_holder()
         with contextlib.suppress(OSError), open_private(self.path("home")) as file:  # the disk may be full
-            text_made_once(file, json.dumps(None if is_copy else [self._lock_id(), str(self._folder.resolve())]))
+            text_made_once(file, json.dumps(None if is_copy else [self._lock_id(), str(self.folder.resolve())]))
 
     def is_home(self) -> bool:
         """A snapshot keeps the numbers of inodes. It shows by its machine, or because the original is there too."""
@@ -276,12 +276,18 @@ class Slot:
         return lock == self._lock_id() and (not os.path.exists(original) or original.samefile(self.path("slot")))
 
     def original(self) -> "Slot | None":
-        """Its home, if its member is still there too. So this folder was not just moved."""
+        """Its home, if its member is still there too, or this user cannot look. So the folder was not just moved."""
         try:
             _, folder = json.loads(_text_of(self.path("home")))
             found = Slot(Path(folder), self.number)
-            return found if found.identity() == self.identity() and not found.file().samefile(self.file()) else None
-        except (ValueError, TypeError, OSError):
+        except (ValueError, TypeError):
+            return None
+        try:
+            identity = Path(f"{found.file()}.identity").read_text(errors="replace").strip()
+            return found if identity == self.identity() and not found.file().samefile(self.file()) else None
+        except PermissionError:
+            return None if self.is_home() else found
+        except OSError:
             return None
 
     def runs_elsewhere(self) -> bool:
@@ -297,11 +303,11 @@ class Slot:
             return False
         if self.has_living_holder():
             return True
-        try:
-            _, folder = json.loads(_text_of(self.path("home")))
-        except (ValueError, TypeError):
+        if not (original := self.original()):
             return False
-        return bool(self.original()) and _text_of(Path(folder, "cluster.key")) == _text_of(self._folder / "cluster.key")
+        key = original.folder / "cluster.key"
+        is_hidden = not os.access(original.path("slot"), os.R_OK)
+        return is_hidden or _text_of(key) == _text_of(self.folder / key.name)
 
     def copy_warning(self) -> str:
         return (

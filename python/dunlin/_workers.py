@@ -13,17 +13,16 @@ import contextlib
 import itertools
 import json
 import math
-import multiprocessing
 import os
 import re
 from pathlib import Path
-from typing import IO, NamedTuple
+from typing import IO
 
 from . import _native
 from ._dispatcher import log
 from ._errors import error
 from ._protocol import disk_name, mark_as_ours, refusal_of, refuse_upgraded_folder
-from ._servers import gunicorn_times_this_wait, is_worker
+from ._servers import gunicorn_times_this_wait
 from ._slots import (
     Holder,
     Process,
@@ -46,7 +45,6 @@ _WAIT_FOR_FIRST_FILE = 15  # to copy it costs far less than to fetch the objects
 _WAIT_FOR_SLOT = 30
 _COPY_AGAIN_AFTER = 5  # if the disk had no room
 _WAIT_FOR_COPIES = 600  # workers that start together make theirs in turn
-_SHORT_RUN = 300
 _LINKING_OPTIONS = "`listen`, `join`, `founders`, `key_file` and their variables"
 _OF_A_SLOT = re.compile(r"\d+\.db|.*\.removed-\d+")
 
@@ -64,12 +62,6 @@ def _is_reload(workers: list[Holder]) -> bool:
     return any(h.parent == os.getppid() and h.start < process_start() - _SAME_START for h in workers)
 
 
-class _Visit(NamedTuple):
-    began: float
-    hosts: set[Holder]  # the workers of other programs that ran before
-    adds_member: bool
-
-
 class Folder:
     """A process's use of a data folder. Call `enter`, start the node, and call `admit_next`. Then `leave`."""
 
@@ -78,8 +70,6 @@ class Folder:
         self.is_first = False  # no other worker ran at `enter`
         self.had_sigterm = False
         self.is_ending = False  # its machine is being shut down (_shutdown.py)
-        self.runs_jobs = False
-        self._visit: _Visit | None = None
         self._path = path
         self._texts = texts
         self._workers = workers
@@ -87,7 +77,6 @@ class Folder:
         self._starting: IO[str] | None = None
         self._last: IO[str] | None = None
         self._wanted: int | None = None
-        self._has_warned_of_copy = False
         self._has_warned_of_protocol = False
         self._copy_seen = -math.inf
         self._no_room, self._no_room_at = "", -math.inf  # why and when a copy has failed
@@ -112,25 +101,20 @@ class Folder:
                 self._give_way_to(foreign, waited)
                 return None
             self._disk = disk_name(self._starting)
-            if not held and not self._is_private():
-                self._refuse_copy(free)
+            if not self._is_private():
+                self._refuse_copy(free, held)
             # With nobody to join, a script would be an empty cluster of its own.
             if self._workers == 0 and (self._texts.get("join", "").strip() or _workers_in(held)):
                 return self.options(None, held)
             if slot := self._choose(free, held, waited):
                 if not held and self._is_private() and any(one.shares_key_with_original() for one in free):
-                    log.warning("'%s' is a copy, so it gets a new cluster.key, and is a cluster of its own", self._path)
-                    (self._path / "cluster.key").unlink(missing_ok=True)
-                elif not held and not self._is_private() and (original := slot.original()):
                     log.warning(
-                        "'%s' is a copy of '%s', and takes its place in the cluster, so it changes the real data; to experiment, "
-                        "start it without %s; if the original never runs again, delete the files *.home in the copy",
+                        "'%s' is a copy, so it gets a new cluster.key, is a cluster of its own, and writes no archive; "
+                        "if it replaces the original for good, delete its files *.home",
                         self._path,
-                        original.file().parent,
-                        _LINKING_OPTIONS,
                     )
+                    (self._path / "cluster.key").unlink(missing_ok=True)
                 self._passed_over = {one.number for one in free}
-                self._note_visit(slot, _workers_in(held))
                 self._choose_port(slot, _workers_in(held))
                 self._take(slot, is_first=not held)
                 return self.options(slot, held)
@@ -243,18 +227,13 @@ class Folder:
         return try_lock(self._last)
 
     def take_idle(self, slot: Slot) -> bool:
-        """For a stand-in. False if another process was first, or if the original of this folder has the member."""
+        """For a stand-in. False if another process was first, or if the original of this folder may have the member."""
         lock = None if self._starting else open_private(self._path / "folder")
         try:
             if (lock and not try_lock(lock)) or slot.holder() or not slot.has_data():
                 return False
             slot.note_home()
-            if not self._is_private() and not slot.is_home() and slot.has_living_holder():
-                return False
-            if self._texts.get("join", "").strip() and slot.original():
-                if not self._has_warned_of_copy:
-                    log.warning("%s", slot.copy_warning())
-                self._has_warned_of_copy = True
+            if not self._is_private() and (slot.original() or slot.runs_elsewhere()):
                 return False
             slot.take()
             return True
@@ -297,24 +276,6 @@ class Folder:
         else:
             (self._path / "alone").unlink(missing_ok=True)
 
-    def warn_of_visit(self) -> None:
-        """Call it at the stop. Only then does a script differ from a program that stays, such as a task queue."""
-        visit, self._visit = self._visit, None
-        if not visit or self.had_sigterm or is_worker() or steady_time() > visit.began + _SHORT_RUN:
-            return
-        if (visit.adds_member or self.runs_jobs) and visit.hosts & set(self.staying_holders()):
-            log.warning(
-                "this short run beside the workers of '%s' %s; give a script workers=0, or set DUNLIN_WORKERS=0 for it",
-                self._path,
-                "could have taken their jobs" if self.runs_jobs else "has added a member to their cluster",
-            )
-
-    def _note_visit(self, slot: Slot, workers: list[Holder]) -> None:
-        """The processes of one program are no visitors."""
-        is_one_of_many = self._workers is not None or multiprocessing.parent_process()
-        hosts = {one for one in workers if one.process not in (os.getpid(), os.getppid()) and one.start < process_start() - _SAME_START}
-        self._visit = None if is_one_of_many else _Visit(steady_time(), hosts, not slot.has_data())
-
     def _give_way_to(self, foreign: list[Holder], waited: float) -> None:
         """For running workers of another protocol. Raises unless a reload may still end them."""
         self.leave()
@@ -329,14 +290,19 @@ class Folder:
             log.warning("this worker waits: %s", refusal)
         self._has_warned_of_protocol = True
 
-    def _refuse_copy(self, slots: list[Slot]) -> None:
-        """A copy whose original stands still may be meant to replace it. This one cannot be."""
-        if any(slot.runs_elsewhere() for slot in slots):
-            raise error(
-                "bad_option",
-                f"'{self._path}' is a copy of a folder that is in use, and would change the real data; to experiment, start it "
-                f"without {_LINKING_OPTIONS}; to replace the original, stop that first; to add a member, name an empty folder",
-            )
+    def _refuse_copy(self, free: list[Slot], held: dict[Slot, Holder]) -> None:
+        if not held and any(slot.runs_elsewhere() for slot in free):
+            original, replacing = "a folder that is in use", "stop that, and delete"
+        elif home := next(filter(None, (slot.original() for slot in (*free, *held))), None):
+            original, replacing = f"'{home.folder}'", "delete"
+        else:
+            return
+        raise error(
+            "bad_option",
+            f"'{self._path}' is a copy of {original}, and would change the real data; to experiment, start it without "
+            f"{_LINKING_OPTIONS}; to add a member, name an empty folder; if it replaces the original for good, "
+            f"{replacing} the files *.home in the copy",
+        )
 
     def _lacks_room(self) -> bool:
         return steady_time() < self._no_room_at + _COPY_AGAIN_AFTER

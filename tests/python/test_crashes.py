@@ -108,6 +108,7 @@ def test_jobs_that_exit_or_hang_stop_neither_others_nor_the_end():
         def hang():
             hangs.set()
             threading.Event().wait()
+        node.start()
         node.queue("a").push("")
         print(has_run.wait(60) and hangs.wait(60))
     """)

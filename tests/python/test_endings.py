@@ -230,6 +230,7 @@ def test_sigterm_without_a_handler_lets_a_running_job_finish(start):
             while node.is_ready:
                 time.sleep(0.01)
             node.open(Page, "home").visits += 1
+        node.start()
         node.queue("mails").push("")
         time.sleep(600)
     """
@@ -257,6 +258,7 @@ def test_sigterm_without_a_handler_lets_a_job_finish_beside_a_busy_main_thread(s
             while rounds < at_signal + 2:
                 time.sleep(0.01)
             pool.submit(visit).result()
+        node.start()
         node.queue("mails").push("")
         for rounds in itertools.count():
             {work}

@@ -158,6 +158,7 @@ def test_a_script_reaches_a_restored_server_without_a_key():
         assert script.open(Account, "ada").cents == 100
 
 
-def test_a_script_that_names_no_server_is_warned():
-    with pytest.warns(UserWarning, match="empty cluster"):
-        dunlin.Node(data=None, workers=0)
+def test_a_script_that_names_no_server_is_refused(monkeypatch):
+    monkeypatch.delenv("DUNLIN_DATA", raising=False)
+    with pytest.raises(dunlin.BadValue, match="`data` is not set"):
+        dunlin.Node(workers=0).start()

@@ -3,6 +3,7 @@
 import asyncio
 import queue
 import threading
+from collections.abc import Callable
 from datetime import UTC, datetime
 
 import dunlin
@@ -61,6 +62,37 @@ def test_a_late_job_fails_and_keeps_its_place_unless_it_hangs(
         assert "time limit" in hooks.failed()[0].error
         assert next_has_run.wait(60 if hangs else 0.2) == hangs
         may_end.set()
+
+
+def serve_a_request(node: dunlin.Node) -> None:
+    dunlin.WsgiMiddleware(lambda *_: [], node)({}, print)
+
+
+@pytest.mark.parametrize("stop_being_a_script", [dunlin.Node.start, serve_a_request])
+def test_a_script_takes_no_jobs_reminders_or_periodic_work(stop_being_a_script: Callable[[dunlin.Node], None]) -> None:
+    node = dunlin.Node(data="state")
+    seen: queue.Queue[str] = queue.Queue()
+    mails = node.queue("mails")
+    mails.work()(lambda job: seen.put(job.payload))
+    mails.push("job")
+    mails.remind("a", datetime.now(UTC), "reminder")
+    node.every("tick", 3600)(lambda: seen.put("tick"))
+    try:
+        assert node.claim("name", "a", "b")
+        decisions = node.status()["decisions"]
+        assert (decisions["queues"], decisions["owned"], seen.empty()) == ([], 0, True)
+        stop_being_a_script(node)
+        assert {seen.get(timeout=60) for _ in range(3)} == {"job", "reminder", "tick"}
+    finally:
+        node.stop()
+
+
+def test_the_nodes_of_a_test_run_jobs_without_a_start() -> None:
+    node, has_run = dunlin.Node(data="state"), threading.Event()
+    node.queue("mails").work()(lambda _: has_run.set())
+    with dunlin.fresh_nodes():
+        node.queue("mails").push("")
+        assert has_run.wait(60)
 
 
 def test_a_push_with_an_id_runs_once() -> None:
@@ -178,6 +210,7 @@ def test_a_job_is_not_done_before_its_write_to_a_named_space_is_saved() -> None:
             if next(done) == 3:
                 os._exit(0)
             page.visits += 1
+        node.start()
         with node.atomic():
             for _ in range(4):
                 bills.push("")

@@ -226,6 +226,7 @@ def test_a_script_says_if_nobody_has_taken_its_rights(worker):
 def test_a_script_leaves_the_jobs_of_its_application_to_the_workers(worker):
     runs, first, script = [], worker(), worker(workers=0)
     script.queue("mail").work()(lambda _: runs.append("script"))
+    script.every("tick", 3600)(lambda: runs.append("script"))
     script.queue("mail").push("a")
     first.queue("mail").work()(lambda _: runs.append("worker"))
     assert eventually(lambda: runs) == ["worker"]

@@ -6,6 +6,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import threading
 from pathlib import Path
 
 import dunlin
@@ -382,22 +383,20 @@ def test_a_leave_that_is_given_up_ends_for_the_idle_slots_too(worker):
     assert [one.must_leave for one in idle._all] == [False]
 
 
-@pytest.mark.parametrize("is_moved", [False, True])
-def test_a_copy_that_joins_cannot_leave_and_has_stand_ins_only_without_its_original(worker, is_moved):
+def test_a_folder_that_was_moved_to_another_disk_joins_but_cannot_leave(worker):
     stays = worker("a", listen="127.0.0.1:0")
     for node in [worker(join=stays.address), worker(join=stays.address)]:
         node.stop()
     shutil.copytree("state", "copy")
-    if is_moved:
-        shutil.rmtree("state")
+    shutil.rmtree("state")
     copy = worker("copy", join=stays.address)
-    assert len(copy._life._stand_ins.nodes()) == is_moved
+    assert len(copy._life._stand_ins.nodes()) == 1
     with pytest.raises(dunlin.BadCall, match="is a copy"):
         copy.leave(60)
 
 
 @pytest.mark.parametrize("is_copied_live", [False, True])
-def test_a_copy_of_a_folder_that_is_in_use_does_not_join(worker, caplog, is_copied_live):
+def test_a_copy_of_a_folder_joins_only_in_place_of_its_original(worker, is_copied_live):
     stays = worker("a", listen="127.0.0.1:0")
     real = worker(join=stays.address)
     eventually(lambda: not Path("state/0.new").exists())  # cp fails if a file vanishes
@@ -406,27 +405,47 @@ def test_a_copy_of_a_folder_that_is_in_use_does_not_join(worker, caplog, is_copi
         real.stop()
     subprocess.run(["cp", "-a", "state", "copy"], check=True)
     real.start()
-    for options in {"join": stays.address}, {"listen": "127.0.0.1:0"}, {"join": stays.address, "workers": 0}:
-        with pytest.raises(dunlin.BadValue, match="copy of a folder that is in use"):
-            worker("copy", **options)
-    real.stop()
-    worker("copy", join=stays.address)
-    assert "takes its place in the cluster" in caplog.text
+    member = real.id
+    for reason in "copy of a folder that is in use", r"copy of '.*/state'.*delete the files \*\.home":
+        for options in {"join": stays.address}, {"listen": "127.0.0.1:0"}, {"join": stays.address, "workers": 0}:
+            with pytest.raises(dunlin.BadValue, match=reason):
+                worker("copy", **options)
+        real.stop()
+    Path("copy/0.home").unlink()
+    Path("copy/0.slot").write_text("")  # it may name this process, which stands for one that has ended
+    assert worker("copy", join=stays.address).id == member
 
 
-@pytest.mark.parametrize(
-    ("variable", "work", "warning"), [("", "", "added a member"), ("", "node.queue('q').work()(print)", "their jobs"), ("0", "", None)]
-)
-def test_a_script_that_joins_a_server_as_a_member_warns(worker, variable, work, warning):
+def test_a_copy_does_not_join_beside_an_experiment_that_runs_in_it(worker):
+    stays = worker("a", listen="127.0.0.1:0")
+    worker(join=stays.address).stop()
+    shutil.copytree("state", "copy")
+    worker("copy", sync_deadline=0)
+    with pytest.raises(dunlin.BadValue, match="is a copy"):
+        worker("copy", join=stays.address)
+
+
+def test_a_copy_does_not_join_if_its_user_cannot_look_at_the_original(worker, monkeypatch):
+    worker(listen="127.0.0.1:0").stop()
+    shutil.copytree("state", "copy")
+    read_text = Path.read_text
+
+    def as_another_user(path, **options):
+        if path.parent.name == "state":
+            raise PermissionError
+        return read_text(path, **options)
+
+    monkeypatch.setattr(Path, "read_text", as_another_user)
+    with pytest.raises(dunlin.BadValue, match="is a copy"):
+        worker("copy", listen="127.0.0.1:0")
+
+
+def test_a_script_with_no_workers_in_the_environment_adds_no_member(worker):
     server = worker()
-    script = f"import dunlin\ndunlin._workers._SAME_START = 0\nnode = dunlin.Node(data='state')\n{work}\nnode.ready()"
-    # Through a shell, because a child of the server counts as a part of its program.
-    command = ["sh", "-c", '"$0" -c "$1"; exit $?', sys.executable, script]
-    done = subprocess.run(command, env=os.environ | {"DUNLIN_WORKERS": variable}, capture_output=True, text=True, timeout=120, check=True)
-    if warning:
-        assert warning in done.stderr and "DUNLIN_WORKERS=0" in done.stderr
-    else:
-        assert (done.stderr, files(), len(members(server))) == ("", ["0.db"], 1)
+    command = [sys.executable, "-c", "import dunlin; dunlin.Node(data='state').ready()"]
+    environment = os.environ | {"DUNLIN_WORKERS": "0"}
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=120, check=True)
+    assert (done.stderr, files(), len(members(server))) == ("", ["0.db"], 1)
 
 
 def test_a_wrong_number_of_workers_in_the_environment(monkeypatch):
@@ -434,6 +453,25 @@ def test_a_wrong_number_of_workers_in_the_environment(monkeypatch):
     with pytest.raises(dunlin.BadValue, match="DUNLIN_WORKERS 'many'"):
         dunlin.Node()
     dunlin.Node(workers=1)
+
+
+@pytest.mark.parametrize("spread", [False, True])
+def test_health_names_the_queues_with_due_jobs_and_no_worker(worker, spread):
+    def neglected():
+        command = [PROGRAMS / "dunlin", "health", "state", "--json"]
+        problems = json.loads(subprocess.run(command, capture_output=True, timeout=120, check=False).stdout)["problems"]
+        return [one["problem"].split("'")[1] for one in problems if "due jobs" in one["problem"]]
+
+    node, may_end = worker(), threading.Event()
+    for name in "later", "mails":
+        for _ in range(100):
+            node.queue(name).push("", delay=3600)
+    for name in "bills", "mails":
+        node.queue(name).push("")
+    assert neglected() == ["bills", "mails"]
+    node.queue("bills").work(spread=spread)(lambda _: may_end.wait(120))
+    eventually(lambda: neglected() == ["mails"])
+    may_end.set()
 
 
 def test_health_shows_a_leave_that_waits(worker, start):
