@@ -64,6 +64,7 @@ std::vector<command> const& commands() {
           {"--http", "ADDRESS", "where the gateway listens; the default is 127.0.0.1:8080"},
           {"--token-file", "FILE", "clients need one of the secrets in this file"},
           {"--read-token-file", "FILE", "secrets that allow only reading"},
+          {"--anonymous", nullptr, "every user of this machine may read and write without a token"},
           {"--tls-certificate", "FILE", "the certificate with its chain, in PEM format"},
           {"--tls-key", "FILE", "its private key"},
           {"--behind-tls-proxy", nullptr, "clients come only through a proxy that speaks TLS"},
@@ -72,7 +73,8 @@ std::vector<command> const& commands() {
           {"--decisions", nullptr, "serves claims, sequences and stock"},
           {"--jobs", nullptr, "lets clients push, retry and cancel jobs"}},
          "DUNLIN_DATA, DUNLIN_LISTEN, DUNLIN_JOIN and the other variables set up the node. It needs DUNLIN_DATA or\n"
-         "DUNLIN_JOIN. It holds all spaces that are not sharded, and stops on SIGTERM or Ctrl-C."},
+         "DUNLIN_JOIN. It holds all spaces that are not sharded, and stops on SIGTERM or Ctrl-C.\n"
+         "Without a token file or --anonymous, it makes a token, and keeps it beside the data file in FILE.token."},
         {"status", "ADDRESS", "links, spaces, keys and alarms of a node", 1, 1, status,
          {{"--quick", nullptr, "without the digest, which reads all objects; the default on a terminal"},
           {"--digest", nullptr, "with the digest, also on a terminal"}}, "", shows_one_node},

@@ -10,6 +10,8 @@
 #include <dunlin/lib/dynamic.hpp>
 #include <dunlin/lib/gateway/gateway.hpp>
 #include <dunlin/net/explain.hpp>
+#include <dunlin/net/key.hpp>
+#include <dunlin/net/system/address.hpp>
 #include <fstream>
 #include <iostream>
 #include <sstream>
@@ -41,8 +43,32 @@ std::string content_of(std::string const& path) {
     return text.substr(0, std::size_t(in.gcount()));
 }
 
-dunlin::gateway_options gateway_options_in(call const& c) {
+/// Returns the path of the server's own token, which its first start makes.
+std::string own_token_file(std::string const& data) {
+    if (data.empty())
+        throw std::runtime_error("clients need a token, and there is no data file beside which the server could keep "
+                                 "one; set DUNLIN_DATA to a path, or pass --token-file FILE, or --anonymous to serve "
+                                 "every user of this machine");
+    auto path = data + ".token";
+    dunlin::machine_chance chance;
+    try {
+        dunlin::create_secret_file(path, dunlin::random_id() + "\n", chance);
+    } catch (boost::system::system_error const&) {
+        throw std::runtime_error("the token file '" + path + "' cannot be made" +
+                                 dunlin::path_problem(path, dunlin::file_use::write) +
+                                 "; set DUNLIN_DATA to a file in a folder where this user may write");
+    }
+    std::cerr << "clients need the token in '" << path << "', as `Authorization: Bearer TOKEN`" << std::endl;
+    return path;
+}
+
+dunlin::gateway_options gateway_options_in(call const& c, std::string const& data) {
     dunlin::gateway_options o;
+    bool const has_tokens = c.has("--token-file") || c.has("--read-token-file");
+    if (has_tokens && c.has("--anonymous"))
+        throw wrong_arguments{"--anonymous serves clients without a token; leave out either it or the token files"};
+    if (!has_tokens && !c.has("--anonymous")) o.token_file(own_token_file(data));
+    o.anonymous(c.has("--anonymous"));
     o.listen(c.option("--http", o.listen()));
     for (auto const& path : all_values(c, "--token-file")) o.token_file(path);
     for (auto const& path : all_values(c, "--read-token-file")) o.read_token_file(path);
@@ -54,14 +80,17 @@ dunlin::gateway_options gateway_options_in(call const& c) {
     return o.behind_tls_proxy(c.has("--behind-tls-proxy")).decisions(c.has("--decisions")).jobs(c.has("--jobs"));
 }
 
-/// The refusal of the gateway names its C++ options.
-dunlin::gateway make_gateway(dunlin::node const& node, call const& c) {
+/// The refusals of the gateway name its C++ options.
+dunlin::gateway make_gateway(dunlin::node const& node, dunlin::gateway_options const& o) {
+    if (o.is_anonymous() && (o.is_behind_tls_proxy() || !dunlin::is_loopback(o.listen())))
+        throw wrong_arguments{"--anonymous is only for clients on this machine; others need a token, such as one of "
+                              "--token-file"};
     try {
-        return dunlin::gateway(node, gateway_options_in(c));
+        return dunlin::gateway(node, o);
     } catch (boost::system::system_error const& e) {
         if (e.code() != dunlin::node_errc::refused_listen) throw;
-        throw std::runtime_error("a gateway that other machines can reach needs --token-file, and either "
-                                 "--tls-certificate with --tls-key, or --behind-tls-proxy");
+        throw std::runtime_error("a gateway that other machines can reach needs either --tls-certificate with "
+                                 "--tls-key, or --behind-tls-proxy");
     }
 }
 
@@ -144,7 +173,7 @@ int serve(call const& c) {
     if (c.has("--key-file")) options.key_file(c.key.file);
     dunlin::node node(io.get_executor(), options);
     node.on_log(dunlin::log_to_standard_error);
-    auto const web = make_gateway(node, c);
+    auto const web = make_gateway(node, gateway_options_in(c, options.data()));
     declare_types(node, web, c);
     boost::asio::co_spawn(io, serve_until_signal(node, web, signals, c.has("--tls-key") ? "https://" : "http://"),
                           [](std::exception_ptr const& e) {

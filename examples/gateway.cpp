@@ -47,7 +47,8 @@ asio::awaitable<void> serve(dunlin::node& node, dunlin::gateway& web) {
 int main(int count, char** arguments) {
     asio::io_context io{1};
     dunlin::node node{io.get_executor(), dunlin::options::from_env()};
-    dunlin::gateway web{node, dunlin::gateway_options().listen(count > 1 ? arguments[1] : "127.0.0.1:8080")};
+    char const* address = count > 1 ? arguments[1] : "127.0.0.1:8080";
+    dunlin::gateway web{node, dunlin::gateway_options().listen(address).anonymous()}; // for all users of this machine
     asio::co_spawn(io, serve(node, web), [](std::exception_ptr e) {
         if (e) std::rethrow_exception(e);
     });

@@ -96,8 +96,8 @@ class service {
 
 public:
     service(asio::any_io_executor io, std::string const& name, dunlin::options const& o, std::string const& ledger_file)
-        : node_(io, o), web_(node_, dunlin::gateway_options().listen("127.0.0.1:0")), name_(name), ledger_(ledger_file),
-          pause_(io), input_(io, ::dup(0)), signals_(io, SIGTERM, SIGINT) {
+        : node_(io, o), web_(node_, dunlin::gateway_options().listen("127.0.0.1:0").anonymous()), name_(name),
+          ledger_(ledger_file), pause_(io), input_(io, ::dup(0)), signals_(io, SIGTERM, SIGINT) {
         node_.on_alarm([](std::string const& text) { std::cerr << text << std::endl; });
     }
 

@@ -25,7 +25,8 @@ dunlin::awaitable<bool> allows(dunlin::node& node, dunlin::gateway_request const
 int main(int count, char** arguments) {
     boost::asio::io_context io{1};
     dunlin::node node{io.get_executor(), dunlin::options::from_env()};
-    dunlin::gateway web{node, dunlin::gateway_options().listen(count > 1 ? arguments[1] : "127.0.0.1:8080")};
+    char const* address = count > 1 ? arguments[1] : "127.0.0.1:8080";
+    dunlin::gateway web{node, dunlin::gateway_options().listen(address).anonymous()}; // allows() decides
     web.declare<note>();
     web.page(
         "/", [&](auto& q, auto& a) { return sign_in::serve(node, page, q, a); }, true);

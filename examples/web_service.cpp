@@ -9,8 +9,12 @@ int main(int count, char** arguments) {
     boost::asio::io_context io{1};
     dunlin::node node{io.get_executor(), dunlin::options::from_env()};
     dunlin::gateway web{node, dunlin::gateway_options().listen(count > 1 ? arguments[1] : "127.0.0.1:8080")};
-    web.page("/sign-in", [&](auto& q, auto& a) { return web_service::sign_in(node, q, a); }, true);
-    web.page("/", [&](auto& q, auto& a) { return web_service::greet(node, q, a); }, true);
+    // Clients get only the pages below, and no objects.
+    web.authorize([](dunlin::gateway_request const&, dunlin::access) -> dunlin::awaitable<bool> { co_return false; });
+    web.page(
+        "/sign-in", [&](auto& q, auto& a) { return web_service::sign_in(node, q, a); }, true);
+    web.page(
+        "/", [&](auto& q, auto& a) { return web_service::greet(node, q, a); }, true);
     web.start();
     std::cout << "http://" << web.address() << std::endl;
     io.run();

@@ -158,6 +158,10 @@ bool create_private(std::string const& file, bytes_view text, chance& source, ne
 
 } // namespace
 
+void create_secret_file(std::string const& file, bytes_view text, chance& source) {
+    if (::access(file.c_str(), F_OK) != 0) create_private(file, text, source, net_error::key_unwritable);
+}
+
 cluster_key cluster_key::parse(bytes_view text) {
     secret32 s;
     parse_line(text, key_prefix, s, net_error::key_malformed);

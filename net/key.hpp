@@ -69,5 +69,7 @@ struct identity {
 node_id node_of(octets<32> const& public_key);
 /// "game.db" -> "game.db.identity"
 std::string identity_file(std::string const& data_file);
+/// Makes a file that only its owner can read, unless it exists. It is never half written. Throws key_unwritable.
+void create_secret_file(std::string const& file, bytes_view text, chance& source);
 
 } // namespace dunlin

@@ -50,7 +50,7 @@ awaitable<void> add_one(dunlin::space here, std::string key) {
 
 class service {
     dunlin::node node_;
-    dunlin::gateway web_{node_, dunlin::gateway_options().listen("127.0.0.1:0").requests_max(10'000'000)};
+    dunlin::gateway web_{node_, dunlin::gateway_options().listen("127.0.0.1:0").anonymous().requests_max(10'000'000)};
     dunlin::sharded counters_ = node_.sharded("counters");
     dunlin::shard_function<void> add_ = counters_.function("add", add_one);
     dunlin::shard_function<void, int> make_ = counters_.function("make", make_player);

@@ -46,7 +46,7 @@ void websockets_watch_one_object(benchmark::State& state) {
     if (!may_open(rlim_t(2 * state.range(0) + 500))) return state.SkipWithError("the limit of open files is too low");
     asio::io_context io{1}, of_clients{1};
     dunlin::node node{io.get_executor(), dunlin::options().data(":memory:")};
-    dunlin::gateway web{node, dunlin::gateway_options().listen("127.0.0.1:0")};
+    dunlin::gateway web{node, dunlin::gateway_options().listen("127.0.0.1:0").anonymous()};
     dunlin::ref<player> watched;
     run(io, [&]() -> asio::awaitable<void> { watched = co_await node.open<player>("watched"); });
     for (int n = 0; n < 100; ++n) watched->bag["thing " + std::to_string(n)] += 1; // about 1.3 KB of JSON

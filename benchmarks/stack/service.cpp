@@ -28,7 +28,7 @@ boost::asio::awaitable<void> serve(dunlin::node& node, dunlin::gateway& web) {
 int main() {
     boost::asio::io_context io{1};
     dunlin::node node{io.get_executor(), dunlin::options::from_env()};
-    dunlin::gateway web{node, dunlin::gateway_options().listen("127.0.0.1:0").requests_max(10'000'000)};
+    dunlin::gateway web{node, dunlin::gateway_options().listen("127.0.0.1:0").anonymous().requests_max(10'000'000)};
     boost::asio::co_spawn(io, serve(node, web), [](std::exception_ptr e) {
         if (e) std::rethrow_exception(e);
     });

@@ -85,7 +85,7 @@ class service {
 public:
     service(asio::io_context& io, std::string const& address)
         : node_(io.get_executor(), dunlin::options::from_env()),
-          web_(node_, dunlin::gateway_options().listen(address)) {}
+          web_(node_, dunlin::gateway_options().listen(address).anonymous()) {}
 
     awaitable<void> run(int each_second) {
         asio::signal_set stop(node_.executor(), SIGINT, SIGTERM);

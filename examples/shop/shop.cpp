@@ -81,9 +81,15 @@ std::string describe(std::vector<item> const& items) {
     return text;
 }
 
+awaitable<void> show_page(dunlin::gateway_request const&, dunlin::gateway_page& a) {
+    a.type = "text/html; charset=utf-8";
+    a.body = page;
+    co_return;
+}
+
 dunlin::gateway_options web_options(std::string const& address) {
-    auto o = dunlin::gateway_options().listen(address);
-    if (char const* host = std::getenv("SHOP_HOST")) o.host(host).behind_tls_proxy().anonymous();
+    auto o = dunlin::gateway_options().listen(address).anonymous();
+    if (char const* host = std::getenv("SHOP_HOST")) o.host(host).behind_tls_proxy();
     return o;
 }
 
@@ -234,9 +240,11 @@ public:
 
         // Without this, /v1 would let every visitor read and change all objects.
         web_.authorize([](dunlin::gateway_request const&, dunlin::access) -> awaitable<bool> { co_return false; });
-        web_.page("/", [](dunlin::gateway_page& a) { a.type = "text/html; charset=utf-8", a.body = page; });
+        bool const for_all = true; // visitors have no token of the gateway
+        web_.page("/", show_page, for_all);
+        auto const route = [this](auto& q, auto& a) { return answer(q, a); };
         for (char const* path : {"/goods", "/sign-up", "/log-in", "/me", "/cart", "/checkout"})
-            web_.page(path, [this](auto& q, auto& a) { return answer(q, a); });
+            web_.page(path, route, for_all);
         web_.start();
         std::cout << "http://" << web_.address() << std::endl;
         co_await stop.async_wait(asio::use_awaitable);

@@ -1,8 +1,8 @@
 // Gateway: reads, changes and watches the objects of a node over HTTP. It is a library of its own, dunlin::gateway.
 //
 //   dunlin::node node{io.get_executor(), dunlin::options::from_env()};
-//   dunlin::gateway web{node};                          http://127.0.0.1:8080/v1/SPACE/TYPE/KEY
-//   web.start();
+//   dunlin::gateway web{node, dunlin::gateway_options().token_file("tokens")};
+//   web.start();                                        http://127.0.0.1:8080/v1/SPACE/TYPE/KEY
 //   ...
 //   co_await web.stop();                                finishes the running requests; stop the node after this
 //
@@ -62,7 +62,8 @@ public:
     gateway& operator=(gateway&&) = delete;
 
     /// Opens the port, and starts the node if it has not started. Do not call it if a server of your own passes the
-    /// requests on. Throws system_error if the port cannot be opened.
+    /// requests on. Throws refused_listen if the gateway has neither a token, nor authorize(), nor
+    /// gateway_options::anonymous(), and system_error if the port cannot be opened.
     void start() const;
     /// The address on which the gateway listens, with the real port. Empty if it does not listen.
     std::string address() const;

@@ -78,6 +78,17 @@ guard::guard(gateway_options const& o) : options_(o) {
                ", or listen on 127.0.0.1");
 }
 
+void guard::require_access_rule() const {
+    if (!options_.is_anonymous() && !has_tokens())
+        refuse(node_errc::refused_listen,
+               "every user of this machine could read and change all objects through the gateway; set "
+               "gateway_options::token() or token_file(), or call gateway::authorize() before start(), or allow it "
+               "with gateway_options::anonymous()");
+    if (options_.is_anonymous() && (has_tokens() || options_.is_behind_tls_proxy() || !is_loopback(options_.listen())))
+        refuse(node_errc::refused_listen,
+               "gateway_options.anonymous: everybody could read and write; call gateway::authorize() before start()");
+}
+
 refusal guard::check(request const& q, bool is_local, bool is_open) const {
     if (auto r = check_host(q.host)) return r;
     if (auto r = check_page(q)) return r;
@@ -125,6 +136,9 @@ bool guard::is_among(bool those_that_write, std::string_view secret) const {
 
 refusal guard::check_token(request const& q, bool is_local) const {
     if (!has_tokens()) {
+        if (!options_.is_anonymous())
+            return {403, "This needs a token, but the gateway has none. Set gateway_options::token(), or serve every "
+                         "user of its machine with gateway_options::anonymous()."};
         if (is_local && !q.is_forwarded && !options_.is_behind_tls_proxy()) return {};
         return {
             403,

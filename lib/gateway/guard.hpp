@@ -26,8 +26,10 @@ public:
     /// Throws refused_listen or bad_option if the settings are not safe.
     explicit guard(gateway_options const& o);
 
-    /// Returns the reason if the request must be refused. `is_local` is true if the client is on this machine. If no
-    /// token is configured, only such clients are served. `is_open` is true if the requested page needs no token.
+    /// For a gateway without authorize(). Throws refused_listen unless the options alone say who has access.
+    void require_access_rule() const;
+    /// Returns the reason if the request must be refused. `is_local` is true if the client is on this machine. An
+    /// anonymous gateway without tokens serves only such clients. `is_open` is true if the page needs no token.
     refusal check(request const& q, bool is_local, bool is_open = false) const;
     /// True if the client has sent one of the tokens of the options, and that token allows the request.
     bool has_token(request const& q) const { return has_tokens() && !check_token(q, false); }

@@ -1,9 +1,9 @@
 // Gateway options: the settings of the HTTP gateway. Setters can be chained.
 //
-//   dunlin::gateway_options().listen("127.0.0.1:8080")                                     for programs on this machine
+//   dunlin::gateway_options().token_file("tokens")                                               for this machine
 //   dunlin::gateway_options().listen("0.0.0.0:8443").token(secret).tls("chain.pem", "key.pem")   for other machines
 //
-// Without options, the gateway listens on loopback and needs no token.
+// A gateway starts only with a token, gateway::authorize() or anonymous().
 #pragma once
 #include "../../crdt/time_span.hpp"
 #include <string>
@@ -37,7 +37,8 @@ public:
     ///@}
     ///@{
     /// A file with such secrets, one on each line. The gateway reads it again each second, until it is stopped. A token
-    /// that you remove stops working within three seconds, and its watches end.
+    /// that you remove stops working within three seconds, and its watches end. Users outside the file's group lose
+    /// their permissions for it. If that is not possible, the file is refused.
     gateway_options& token_file(std::string path) {
         token_files_.push_back(std::move(path));
         return *this;
@@ -47,8 +48,8 @@ public:
         return *this;
     }
     ///@}
-    /// Lets clients without a token use the objects, as far as gateway::authorize() allows. An address that other
-    /// machines can reach then needs no token. start() throws if authorize() was not called.
+    /// Serves clients that have no token. Without gateway::authorize(), every user of this machine may then read and
+    /// change all objects, and start() refuses tokens, a proxy, and an address that other machines can reach.
     gateway_options& anonymous(bool yes = true) {
         anonymous_ = yes;
         return *this;
@@ -58,7 +59,7 @@ public:
         decisions_ = yes;
         return *this;
     }
-    /// Lets clients push, retry and cancel jobs, and list the failed ones. Tokens and gateway::authorize() still apply.
+    /// Lets clients read, push, retry and cancel jobs. Tokens and gateway::authorize() still apply.
     gateway_options& jobs(bool yes = true) {
         jobs_ = yes;
         return *this;

@@ -53,10 +53,7 @@ void server::fit_into_open_files() {
 }
 
 void server::listen() {
-    if (options_.is_anonymous() && !router_.authorizes())
-        throw boost::system::system_error(reworded(node_errc::refused_listen,
-                                                   "gateway_options.anonymous: everybody could read and write; call "
-                                                   "gateway::authorize() before start()"));
+    if (!router_.authorizes()) router_.guard().require_access_rule();
     auto at = parse_address(options_.listen());
     if (at.host == "localhost") at.host = "127.0.0.1";
     error_code ec;

@@ -10,6 +10,20 @@
 
 namespace dunlin::web {
 
+namespace {
+/// Takes all permissions from the users outside the file's group. False if they keep some.
+bool close_to_others(std::string const& path) {
+    namespace fs = std::filesystem;
+    std::error_code ignored;
+    auto const is_open = [&] {
+        auto const found = fs::status(path, ignored);
+        return fs::is_regular_file(found) && (found.permissions() & fs::perms::others_all) != fs::perms::none;
+    };
+    if (is_open()) fs::permissions(path, fs::perms::others_all, fs::perm_options::remove, ignored);
+    return !is_open();
+}
+} // namespace
+
 bool is_valid_token(std::string_view secret) {
     return secret.size() >= 16 && std::ranges::all_of(secret, [](char c) { return c > 0x20 && c < 0x7f; });
 }
@@ -37,6 +51,8 @@ token_file::content token_file::read() const {
         in.read(part.data(), std::ssize(part));
         text.append(part.data(), std::size_t(in.gcount()));
     }
+    if (std::error_code why; !in.is_open() && !std::filesystem::exists(path_, why) && !why)
+        return {{}, "the token file '" + path_ + "' cannot be read" + path_problem(path_, file_use::read)};
     if (!in.is_open() || in.bad()) return unusable("cannot be read" + path_problem(path_, file_use::read));
     if (text.size() > bytes_max) return unusable("has more than 16 MiB");
     std::istringstream words(text);
@@ -51,6 +67,9 @@ token_file::content token_file::read() const {
     if (has_wrong || found.tokens.empty())
         found.problem =
             "the token file '" + path_ + (has_wrong ? "' has a wrong token: " : "' has no token: ") + token_advice;
+    else if (!close_to_others(path_))
+        found.problem = "every user of this machine may use the token file '" + path_ +
+                        "'; run `chmod o-rwx` on it, or in Kubernetes give its secret `defaultMode: 0440`";
     std::ranges::sort(found.tokens);
     return found;
 }

@@ -1,5 +1,5 @@
 // Token file: the tokens in a file that an operator may change at any time.
-// Errors  If the file cannot be read any more, its tokens stay. A file that can be read counts, also if it is empty.
+// Errors  If the file cannot be read any more, its tokens stay. An empty or deleted file has none.
 #pragma once
 #include <string>
 #include <vector>
@@ -12,7 +12,7 @@ inline constexpr char const* token_advice =
 
 class token_file {
 public:
-    /// Throws bad_option if the file cannot be read, has no token, or has one that is not valid.
+    /// Throws bad_option if the file cannot be read, has no token or one that is not valid, or stays open to all users.
     token_file(std::string const& path, bool may_write);
 
     /// The file may be half written. So a token stays until two calls in a row have missed it.

@@ -12,7 +12,7 @@ namespace dunlin::python {
 namespace {
 struct mounted {
     std::shared_ptr<node_body> body;
-    gateway_options const options = gateway_options().jobs();
+    gateway_options const options = gateway_options().anonymous().jobs(); // it has no port; Python asks `access`
     web::router router{body, options};
 
     explicit mounted(node const& of) : body(of.body()) {}

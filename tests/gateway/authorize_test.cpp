@@ -149,4 +149,23 @@ TEST(gateway_authorize, replaces_the_token_only_if_the_options_say_so) {
     dunlin::gateway open(node, dunlin::gateway_options().listen("127.0.0.1:0").behind_tls_proxy().anonymous());
     EXPECT_THROW(open.start(), boost::system::system_error);
 }
+
+TEST(gateway_authorize, or_a_token_or_anonymous_is_needed_for_a_start) {
+    using dunlin::gateway_options;
+    auto const refusal = [](gateway_options o, bool authorizes = false) -> std::string {
+        asio::io_context io;
+        dunlin::node node(io.get_executor(), dunlin::options().data(":memory:"));
+        dunlin::gateway const web(node, o.listen("127.0.0.1:0"));
+        if (authorizes) web.authorize([](auto&, dunlin::access) -> dunlin::awaitable<bool> { co_return false; });
+        try {
+            web.start();
+            return "";
+        } catch (boost::system::system_error const& e) { return e.what(); }
+    };
+    EXPECT_NE(refusal(gateway_options()).find("anonymous()"), std::string::npos);
+    EXPECT_EQ(refusal(gateway_options(), true), "");
+    EXPECT_EQ(refusal(gateway_options().anonymous()), "");
+    EXPECT_EQ(refusal(gateway_options().read_token("0123456789abcdef")), "");
+    EXPECT_NE(refusal(gateway_options().token("0123456789abcdef").anonymous()), "");
+}
 } // namespace gateway_authorize

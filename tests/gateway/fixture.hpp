@@ -77,6 +77,9 @@ class running {
     std::thread thread_;
 
     asio::awaitable<void> start(dunlin::gateway_options o) {
+        bool const has_tokens = !o.tokens().empty() || !o.read_tokens().empty() || !o.token_files().empty() ||
+                                !o.read_token_files().empty();
+        if (!has_tokens) o.anonymous();
         web_.emplace(node_, std::move(o));
         dunlin::ref<page> home = co_await node_.open<page>("home");
         home->title = "Home";

@@ -49,9 +49,14 @@ TEST(gateway_guard, other_machines_need_a_token_and_tls) {
     EXPECT_EQ(refused(gateway_options().token(secret + "\n")), node_errc::bad_option);
 }
 
+TEST(gateway_guard, a_client_without_a_token_is_served_only_on_request) {
+    EXPECT_EQ(status(gateway_options(), get()), 403u);
+    EXPECT_EQ(status(gateway_options().anonymous(), patch()), 0u);
+}
+
 TEST(gateway_guard, a_host_is_an_address_or_was_set) {
     gateway_options o;
-    o.host("api.example.org");
+    o.anonymous().host("api.example.org");
     auto with = [&](std::string_view host) {
         auto q = get();
         q.host = host;
@@ -67,7 +72,7 @@ TEST(gateway_guard, a_host_is_an_address_or_was_set) {
 
 TEST(gateway_guard, a_page_from_elsewhere_has_no_access) {
     gateway_options o;
-    o.origin("https://app.example.org");
+    o.anonymous().origin("https://app.example.org");
     auto q = patch();
     for (char const* bad : {"http://evil.example", "null", "http://localhost:9999", "https://localhost:8080",
                             "http://localhost:8080.evil.example", "https://app.example.org.evil.example"}) {
@@ -103,12 +108,12 @@ TEST(gateway_guard, a_picture_on_a_page_from_elsewhere_is_not_loaded) {
     for (char const* site : {"cross-site", "same-site"}) {
         q.fetch_site = site;
         q.fetch_mode = "no-cors";
-        EXPECT_EQ(status(gateway_options(), q), 403u);
+        EXPECT_EQ(status(gateway_options().anonymous(), q), 403u);
         q.fetch_mode = "navigate";
-        EXPECT_EQ(status(gateway_options(), q), 0u);
+        EXPECT_EQ(status(gateway_options().anonymous(), q), 0u);
     }
     q.fetch_site = "none";
-    EXPECT_EQ(status(gateway_options(), q), 0u);
+    EXPECT_EQ(status(gateway_options().anonymous(), q), 0u);
 }
 
 TEST(gateway_guard, tokens_read_or_write) {
@@ -132,9 +137,10 @@ TEST(gateway_guard, tokens_read_or_write) {
     socket.header = "GET /v1 HTTP/1.1\r\nSec-WebSocket-Protocol: dunlin, token.c2VjcmV0%2Fc2VjcmV0%3D%3D\r\n\r\n";
     EXPECT_EQ(status(o, socket), 401u);
     EXPECT_EQ(status(o.token("c2VjcmV0/c2VjcmV0=="), socket), 0u);
-    EXPECT_EQ(status(gateway_options(), get(), false), 403u); // without a token, only local clients are served
+    EXPECT_EQ(status(gateway_options().anonymous(), get(), false),
+              403u); // without a token, only local clients are served
     auto through_proxy = get();
     through_proxy.is_forwarded = true;
-    EXPECT_EQ(status(gateway_options(), through_proxy), 403u);
+    EXPECT_EQ(status(gateway_options().anonymous(), through_proxy), 403u);
 }
 } // namespace

@@ -31,7 +31,7 @@ struct bank {
     std::map<std::string, lines> events; // by target
     std::set<std::string> unguarded;     // hidden keys that the program allows all the same
     std::size_t questions = 0;
-    dunlin::gateway_options const options;
+    dunlin::gateway_options const options = dunlin::gateway_options().anonymous();
     dunlin::sim::cluster nodes{2, 1};
     std::vector<std::shared_ptr<web::router>> of_client, of_owner;
     std::string const space, type = "/v1/" + space + "/account";

@@ -17,7 +17,7 @@ struct tally {
 DUNLIN_OBJECT(tally, n)
 
 struct served_tally {
-    dunlin::gateway_options const options;
+    dunlin::gateway_options const options = dunlin::gateway_options().anonymous();
     dunlin::sim::cluster nodes{1, 1};
     std::shared_ptr<web::router> router;
     dunlin::ref<tally> object;

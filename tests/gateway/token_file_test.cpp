@@ -41,6 +41,14 @@ TEST_F(gateway_token_files, a_removed_token_loses_its_open_connections_and_other
     EXPECT_TRUE(answer{other.read("}\n\n")}.has(R"("visits":1)"));
 }
 
+TEST_F(gateway_token_files, other_users_lose_their_permissions) {
+    using std::filesystem::perms;
+    write(first);
+    std::filesystem::permissions(path, perms(0644));
+    dunlin::web::token_file const file(path, true);
+    EXPECT_EQ(std::filesystem::status(path).permissions(), perms(0640));
+}
+
 TEST_F(gateway_token_files, a_comment_is_no_token) {
     write("####################\n# " + first + "\n#" + first + "\n" + second + " # for the shop\n");
     EXPECT_EQ(dunlin::web::token_file(path, true).tokens(), std::vector{second});
@@ -57,7 +65,10 @@ TEST_F(gateway_token_files, no_content_opens_the_gateway_or_keeps_a_removed_toke
         return all;
     };
     std::filesystem::remove(path);
+    std::filesystem::create_directory(path); // it cannot be read
     EXPECT_EQ(statuses(), (std::vector{200, 401, 401, 401}));
+    std::filesystem::remove(path);
+    EXPECT_EQ(statuses(), (std::vector{401, 401, 401, 401}));
     write("short\r\n" + second + "\r\n");
     EXPECT_EQ(statuses(), (std::vector{401, 200, 401, 401}));
     EXPECT_TRUE(g.get("/inspector/node", bearing(second)).has("has a wrong token"));

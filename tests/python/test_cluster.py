@@ -105,8 +105,8 @@ class Page(dunlin.Object, name="page"):
     visits: Counter
 
 
-def serve(start, *arguments, **settings):
-    process = start(PROGRAMS / "dunlin", "serve", "--http", "127.0.0.1:0", *arguments, **settings)
+def serve(start, *arguments, access=("--anonymous",), **settings):
+    process = start(PROGRAMS / "dunlin", "serve", "--http", "127.0.0.1:0", *access, *arguments, **settings)
     return process, process.stdout.readline().strip().removesuffix("/inspector")
 
 
@@ -119,6 +119,24 @@ def test_the_server_takes_changes_and_saves_them_on_sigterm(start):
         assert "home" in json.dumps(ask("GET", f"{url}/v1/main/page?order=visits"))
         process.send_signal(signal.SIGTERM)
         assert process.wait() == 0
+
+
+def test_the_server_makes_a_private_token_and_keeps_it(start, capfd):
+    tokens = set()
+    for _ in range(2):
+        process, url = serve(start, access=(), DUNLIN_DATA="a.db")
+        with pytest.raises(HTTPError, match="401") as refusal:
+            ask("GET", f"{url}/v1")
+        refusal.value.close()
+        tokens.add(token := Path("a.db.token").read_text().strip())
+        assert ask("GET", f"{url}/v1", Authorization=f"Bearer {token}") == {"spaces": ["main"]}
+        process.terminate()
+        assert process.wait() == 0
+    assert len(tokens) == 1
+    assert Path("a.db.token").stat().st_mode & 0o777 == 0o600
+    said = capfd.readouterr().err
+    assert "a.db.token" in said
+    assert token not in said
 
 
 def test_the_server_gives_the_inspector_a_label_and_columns(start):
@@ -137,7 +155,7 @@ def test_the_server_reads_its_tokens_again_on_sighup_and_goes_on(start):
 
     old, new = "a" * 16, "b" * 16
     Path("tokens").write_text(old)
-    process, url = serve(start, "--token-file", "tokens")
+    process, url = serve(start, access=["--token-file", "tokens"])
     Path("tokens").write_text(new)
     process.send_signal(signal.SIGHUP)
     eventually(lambda: is_accepted(new) and not is_accepted(old))
@@ -157,12 +175,15 @@ def test_the_server_without_types_holds_all_spaces_and_shows_their_objects(start
 @pytest.mark.parametrize(
     ("arguments", "complaint"),
     [
-        (["--http", "0.0.0.0:0"], "--token-file"),
-        (["--types", "wrong.json"], "'visits' of 'page'"),
-        (["--types", "missing.json"], "missing.json"),
+        ([], "--anonymous"),  # it has no data file
+        (["--anonymous", "--http", "0.0.0.0:0"], "--token-file"),
+        (["--anonymous", "--behind-tls-proxy"], "--token-file"),
+        (["--anonymous", "--token-file", "empty"], "leave out"),
+        (["--anonymous", "--types", "wrong.json"], "'visits' of 'page'"),
+        (["--anonymous", "--types", "missing.json"], "missing.json"),
         (["--token-file", "empty"], "no token"),
-        (["--types", "types.json", "--show", "post:visits"], "'post:visits'"),
-        (["--types", "types.json", "--show", "page:vists"], "'vists' of 'page'"),
+        (["--anonymous", "--types", "types.json", "--show", "post:visits"], "'post:visits'"),
+        (["--anonymous", "--types", "types.json", "--show", "page:vists"], "'vists' of 'page'"),
     ],
 )
 def test_the_server_refuses_what_is_wrong_or_unsafe(arguments, complaint):

@@ -52,7 +52,7 @@ def server(start: Start) -> Server:
         node.space("named").open(page, "first").visits += 1
     options = ["--http", "127.0.0.1:0", "--types", "types.json", "--sharded", "spread:4:1", "--index", "page:visits"]
     data = str(next(Path("node").rglob("*.db")))
-    process = start(PROGRAMS / "dunlin", "serve", *options, DUNLIN_DATA=data, DUNLIN_LISTEN=address)
+    process = start(PROGRAMS / "dunlin", "serve", "--anonymous", *options, DUNLIN_DATA=data, DUNLIN_LISTEN=address)
     assert process.stdout
     made = Server(address, process.stdout.readline().split("/")[2])
     eventually(lambda: made.http("named", "DELETE /page/first")[0] == 204)

@@ -231,7 +231,7 @@ def test_repeated_requests_get_their_kept_replies(unpack, monkeypatch, start) ->
     for _ in range(2):
         port = free_port()
         options = ["--types", "types.json", "--sharded", "far:2:1", "--jobs", "--http", f"127.0.0.1:{port}"]
-        server = start(PROGRAMS / "dunlin", "serve", *options, DUNLIN_DATA="data.db", **settings)
+        server = start(PROGRAMS / "dunlin", "serve", "--anonymous", *options, DUNLIN_DATA="data.db", **settings)
         eventually(lambda port=port: listens(port))
         for one in shown("replies"):
             url = f"http://127.0.0.1:{port}{one['path']}"

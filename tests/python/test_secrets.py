@@ -117,7 +117,7 @@ def test_no_reader_gets_a_kept_reply_or_the_hash_of_its_request(start):
     with dunlin.Node(data="a", listen="127.0.0.1:0") as node:
         node.create(Teller, "ada")
         port = free_port()
-        start(PROGRAMS / "dunlin", "serve", "--http", f"127.0.0.1:{port}", DUNLIN_JOIN=node.address, DUNLIN_SYNC_DEADLINE="60000")
+        start(PROGRAMS / "dunlin", "serve", "--anonymous", "--http", f"127.0.0.1:{port}", DUNLIN_JOIN=node.address, DUNLIN_SYNC_DEADLINE="60000")
         eventually(lambda: listens(port))
         url = f"http://127.0.0.1:{port}/v1/main/"
         change = [{"path": "/name", "op": "set", "value": "Ada"}]

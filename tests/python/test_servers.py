@@ -45,7 +45,7 @@ def test_the_readme_runs_on_two_nodes_and_the_server_joins_them(server, start):
     for _ in range(10):
         ask("POST", f"{url}/pages/home")
     join = json.loads(Path("state/0.slot").read_text())[0]
-    command = [PROGRAMS / "dunlin", "serve", "--http=127.0.0.1:0", "--key-file=state/cluster.key"]
+    command = [PROGRAMS / "dunlin", "serve", "--anonymous", "--http=127.0.0.1:0", "--key-file=state/cluster.key"]
     serve = start(*command, DUNLIN_JOIN=join)
     gateway = serve.stdout.readline().strip().removesuffix("/inspector")
     eventually(lambda: "Page" in json.dumps(ask("GET", f"{gateway}/v1/main")))

@@ -33,7 +33,7 @@ class Server:
         Path(f"{self.name}.json").write_text(json.dumps(self.types))
         settings = {"DUNLIN_DATA": f"{self.name}/data.db", "DUNLIN_LISTEN": self.address}
         settings["DUNLIN_JOIN"] = " ".join(one.address for one in join)
-        words = ["serve", "--http=127.0.0.1:0", f"--types={self.name}.json"]
+        words = ["serve", "--anonymous", "--http=127.0.0.1:0", f"--types={self.name}.json"]
         words += [f"--sharded={one}" for one in self.sharded.split()]
         self.process = subprocess.Popen(
             [PROGRAMS / "dunlin", *words], env=os.environ | settings, stdout=subprocess.PIPE, text=True

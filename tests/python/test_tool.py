@@ -288,7 +288,7 @@ def test_a_backup_of_files_has_all_shards_or_fails(worker):
 
 def test_a_node_without_links_has_all_its_shards(start):
     Path("types.json").write_text('{"Page": {"visits": "counter"}}')
-    words = ["serve", "--types=types.json", "--sharded=wide:8", "--http=127.0.0.1:0"]
+    words = ["serve", "--anonymous", "--types=types.json", "--sharded=wide:8", "--http=127.0.0.1:0"]
     server = start(PROGRAMS / "dunlin", *words, DUNLIN_DATA="a.db")
     url = server.stdout.readline().strip().removesuffix("/inspector")
     ask("PATCH", f"{url}/v1/wide/Page/home", {"op": "add", "path": "visits", "value": 1})

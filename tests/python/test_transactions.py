@@ -400,7 +400,7 @@ def test_conditions_and_repeats_hold_across_gateways_without_the_class(start):
     with dunlin.Node(data="a", listen="127.0.0.1:0") as node:
         bank, ports = fill(bank_on(node)), [free_port(), free_port()]
         for port in ports:
-            start(PROGRAMS / "dunlin", "serve", "--http", f"127.0.0.1:{port}", DUNLIN_DATA=f"{port}.db", DUNLIN_JOIN=node.address)
+            start(PROGRAMS / "dunlin", "serve", "--anonymous", "--http", f"127.0.0.1:{port}", DUNLIN_DATA=f"{port}.db", DUNLIN_JOIN=node.address)
             eventually(lambda port=port: listens(port))
         urls = [f"http://127.0.0.1:{port}/v1/main/Saver/x" for port in ports]
 

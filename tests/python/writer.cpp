@@ -62,7 +62,7 @@ awaitable<void> start(node& n, gateway& web) {
 void serve() {
     boost::asio::io_context io;
     node n{io.get_executor(), options().data("c.db").listen("127.0.0.1:0")};
-    gateway web(n, gateway_options().listen("127.0.0.1:0"));
+    gateway web(n, gateway_options().listen("127.0.0.1:0").anonymous());
     auto const spread = n.sharded("spread", shard_options().shards(8).copies(1));
     std::map<std::string, space> const spaces{{"main", n.space("main")}, {"named", n.space("named")}};
     spread.declare<patron, strict_patron>();

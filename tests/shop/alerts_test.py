@@ -69,7 +69,7 @@ class Server(Node):
         self.environment = clean_environment() | {"DUNLIN_DATA": str(self.folder / "data.db"), "DUNLIN_LISTEN": self.address}
 
     def serve(self, *options, **variables):
-        command = [DUNLIN, "serve", "--types", TOP / "deploy/types.json", "--http", f"127.0.0.1:{self.web_port}", *options]
+        command = [DUNLIN, "serve", "--anonymous", "--types", TOP / "deploy/types.json", "--http", f"127.0.0.1:{self.web_port}", *options]
         self.launch(command, self.environment | {f"DUNLIN_{name.upper()}": value for name, value in variables.items()})
         wait_for("the first scrape", lambda: self.check_alive() or self.ask("GET", "/metrics")[0] == 200)
 

@@ -101,8 +101,8 @@ class service {
 
 public:
     service(boost::asio::io_context& io, char const* address, char const* journal)
-        : node_(io.get_executor(), dunlin::options::from_env()), web_(node_, dunlin::gateway_options().listen(address)),
-          journal_(journal, std::ios::app) {}
+        : node_(io.get_executor(), dunlin::options::from_env()),
+          web_(node_, dunlin::gateway_options().listen(address).anonymous()), journal_(journal, std::ios::app) {}
 
     awaitable<void> serve() {
         boost::asio::signal_set stop(node_.executor(), SIGTERM);

@@ -192,7 +192,7 @@ int main(int count, char** arguments) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL); // no node stays behind if the soak itself is killed
     boost::asio::io_context io{1};
     dunlin::node node{io.get_executor(), dunlin::options::from_env()};
-    dunlin::gateway web{node, dunlin::gateway_options().listen(arguments[1])};
+    dunlin::gateway web{node, dunlin::gateway_options().listen(arguments[1]).anonymous()};
     boost::asio::co_spawn(io, soak::serve(node, web), [](std::exception_ptr const& failed) {
         if (failed) std::rethrow_exception(failed);
     });

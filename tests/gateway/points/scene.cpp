@@ -67,7 +67,7 @@ void scene::strike() {
 }
 
 void scene::open_gateway() {
-    web_.emplace(*node_, dunlin::gateway_options().listen("127.0.0.1:0").decisions().jobs());
+    web_.emplace(*node_, dunlin::gateway_options().listen("127.0.0.1:0").anonymous().decisions().jobs());
     web_->order_by(&thing::n);
     web_->page("/rest", [this](auto&, auto&) { return rest(1s); });
     web_->page("/parts", [](auto&, dunlin::gateway_page& a) { return a.body = "part", a.flush(); });
