@@ -18,7 +18,7 @@ struct access {
         change,  // an object, by `operations`
         erase,   // an object
         watch,   // an object, or the objects of a type
-        inspect, // the figures of the node in the inspector, or the objects in which it keeps jobs and decisions
+        inspect, // the figures of the node in the inspector, or the objects in which it keeps jobs
         call     // a claim, sequence, stock, owner or queue: `type` is like "dunlin.stock", and `key` is its name
     };
 

@@ -57,6 +57,15 @@ access::action_type action_of(request const& q, target const& t) {
 }
 } // namespace
 
+refusal check_names(gateway_options const& o, std::string_view space, std::string_view type) {
+    if (space.starts_with("dunlin") || (type.starts_with("dunlin") && !is_of_jobs(type)))
+        return {403, "The gateway does not show dunlin's own spaces and types. Use the tool `dunlin` to look at them."};
+    if (is_of_jobs(type) && !o.serves_jobs())
+        return {403, "This gateway does not show jobs. The program allows that with gateway_options::jobs(), and "
+                     "`dunlin serve` with --jobs."};
+    return {};
+}
+
 std::shared_ptr<objects::served_space> objects::find(std::string_view space) {
     auto& open = node_->spaces.all();
     auto is_open = [&](served_space const& s) {
@@ -100,6 +109,7 @@ bool objects::check(request const& q, target const& t, response& a) const {
     if (t.size() > 4)
         return a.problem(404, "Objects are at /v1/SPACE/TYPE/KEY. A slash in a key is written as %2F."), false;
     if (auto why = unsupported(q)) return a.problem(why), false;
+    if (auto why = check_names(options_, t[1], t[2])) return a.problem(why), false;
     if (!is_write(q)) return true;
     if (t.size() < 4) {
         a.add_header("Allow", "GET, HEAD, OPTIONS");
@@ -111,9 +121,8 @@ bool objects::check(request const& q, target const& t, response& a) const {
     }
     if (q.idempotency_key.data() && q.idempotency_key.empty())
         return a.problem(400, "The Idempotency-Key is empty. Send a new random text for each request."), false;
-    bool is_ours = t[1].starts_with("dunlin") || t[2].starts_with("dunlin");
-    if (is_ours) a.problem(403, "Spaces and types whose names begin with 'dunlin' can only be read here.");
-    return !is_ours;
+    if (is_of_jobs(t[2])) return a.problem(403, "Jobs can only be read here. Use /v1/dunlin.queues."), false;
+    return true;
 }
 
 outcome objects::begin(request const& q, target& t, bool is_free, response& a) {
@@ -207,13 +216,15 @@ awaitable<void> objects::name_spaces(target& t, std::shared_ptr<permit> asks, re
         if (!node_->spaces.is_shard(name) && !node_->names_sharded(name)) names.push_back(name);
     for (auto& one : node_->shard_figures())
         if (!one.stands_in) names.push_back(std::move(one.name));
+    std::erase_if(names, [this](auto const& name) { return bool(check_names(options_, name, {})); });
     co_await show_names("spaces", std::move(names), asks.get(), a.body);
 }
 
-awaitable<void> objects::name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) {
+awaitable<void> objects::name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const {
     t.finish("reach, deadline");
     if (t.why()) co_return a.problem(t.why());
     auto names = co_await service::ask(in, service::types_request());
+    std::erase_if(names, [&](auto const& name) { return bool(check_names(options_, t[1], name)); });
     co_await show_names("types", std::move(names), asks.get(), a.body);
 }
 
@@ -280,6 +291,7 @@ std::unique_ptr<feed> objects::watch(target& t, std::string_view tokens, std::sh
     if (t.why()) return a.problem(t.why()), nullptr;
     bool has_names = t.size() >= 3 && t.size() <= 4 && !t[2].empty() && (t.size() == 3 || !t[3].empty());
     bool const is_target = has_names && (t[0] == "v1" || is_inspected(t));
+    if (auto why = is_target ? check_names(options_, t[1], t[2]) : refusal()) return a.problem(why), nullptr;
     auto const s = is_target ? find_for_client(t[1]) : nullptr;
     auto const shards = is_target && !s ? node_->sharded_address(t[1]) : nullptr;
     if (!s && !shards && is_inspected(t))

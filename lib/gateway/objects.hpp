@@ -26,6 +26,10 @@
 
 namespace dunlin::web {
 
+/// Refuses dunlin's own spaces and types, except the jobs if the options serve them. They hold copies of the objects of
+/// all users, with their secret fields, and the addresses of peers. `type` may be empty.
+refusal check_names(gateway_options const& o, std::string_view space, std::string_view type);
+
 class objects {
 public:
     objects(std::shared_ptr<node_body> node, gateway_options const& o) : node_(std::move(node)), options_(o) {}
@@ -80,7 +84,7 @@ private:
     /// For all requests but those for one object.
     awaitable<void> answer_about_many(query_scope in, target& t, std::shared_ptr<permit> asks,
                                       earlier_changes const& earlier, response& a) const;
-    static awaitable<void> name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a);
+    awaitable<void> name_types(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const;
     awaitable<void> list(query_scope in, target& t, std::shared_ptr<permit> asks, response& a) const;
     /// `json` is null if there is no such object.
     static void show_found(std::string json, target const& t, bool is_synced, response& a);

@@ -2,10 +2,8 @@
 #include "../../crdt/bytes/digits.hpp"
 #include "../call/awaited.hpp"
 #include "../call/run_on.hpp"
-#include "../decide/space_values.hpp"
 #include "../error.hpp"
 #include "../jobs/job_ids.hpp"
-#include "../service/in_space/kept_reply.hpp"
 
 namespace dunlin::web {
 
@@ -14,6 +12,10 @@ constexpr std::chrono::seconds permit_lasts{60};
 
 awaitable<listing_secrets> secrets_of(authority const& judge) { co_return judge.draw_secrets(); }
 } // namespace
+
+bool is_of_jobs(std::string_view type) {
+    return type == struct_of<job_entry>().name() || type == struct_of<job_id_entry>().name();
+}
 
 permit::permit(std::shared_ptr<applicant const> who, access a) : who_(std::move(who)), what(std::move(a)) {
     what.has_token = who_->has_token;
@@ -24,14 +26,8 @@ boost::system::system_error permit::refusal() {
 }
 
 awaitable<bool> permit::ask_here(access a) const {
-    // Kept replies hold copies of objects of all users, so no program can be right to show them.
-    if (a.type == struct_of<service::kept_reply>().name()) co_return false;
-    // Jobs and decisions are objects too. A rule that lets everybody read the program's objects does not mean these.
-    bool const is_job = a.type == struct_of<job_entry>().name() || a.type == struct_of<job_id_entry>().name();
-    if (is_job || a.space == deciding::space_name) {
-        if (!(is_job ? who_->judge->serves_jobs : who_->judge->serves_decisions)) co_return false;
-        a.action = access::inspect;
-    }
+    // Jobs are objects too. A rule that lets everybody read the program's objects does not mean these.
+    if (is_of_jobs(a.type)) a.action = access::inspect;
     try {
         co_return co_await who_->judge->decides(who_->request, std::move(a));
     } catch (...) { co_return false; }

@@ -11,6 +11,9 @@
 
 namespace dunlin::web {
 
+/// True for the types in which dunlin keeps jobs.
+bool is_of_jobs(std::string_view type);
+
 /// What one page needs to end among hidden rows, or to go on there (allowed_rows.hpp).
 struct listing_secrets {
     std::vector<secret32> keys;     // of bookmarks; the first one encrypts
@@ -24,7 +27,6 @@ struct authority {
     std::function<awaitable<bool>(gateway_request const&, access)> decides;
     any_io_executor executor;
     clock& time;
-    bool serves_decisions = false, serves_jobs = false; // as in the options
     std::function<listing_secrets()> draw_secrets{};
 };
 

@@ -62,9 +62,8 @@ void router::authorize(decltype(authority::decides) decides) {
     auto const draw = [node = node_, own_key = make_secret(node_->context.seams.chance)] {
         return draw_listing_secrets(*node, own_key);
     };
-    authority_ =
-        std::make_shared<authority>(authority{std::move(decides), node_->context.executor, node_->context.seams.clock,
-                                              options_.serves_decisions(), options_.serves_jobs(), draw});
+    authority_ = std::make_shared<authority>(
+        authority{std::move(decides), node_->context.executor, node_->context.seams.clock, draw});
 }
 
 std::shared_ptr<applicant const> router::applicant_of(request const& q) const {
@@ -159,7 +158,8 @@ void router::answer_options(request const& q, target const& t, page const* at, r
     a.add_header("Access-Control-Allow-Methods", allowed);
     auto asked = q.field("Access-Control-Request-Headers");
     a.add_header("Access-Control-Allow-Headers",
-                 "Authorization, Content-Type, Idempotency-Key, Prefer, Dunlin-Token" + (asked ? ", " + *asked : ""));
+                 "Authorization, Content-Type, Idempotency-Key, Prefer, Dunlin-Retry, Dunlin-Token" +
+                     (asked ? ", " + *asked : ""));
     a.add_header("Access-Control-Allow-Private-Network", "true");
     a.add_header("Access-Control-Max-Age", "600");
 }

@@ -29,7 +29,8 @@ awaitable<void> answer_with_first_report(web::router& router, web::request const
 
 awaitable<void> route_request(mounted& to, web::request const& q, web::response& a) {
     web::target const t(q.target);
-    auto const shards = web::is_inspected(t) && !t.why() ? to.body->sharded_address(t[1]) : nullptr;
+    bool const is_shown = web::is_inspected(t) && !t.why() && !web::check_names(to.options, t[1], t[2]);
+    auto const shards = is_shown ? to.body->sharded_address(t[1]) : nullptr;
     if (shards) { // only the gateway of a holder could tell who has written the values
         query_scope const in(shards);
         service::object_request const one{std::string(t[2]), std::string(t[3])};

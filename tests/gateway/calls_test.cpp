@@ -281,36 +281,45 @@ awaitable<std::string> keep_secrets(dunlin::node& n) {
     co_return n.queue("mails").push("secret");
 }
 
-/// Expects `status` on every route to the objects that hold jobs and decisions.
-void expect_inner_objects(gateway_options const& o, rule const& allows, int status) {
-    running g(o);
-    auto const job = "main/dunlin.job/mails%2F" + g.run(keep_secrets(g.node()));
-    g.run(install(g.web(), allows));
-    std::string const group = "dunlin.decisions/dunlin.group/group";
-    std::vector<std::string> const watched{"/v1/" + job, "/v1/" + group, "/v1/main/dunlin%2Ejob",
-                                           "/v1/dunlin.decisions/dunlin.record"};
-    for (auto const& target : watched) EXPECT_EQ(g.get(target).status(), status) << target;
-    EXPECT_EQ(g.get("/v1/dunlin.decisions").status(), status);
-    for (auto const& target : {job, group}) EXPECT_EQ(g.ask("DELETE", "/v1/" + target).status(), 403) << target;
+void expect_on_all_routes(running& g, std::string const& space, std::string const& type, std::string const& key,
+                          int status) {
+    auto const all = space + "/" + type, one = all + "/" + key;
+    for (auto const& target : {all, all + "?objects", one})
+        EXPECT_EQ(g.get("/v1/" + target).status(), status) << target;
+    EXPECT_EQ(g.ask("DELETE", "/v1/" + one).status(), 403) << one;
     watcher w(g);
     auto const is_refused = [&](std::string const& target) {
         w.send(R"({"watch":")" + target + "\"}");
         return w.read().find(R"("status":403)") != std::string::npos;
     };
-    ASSERT_EQ(is_refused("/inspector/" + job), status == 403);
+    ASSERT_EQ(is_refused("/inspector/" + one), status == 403);
     if (status != 403) return;
-    for (auto const& target : watched) {
+    for (auto const& target : {"/v1/" + all, "/v1/" + one}) {
         ASSERT_TRUE(is_refused(target)) << target;
         EXPECT_EQ(g.get(target + "?watch").status(), 403) << target;
     }
 }
 
-TEST(gateway_calls, the_objects_of_jobs_and_decisions_are_hidden_unless_the_program_grants_them) {
-    expect_inner_objects(
-        gateway_options(), [](access const&) { return true; }, 403);
-    expect_inner_objects(
-        serving(), [](access const& a) { return a.action != access::inspect; }, 403);
-    expect_inner_objects(
-        serving(), [](access const& a) { return a.action == access::inspect; }, 200);
+/// An empty rule stands for a gateway without authorize().
+void expect_inner_objects(gateway_options const& o, rule const& allows, int status_of_jobs) {
+    running g(o);
+    auto const job = "mails%2F" + g.run(keep_secrets(g.node()));
+    if (allows) g.run(install(g.web(), allows));
+    expect_on_all_routes(g, "main", "dunlin%2Ejob", job, status_of_jobs);
+    expect_on_all_routes(g, "main", "dunlin.schema", "schema", 403);
+    expect_on_all_routes(g, "dunlin.decisions", "dunlin.group", "group", 403);
+    EXPECT_EQ(g.get("/v1/dunlin").status(), 403);
+    EXPECT_EQ(g.get("/v1").body().find("\"dunlin"), std::string::npos);
+    if (!allows) { EXPECT_EQ(g.get("/v1/main").has("\"dunlin"), status_of_jobs == 200); }
+}
+
+TEST(gateway_calls, jobs_are_hidden_unless_the_program_grants_them_and_other_inner_objects_always) {
+    rule const all = [](access const&) { return true; };
+    rule const inspects = [](access const& a) { return a.action == access::inspect; };
+    expect_inner_objects(gateway_options(), nullptr, 403);
+    expect_inner_objects(gateway_options(), all, 403);
+    expect_inner_objects(serving(), nullptr, 200);
+    expect_inner_objects(serving(), std::not_fn(inspects), 403);
+    expect_inner_objects(serving(), inspects, 200);
 }
 } // namespace gateway_calls

@@ -3,6 +3,7 @@
 import copy
 import io
 import json
+import subprocess
 import traceback
 import warnings
 from dataclasses import dataclass
@@ -96,6 +97,12 @@ def test_that_holds_if_fastapi_is_imported_last():
     assert sent == ["{'name': 'ada'}"] * 2
 
 
+def own_keys(node, type_name):
+    """Empty while the node does not know the type."""
+    done = subprocess.run([PROGRAMS / "dunlin", "ls", node.address, type_name], capture_output=True, timeout=60, check=False)
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
 def test_no_reader_gets_the_result_of_a_transaction(pair):
     node, other = pair
 
@@ -103,12 +110,12 @@ def test_no_reader_gets_the_result_of_a_transaction(pair):
         code: str = field(secret=True)
 
     assert node.transact(lambda: node.create(Voucher, "a", code=CODE).code, id="a") == CODE
-    [key] = eventually(lambda: json.loads(inspect(other, "GET", "/v1/main/dunlin.result")[1]).get("keys"))
+    [key] = eventually(lambda: own_keys(other, "dunlin.result"))
     for at in pair:
-        shown = [inspect(at, "GET", f"/{part}/main/dunlin.result/{key}")[1] for part in ("v1", "inspector")]
-        shown += [inspect(at, "GET", "/v1/main/dunlin.result?objects")[1], tool("get", at.address, "dunlin.result", key)]
-        assert [one for one in shown if CODE in one or "(secret)" not in one] == []
-        assert key not in inspect(at, "GET", f"/v1/main/dunlin.result?scan&bytes__contains={CODE}")[1]
+        for target in (f"/v1/main/dunlin.result/{key}", f"/inspector/main/dunlin.result/{key}", "/v1/dunlin.decisions/dunlin.record?objects"):
+            assert "does not show" in inspect(at, "GET", target)[1]
+        shown = tool("get", at.address, "dunlin.result", key)
+        assert CODE not in shown and "(secret)" in shown
         assert tool("export", at.address, "-").count(CODE) == 1  # the voucher
     assert other.transact(lambda: None, id="a") == CODE
 
@@ -123,8 +130,9 @@ def test_no_reader_gets_a_kept_reply_or_the_hash_of_its_request(start):
         change = [{"path": "/name", "op": "set", "value": "Ada"}]
         first, second = (ask("PATCH", url + "Teller/ada", change, **{"Idempotency-Key": "1"}) for _ in range(2))
         assert first == second and first["name"] == "Ada"
-        [key] = ask("GET", url + "dunlin.reply")["keys"]
-        kept = ask("GET", f"{url}dunlin.reply/{key}")
+        [key] = eventually(lambda: own_keys(node, "dunlin.reply"))
+        assert "does not show" in inspect(node, "GET", f"/v1/main/dunlin.reply/{key}")[1]
+        kept = json.loads(tool("get", node.address, "dunlin.reply", key))
         assert kept["body"] == kept["request"] == "(secret)"
 
 
