@@ -146,7 +146,7 @@ awaitable<void> call_push(checked_call& c) {
     co_await service::ready(main);
     auto const repeat = repeat_of(c.q, scope, c.in.options.kept_max());
     std::optional<service::reply_keeper> kept;
-    if (!repeat.key.empty()) kept = co_await service::reply_keeper::open(main, repeat);
+    if (!repeat.key.empty()) kept = co_await service::reply_keeper::open(main, repeat, c.deadline());
     service::write_result done;
     if (kept && kept->has_answer()) {
         kept->repeat(done);

@@ -1,4 +1,4 @@
-// Conditions: the header fields If-Match and If-None-Match (RFC 9110, section 13). They are checked at this node only.
+// Conditions: the header fields If-Match and If-None-Match (RFC 9110, section 13).
 #pragma once
 #include "../service/write_request.hpp"
 #include "response.hpp"

@@ -114,7 +114,8 @@ awaitable<void> objects::forward(sharding::address to, request const& q, target&
     constexpr int reads_max = 3;
     if (q.body.size() > forwarded_body_max)
         co_return a.problem(413, "In a sharded space, a body has at most 984 KiB. Split the change.");
-    bool const may_wait = t.has_query() || q.has_tokens; // for earlier changes, for a version, and for copies
+    // It may wait for earlier changes, for a version, for copies, or for the other holders.
+    bool const may_wait = t.has_query() || q.has_tokens || q.is_retry;
     bool may_read = true;
     auto const text = q.method == verb::patch ? t.take("text") : std::nullopt;
     if (asks && is_write(q)) may_read = co_await ask_for_change(*asks, q, text);

@@ -29,8 +29,9 @@ struct request {
     std::string_view body;
     unsigned version = 11;
     bool keep_alive = true;
-    bool is_forwarded = false; // a header field shows that the request came through a proxy
+    bool is_forwarded = false;                             // a header field shows that the request came through a proxy
     bool is_conditional = false, has_tokens = false;       // it has If-Match or If-None-Match; it has Dunlin-Token
+    bool is_retry = false;                                 // it has Dunlin-Retry
     bool is_unusual = false;                               // it has a field that unsupported() must look at
     bool prefers_minimal = false, prefers_current = false; // Prefer has return=minimal; it has repeat=current
 

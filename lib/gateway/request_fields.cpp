@@ -104,6 +104,7 @@ bool request::take_field(known_field f, std::string_view name, std::string_view 
     is_forwarded |= f == known_field::forwarded || f == known_field::via || iequals(name, "X-Forwarded-For");
     is_conditional |= f == known_field::if_match || f == known_field::if_none_match;
     has_tokens |= iequals(name, "Dunlin-Token");
+    is_retry |= iequals(name, "Dunlin-Retry");
     is_unusual |= (f == known_field::content_type && value != "application/json") || f == known_field::expect ||
                   f == known_field::content_encoding || f == known_field::content_range ||
                   f == known_field::if_unmodified_since || iequals(name, "X-HTTP-Method-Override");
@@ -134,6 +135,8 @@ std::optional<std::string> request::field(std::string_view name) const {
 refusal unsupported(request const& q) {
     if (q.method == verb::delete_ && !q.body.empty() && q.body != "{}" && q.body != "null")
         return {400, "DELETE erases the whole object, and takes no body. To erase a part, use PATCH."};
+    if (q.is_retry && q.idempotency_key.empty())
+        return {400, "Dunlin-Retry needs the Idempotency-Key of the first request. Send that too."};
     if (!q.is_unusual) return {};
     for (auto [name, value] : q.fields())
         if (auto why = unsupported_field(q, name, value)) return why;

@@ -47,8 +47,11 @@ service::write_repeat repeat_of(request const& q, std::string const& scope, std:
     if (q.idempotency_key.empty()) return {};
     auto const* const method = q.method == verb::patch ? "PATCH" : q.method == verb::post ? "POST" : "DELETE";
     return {scope.empty() ? hash_of({q.idempotency_key}) : hash_of({q.idempotency_key, scope}),
-            hash_of({method, q.target, q.body}), hash_of({method, without_waiting(q.target), q.body}),
-            q.prefers_current, kept_max};
+            hash_of({method, q.target, q.body}),
+            hash_of({method, without_waiting(q.target), q.body}),
+            q.prefers_current,
+            kept_max,
+            q.is_retry};
 }
 
 service::write_request write_request_of(request const& q, target& t, earlier_changes const& earlier, bool is_authorized,

@@ -39,6 +39,7 @@ struct write_repeat {
     std::string request{}, change{}; // hashes of the request, with and without what it says about waiting
     bool shows_current = false;      // a repeat gets the object as it is then, so the reply need not keep it
     std::size_t kept_max = 0;        // bytes in a day, for the space
+    bool is_retry = false;           // the client has sent it before, perhaps to another node
 };
 
 enum class confirmation : std::uint8_t {

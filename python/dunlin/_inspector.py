@@ -53,7 +53,7 @@ _Message: TypeAlias = MutableMapping[str, Any]
 
 _BODY_MAX = 1 << 20
 _ANSWER_WITHIN = 25  # gunicorn kills a worker that is silent for 30 s
-_PASSED_HEADERS = ("dunlin-token", "idempotency-key", "if-match", "if-none-match", "prefer")
+_PASSED_HEADERS = ("dunlin-retry", "dunlin-token", "idempotency-key", "if-match", "if-none-match", "prefer")
 _NAME = r"[\w.~%!*'()-]+"
 _OBJECT = rf"/v1/{_NAME}/{_NAME}/{_NAME}"
 _TARGETS = {

@@ -70,8 +70,9 @@ TEST(gateway_sharded, reads_changes_and_erases_an_object_at_its_holder) {
     EXPECT_EQ(c.part("/v1/home/lamp/b", "uses"), "2");
     auto const tag = field_of(g.get("/v1/home/lamp/b"), "ETag");
     EXPECT_EQ(g.get("/v1/home/lamp/b", "If-None-Match: " + tag + "\r\n").status(), 304);
-    for (int const status : {200, 412})
-        EXPECT_EQ(g.patch("/v1/home/lamp/b", add_one, "If-Match: " + tag + "\r\n").status(), status);
+    EXPECT_TRUE(g.patch("/v1/home/lamp/b", add_one, "If-Match: " + tag + "\r\n").has("declare the type transactional"));
+    EXPECT_EQ(g.patch("/v1/home/lamp/b", add_one, "If-Match: *\r\n").status(), 200);
+    EXPECT_EQ(g.patch("/v1/home/lamp/none", add_one, "If-Match: *\r\n").status(), 412);
     for (int k = 0; k < 2; ++k)
         EXPECT_EQ(g.patch("/v1/home/lamp/b", add_one, "Idempotency-Key: 1\r\n").json().at("uses"), 4);
     auto const token = field_of(g.patch("/v1/home/lamp/a", add_one), "Dunlin-Token");
@@ -168,7 +169,7 @@ TEST(gateway_sharded, reads_and_edits_a_text_by_its_version) {
               R"([{"at":0,"erase":0,"insert":"on"}])");
     EXPECT_EQ(c.part("/v1/home/lamp/missing?text=/log", "text"), R"("")");
 
-    EXPECT_EQ(g.patch(log, insertion(empty), "If-Match: \"other\"\r\n").status(), 412);
+    EXPECT_EQ(g.patch(log, insertion(empty), "If-Match: \"other\"\r\n").status(), 400);
     EXPECT_EQ(g.patch(log, "{").status(), 400);
     EXPECT_EQ(g.patch("/v1/home/lamp/a?text=/uses", insertion(empty)).status(), 400);
     EXPECT_EQ(g.ask("DELETE", log).status(), 400);

@@ -171,6 +171,9 @@ def test_conditions_and_repeats(callers):
 
     for number, send in enumerate([callers.to_gateway, callers.to_inspector] * 3):
         first, *others = (outcomes(send, space, f"k{number}") for space in SPACES)
-        assert [one[0] for one in first] == [200, 412, 200, 412, 200, 200, 422, 412, 200]
-        assert [json.loads(first[at][2])["age"] for at in (5, 8)] == [2, 4]
+        if callers.type == "strict_patron":
+            assert [one[0] for one in first] == [200, 412, 200, 412, 200, 200, 422, 412, 200]
+            assert [json.loads(first[at][2])["age"] for at in (5, 8)] == [2, 4]
+        else:  # two nodes could accept the same tag
+            assert [one[0] for one in first] == [200, 412, 400, 400, 200, 400, 200, 400, 200]
         assert others == [first, first]

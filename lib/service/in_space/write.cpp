@@ -81,6 +81,14 @@ void require_guard(struct_ops const& type, schema_line const& rule, operation_li
     }
 }
 
+/// For an ordinary type. Each node would compare the tags with its own copy.
+void require_exclusive_tags(space const& in, write_request const& r) {
+    auto const has_tags = [](write_condition::tags const& all) { return all && !std::ranges::count(*all, "*"); };
+    if ((has_tags(r.condition.if_match) || has_tags(r.condition.if_none_match)) && rules::may_have_peers(in))
+        throw_bad_call("two nodes could each accept a change of '" + printable(r.type) +
+                       "' with the same ETag; declare the type transactional, or leave out the condition");
+}
+
 /// During a rollout, the caller may have fields and rules that this program lacks.
 void space_writer::take_callers_type() {
     auto* const type = body_.find_type(r_.type);
@@ -313,7 +321,8 @@ awaitable<write_result> space_writer::write() {
     else
         object_ = co_await any_objects(in_).open(r_.type, r_.key, boost::asio::use_awaitable);
     if (body_.types().registry.is_transactional(r_.type)) co_return co_await transact();
-    if (!r_.repeat.key.empty()) kept_ = co_await reply_keeper::open(in_, r_.repeat);
+    require_exclusive_tags(in_, r_);
+    if (!r_.repeat.key.empty()) kept_ = co_await reply_keeper::open(in_, r_.repeat, r_.wait_limit());
     if (auto const* const edit = r_.as<own_edit>(); edit && !is_repeat()) co_await edit->prepare(object_);
     if (r_.may_begin && !r_.may_begin()) co_return write_result{verdict::too_late};
     if (r_.action != write_action::erase && is_other_life()) throw_not_found(r_.type, r_.key);

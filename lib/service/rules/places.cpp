@@ -248,6 +248,10 @@ void decide_later(space const& in, deciding::request what) {
     there == in.executor() ? ask() : boost::asio::post(there, ask);
 }
 
+bool may_have_peers(space const& in) {
+    return !living_node(in)->context.is_unlinked() || holders_in(in.body()->context()) > 1;
+}
+
 awaitable<void> require_first_data(space in) {
     auto& body = *in.body();
     if (in.synced() || !is_named(in) || !body.context().state.is(start_stage::done) || body.machine().counted().empty())
@@ -366,6 +370,13 @@ static awaitable<bool> catch_up_with_roster(space in) {
             co_await pause(roster, 10ms);
     }
     co_return living_node(in)->parts.knows_holders();
+}
+
+awaitable<bool> level_with_holders(space in, std::chrono::seconds patience) {
+    auto const of_node = living_node(in)->context.executor;
+    bool const knows_holders = co_await run_on(of_node, catch_up_with_roster(in));
+    if (!knows_holders) co_return false;
+    co_return co_await level_with_all(in, patience);
 }
 
 awaitable<bool> is_lost(space in, std::string token) {

@@ -84,6 +84,9 @@ awaitable<std::vector<deciding::result>> decide_all(space const& in, std::vector
 /// Nobody learns the result.
 void decide_later(space const& in, deciding::request what);
 
+/// False only for a node that has neither `listen` nor `join`, and knows no other member.
+bool may_have_peers(space const& in);
+
 /// Throws timed_out if this node has never had the data of a space that other members hold. It cannot tell then that an
 /// object does not exist.
 awaitable<void> require_first_data(space in);
@@ -96,6 +99,8 @@ awaitable<void> save_all(space in);
 awaitable<bool> catch_up(space in);
 /// Waits until all nodes that hold the space have its present entries, and it has theirs. False if that takes long.
 awaitable<bool> level_with_all(space in, std::chrono::seconds patience = std::chrono::seconds(10));
+/// Like level_with_all(), but first learns of holders that this node has not heard of yet.
+awaitable<bool> level_with_holders(space in, std::chrono::seconds patience);
 /// Waits until the space has the present entries of its linked peers, and of all its members but those in `away`, which
 /// has ids in hex. False if one of them is not linked, or takes long.
 awaitable<bool> catch_up_with_all(space in, std::vector<std::string> away);
