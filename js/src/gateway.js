@@ -1,6 +1,6 @@
 // Gateway: what a page or a program calls. It checks the arguments, and passes the work on to the other files.
 import {callSafely} from "./errors.js"
-import {toJson} from "./json.js"
+import {toRequestJson} from "./json.js"
 import {OwnWrites} from "./own_writes.js"
 import {operationOf, pointerTo} from "./paths.js"
 import {Requests} from "./requests.js"
@@ -18,7 +18,6 @@ import {Watches} from "./watches.js"
 
 /**
  * @typedef {object} GatewayOptions
- * @property {boolean} [exact] Read whole numbers beyond Number.MAX_SAFE_INTEGER as BigInt. Default: false.
  * @property {string} [token] The gateway's token. Default: the one from useToken().
  * @property {number} [patience] For how many milliseconds a request is repeated. Default: 30,000.
  * @property {RequestCredentials} [credentials] "include" sends cookies to a gateway of another origin.
@@ -26,10 +25,10 @@ import {Watches} from "./watches.js"
  * @property {new (url: string, protocols: string[]) => any} [WebSocket] Default: the global one.
  */
 /**
- * @typedef {GatewayOptions & {exact: boolean, patience: number, url(path: string): URL, secret(): string}} Settings
+ * @typedef {GatewayOptions & {patience: number, url(path: string): URL, secret(): string}} Settings
  */
 /** @typedef {string | URL} Target A path such as "/v1/main/page/home", or its URL. */
-/** @typedef {{exact?: boolean, signal?: AbortSignal}} WatchOptions */
+/** @typedef {{signal?: AbortSignal}} WatchOptions */
 
 export class Gateway {
     #settings
@@ -45,10 +44,10 @@ export class Gateway {
         if (!base && !globalThis.location) throw new TypeError("Outside of a page, a Gateway needs the gateway's URL.")
         this.base = /** @type {string | URL} */ (base ?? new URL("/", location.href))
         if (!/^https?:$/.test(this.url("").protocol)) throw new TypeError("Begin the URL with http: or https:.")
-        const {exact = false, patience = 30_000, token} = options
+        const {patience = 30_000, token} = options
         const secret = () => token ?? storedSecret()
         /** @type {Settings} */
-        const settings = {...options, exact, patience, secret, url: (path) => this.url(path)}
+        const settings = {...options, patience, secret, url: (path) => this.url(path)}
         const writes = new OwnWrites()
         this.#settings = settings
         this.#requests = new Requests(settings, writes)
@@ -94,7 +93,7 @@ export class Gateway {
      * @returns {Promise<any>}
      */
     async ask(method, path, body, options) {
-        const sent = isPlainObject(body) || Array.isArray(body) ? toJson(body) : (body ?? undefined)
+        const sent = isPlainObject(body) || Array.isArray(body) ? toRequestJson(body) : (body ?? undefined)
         return this.#requests.send({...options, method: method.toUpperCase(), path: this.#pathTo(path), body: sent})
     }
 
@@ -127,9 +126,9 @@ export class Gateway {
      * @param {WatchOptions} [options]
      * @returns {() => void}
      */
-    watch(target, changed, {exact = this.#settings.exact, signal} = {}) {
+    watch(target, changed, {signal} = {}) {
         const path = this.#pathTo(target)
-        return subscribeUntil(signal, () => this.#watches.subscribe(path, callbackOf(changed), exact))
+        return subscribeUntil(signal, () => this.#watches.subscribe(path, callbackOf(changed)))
     }
 
     /**
@@ -140,9 +139,9 @@ export class Gateway {
      * @param {WatchOptions} [options]
      * @returns {() => void}
      */
-    watchAll(target, changed, {exact = this.#settings.exact, signal} = {}) {
+    watchAll(target, changed, {signal} = {}) {
         const path = this.#pathTo(target)
-        return subscribeUntil(signal, () => this.#watches.subscribeToAll(path, callbackOf(changed), exact))
+        return subscribeUntil(signal, () => this.#watches.subscribeToAll(path, callbackOf(changed)))
     }
 
     /**

@@ -7,18 +7,29 @@ import {randomKey} from "./secret.js"
 const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /**
- * Like JSON.parse(). With `exact`, a whole number beyond Number.MAX_SAFE_INTEGER becomes a BigInt.
+ * Like JSON.parse(), but a whole number beyond Number.MAX_SAFE_INTEGER becomes a BigInt.
  * @param {string} json
- * @param {{exact?: boolean}} [options]
  * @returns {any}
  */
-export function parseJson(json, {exact = false} = {}) {
-    if (!exact || !/\d{16}/.test(json)) return JSON.parse(json)
+export function parseJson(json) {
+    if (!/\d{16}/.test(json)) return JSON.parse(json)
     const mark = randomKey()
     const isLarge = (/** @type {string} */ token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token))
     const marked = json.replace(stringOrNumber, (token) => (isLarge(token) ? `"${mark}${token}"` : token))
     return JSON.parse(marked, (_, value) =>
         typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value)
+}
+
+/**
+ * True for a Number that is too large to hold each integer, but would fit into a field of 64 bits.
+ * @param {unknown} value
+ */
+export const mayBeRounded = (value) =>
+    typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) <= 2 ** 64
+
+/** @param {unknown} value */
+export function refuseRounded(value) {
+    if (mayBeRounded(value)) throw new RangeError(`The Number ${value} may have lost digits. Pass it as a BigInt.`)
 }
 
 /** @param {ArrayBuffer | Uint8Array} bytes */
@@ -30,11 +41,26 @@ const base64Of = (bytes) => btoa(Array.from(new Uint8Array(bytes), (byte) => Str
  * @param {number} [indent]
  * @returns {string}
  */
-export function toJson(value, indent) {
+export const toJson = (value, indent) => writeJson(value, () => {}, indent)
+
+/**
+ * Like toJson(), for a value that is to be stored.
+ * @param {unknown} value
+ */
+export const toRequestJson = (value) => writeJson(value, refuseRounded)
+
+/**
+ * @param {unknown} value
+ * @param {(part: unknown) => void} check
+ * @param {number} [indent]
+ * @returns {string}
+ */
+function writeJson(value, check, indent) {
     let mark = ""
     /** @type {(this: any, key: string, usual: unknown) => unknown} */
     function replace(key, usual) {
         const given = this[key] // `usual` is the result of toJSON(), if there is one
+        check(usual)
         if (typeof given === "bigint") return (mark ||= randomKey()) + given
         if (typeof given === "number" && !Number.isFinite(given)) return String(given)
         if (given instanceof Date) return given.toISOString() // throws if the date is invalid

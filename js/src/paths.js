@@ -1,4 +1,5 @@
 // Paths: how objects, fields and operations are named in a request.
+import {refuseRounded} from "./json.js"
 
 /** @typedef {string | number | bigint | boolean} Name */
 /** @typedef {string | readonly Name[]} Field A list of names, or a JSON Pointer whose first slash may be left out. */
@@ -6,6 +7,7 @@
 
 /** @param {Name} name */
 function textOfName(name) {
+    refuseRounded(name)
     if (["string", "number", "bigint", "boolean"].includes(typeof name)) return String(name)
     throw new TypeError(`A name in a path is a string or a number, not ${String(name)}.`)
 }

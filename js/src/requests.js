@@ -10,7 +10,6 @@ import {randomKey} from "./secret.js"
 
 /**
  * @typedef {object} RequestOptions
- * @property {boolean} [exact] Read large whole numbers as BigInt.
  * @property {HeadersInit} [headers] More header fields, such as If-Match.
  * @property {AbortSignal} [signal] Ends the waiting. A change may have been made nevertheless.
  */
@@ -59,6 +58,7 @@ export class Requests {
                 return await this.sendOnce({...request, headers}, attempts === 1)
             } catch (error) {
                 if (!mayRepeat(path, error) || attempts >= attemptsMax || Date.now() >= end) throw error
+                if (isChange) markRetry(headers, /** @type {GatewayError} */ (error))
             }
             await sleep(pauseAfter(attempts), signal)
         }
@@ -98,7 +98,7 @@ export class Requests {
      * @returns {Promise<any>}
      */
     async #exchange(request, keepalive) {
-        const {path, exact = this.#settings.exact} = request
+        const {path} = request
         const headers = new Headers(request.headers)
         const secret = this.#settings.secret()
         if (secret && !headers.has("Authorization")) headers.set("Authorization", `Bearer ${secret}`)
@@ -107,7 +107,7 @@ export class Requests {
 
         const {answer, text} = await this.#fetch({...request, headers}, keepalive)
         this.#writes.replace(path, answer.ok ? tokens : [], answer.headers.get("Dunlin-Token"))
-        if (answer.ok) return contentOf(answer, text, exact)
+        if (answer.ok) return contentOf(answer, text)
         const error = errorOf({...problemIn(text), status: answer.status})
         if (!this.#writes.forget(path, tokens, error)) throw error
         if (isBadToken(error)) return this.#exchange(request, keepalive)
@@ -143,6 +143,17 @@ export class Requests {
 }
 
 /**
+ * Marks the next attempts of a change as retries, unless the failed one has surely changed nothing. A retry waits for
+ * all nodes, so it fails while one of them is down.
+ * @param {Headers} headers
+ * @param {GatewayError} error
+ */
+export function markRetry(headers, {status, code}) {
+    const isRefused = status === 429 || (status === 503 && code.startsWith("dunlin.")) || code.endsWith(".too_many")
+    if (!isRefused) headers.set("Dunlin-Retry", "1")
+}
+
+/**
  * @param {string} path
  * @param {unknown} error
  */
@@ -163,12 +174,11 @@ const mostBytesOf = (body = "") =>
  * Returns the JSON of an answer, or null if it has none.
  * @param {Response} answer
  * @param {string} text
- * @param {boolean} exact
  */
-function contentOf(answer, text, exact) {
+function contentOf(answer, text) {
     const isJson = text.startsWith("{") || (text !== "" && /[/+]json\b/.test(answer.headers.get("Content-Type") ?? ""))
     try {
-        return isJson ? parseJson(text, {exact}) : null
+        return isJson ? parseJson(text) : null
     } catch (cause) {
         throw clientError("no_answer", "The answer is not complete JSON.", cause)
     }

@@ -8,6 +8,7 @@ import {applyEdit, editsBetween, hasEffect, joinEdits, splitsPair, transformEdit
 import {GatewayError, callSafely, clientError, isBadToken, isTemporary, isTimedOut} from "./errors.js"
 import {pauseAfter, sleep} from "./pauses.js"
 import {convertEdit, offsetAt, positionAt, surrogatePairs} from "./positions.js"
+import {markRetry} from "./requests.js"
 import {randomKey} from "./secret.js"
 
 /** @import {Edit} from "./edits.js" */
@@ -176,7 +177,8 @@ export class SharedText {
     async #sendUntilAnswered(edit) {
         const inCodePoints = convertEdit(this.#confirmed, edit, positionAt, surrogatePairs)
         const body = JSON.stringify({version: this.#version, ...inCodePoints})
-        const request = {method: "PATCH", path: this.#path, body, headers: {"Idempotency-Key": randomKey()}}
+        const headers = new Headers({"Idempotency-Key": randomKey()})
+        const request = {method: "PATCH", path: this.#path, body, headers}
         const end = Date.now() + this.#links.patience
         for (let attempts = 1, isTold = false; ; ++attempts) {
             try {
@@ -186,6 +188,7 @@ export class SharedText {
             } catch (error) {
                 if (!(error instanceof GatewayError) || !mayPass(error) || this.#isVersionLost(error)) throw error
                 if (Date.now() >= end && this.#isStopped) throw error
+                markRetry(headers, error)
                 if (Date.now() >= end && !isTold) {
                     isTold = true
                     this.#tell(clientError("not_saved", `Edits are not saved yet. ${error.message} Retrying.`, error))
@@ -216,7 +219,7 @@ export class SharedText {
         this.#missed = undefined
         /** @type {import("./watches.js").Changed} */
         const heard = (report, error) => (error ? this.#watchFailed(error) : this.#reported(report))
-        this.#endWatch = this.#links.watches.subscribe(target, heard, false)
+        this.#endWatch = this.#links.watches.subscribe(target, heard)
         endPrevious() // only now, because the connection is closed with its last watch
     }
 

@@ -1,6 +1,6 @@
 // Shared value: one element of a map of ephemerals or of a presence, which lasts as long as this client is connected.
 import {callSafely} from "./errors.js"
-import {toJson} from "./json.js"
+import {toRequestJson} from "./json.js"
 import {sleep} from "./pauses.js"
 
 /** @import {GatewayError} from "./errors.js" */
@@ -8,6 +8,9 @@ import {sleep} from "./pauses.js"
 /** @import {Watches} from "./watches.js" */
 
 const sharePauseMs = 30 // between two requests
+
+/** @param {unknown} error */
+const isBadValue = (error) => error instanceof TypeError || error instanceof RangeError
 
 export class SharedValue {
     #requests
@@ -44,7 +47,7 @@ export class SharedValue {
             if (error) failed(error)
             else if (isFirst || !state.exists) this.set(this.#value)
         }
-        this.#unsubscribe = watches.subscribe(`${path}?holds=${encodeURIComponent(pointer)}`, changed, false)
+        this.#unsubscribe = watches.subscribe(`${path}?holds=${encodeURIComponent(pointer)}`, changed)
     }
 
     /**
@@ -72,11 +75,11 @@ export class SharedValue {
             this.#isDue = false
             let pause = sharePauseMs
             try {
-                const body = toJson([{op: this.#operation, path: this.#pointer, value: this.#value}])
+                const body = toRequestJson([{op: this.#operation, path: this.#pointer, value: this.#value}])
                 const request = {method: "PATCH", path: this.#path, body, headers: {Prefer: "return=minimal"}}
                 await this.#requests.sendOnce(request, false)
             } catch (/** @type {any} */ error) {
-                const isRefused = error instanceof TypeError || (error.status >= 400 && error.status < 429)
+                const isRefused = isBadValue(error) || (error.status >= 400 && error.status < 429)
                 if (isRefused) callSafely(this.#failed, error)
                 else [this.#isDue, pause] = [true, 1000]
             }

@@ -12,7 +12,7 @@ import {pauseAfter} from "./pauses.js"
 /** @import {Requests} from "./requests.js" */
 
 /** @typedef {(state: any, error: GatewayError | undefined, isFirst: boolean) => void} Changed */
-/** @typedef {{changed: Changed, exact: boolean, isTold: boolean}} Subscriber */
+/** @typedef {{changed: Changed, isTold: boolean}} Subscriber */
 /**
  * @typedef {object} Watch
  * @property {string} target
@@ -56,11 +56,10 @@ export class Watches {
      * Returns a function that ends the subscription.
      * @param {string} target
      * @param {Changed} changed
-     * @param {boolean} exact
      */
-    subscribe(target, changed, exact) {
+    subscribe(target, changed) {
         if (this.connection.state === "idle") this.connection.open()
-        const subscriber = {changed, exact, isTold: false}
+        const subscriber = {changed, isTold: false}
         const known = this.#all.get(target)
         /** @type {Watch} */
         const watch = known ?? {target, subscribers: new Set(), tokens: [], failures: 0}
@@ -81,9 +80,8 @@ export class Watches {
      * Calls `changed` with all objects of a type, as soon as they are listed and after each change.
      * @param {string} target
      * @param {(objects: Map<string, any>, error?: GatewayError) => void} changed
-     * @param {boolean} exact
      */
-    subscribeToAll(target, changed, exact) {
+    subscribeToAll(target, changed) {
         let objects = new Map(), shown = objects
         /** @type {Changed} */
         const collect = (state, error, isFirst) => {
@@ -94,7 +92,7 @@ export class Watches {
             if (state.listed) shown = objects
             if (shown === objects) changed(shown)
         }
-        return this.subscribe(`${target}${target.includes("?") ? "&" : "?"}listed`, collect, exact)
+        return this.subscribe(`${target}${target.includes("?") ? "&" : "?"}listed`, collect)
     }
 
     /** Moves all watches to a new socket, also those that were refused. */
@@ -133,7 +131,7 @@ export class Watches {
         if (message.error) return this.#fail(watch, message.error)
         if (message.patch) {
             if (!watch.last) return this.reconnect()
-            const [{state}, {patch}] = [watch.last, json].map((text) => parseJson(text, {exact: true}))
+            const [{state}, {patch}] = [watch.last, json].map(parseJson)
             json = toJson({state: patched(state, patch)})
         }
         const isFirst = !watch.last
@@ -194,7 +192,7 @@ function forEachSubscriber({subscribers}, visit) {
  */
 function tellState(subscriber, json, isFirst) {
     subscriber.isTold = true
-    callSafely(subscriber.changed, parseJson(json, subscriber).state, undefined, isFirst)
+    callSafely(subscriber.changed, parseJson(json).state, undefined, isFirst)
 }
 
 /**

@@ -22,6 +22,19 @@ test("a change is repeated with its key after a lost answer, a 502 and silence, 
     assert.ok(requests.every(({key, headers}) => key === requests[0].key && headers.get("Prefer") === "repeat=current"))
 })
 
+test("a retry is marked from the first attempt on that may have made the change", async (t) => {
+    const {gateway, requests, pass} = fakeNetwork(t)
+    const changed = gateway.change(home, visit), stopped = {code: "dunlin.node.stopped"}
+    for (const answer of [[429, {}], [503, stopped], [503, "<html>A proxy</html>"], [503, stopped]]) {
+        const count = requests.length
+        await requests.at(-1).answer(...answer)
+        while (requests.length === count) await pass(100)
+    }
+    await requests[4].answer(200, {})
+    await changed
+    assert.deepEqual(requests.map(({headers}) => headers.get("Dunlin-Retry")), [null, null, null, "1", "1"])
+})
+
 test("repeating ends with the patience, or with the signal", async (t) => {
     const {gateway, requests, pass} = fakeNetwork(t, {patience: 20_000})
     const failed = errorOf(gateway.change(home, visit))

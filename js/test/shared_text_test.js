@@ -46,6 +46,7 @@ test("a long outage is told once, and the edit is saved afterwards with its firs
     const attempts = requests.filter(({method}) => method === "PATCH")
     await attempts.at(-1).answer(200, {version: "v2"})
     assert.deepEqual([text.status, new Set(attempts.map(({key}) => key)).size], ["saved", 1])
+    assert.deepEqual(attempts.map(({headers}) => headers.has("Dunlin-Retry")), attempts.map((_, n) => n > 0))
 })
 
 test("if a version is lost, only unconfirmed edits move to the text that is read anew", async (t) => {

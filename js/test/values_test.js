@@ -3,12 +3,22 @@ import {test} from "node:test"
 import {Gateway, parseJson, pathOf, toJson} from "../src/index.js"
 import {fakeNetwork} from "./fakes.js"
 
-test("exact reading makes a BigInt only of whole numbers that a number cannot hold", () => {
+test("reading makes a BigInt only of whole numbers that a number cannot hold", () => {
     const json = String.raw`{"id":369553424691494913,"low":-9007199254740992,"safe":9007199254740991,
         "real":0.123456789012345678,"large":12345678901234567e3,"text":"\"369553424691494913\\","12345678901234567":1}`
-    assert.deepEqual(parseJson(json, {exact: true}),
-        {...JSON.parse(json), id: 369553424691494913n, low: -9007199254740992n})
-    assert.deepEqual(parseJson(json), JSON.parse(json))
+    assert.deepEqual(parseJson(json), {...JSON.parse(json), id: 369553424691494913n, low: -9007199254740992n})
+})
+
+test("a response keeps the digits of an id, and a Number that may have lost some is not sent", async (t) => {
+    const {gateway, requests} = fakeNetwork(t), home = "/v1/main/page/a"
+    const read = gateway.get(home)
+    await requests[0].answer(200, '{"id":1234567890123456789}')
+    const {id} = await read
+    await assert.rejects(gateway.change(home, ["set", "id", Number(id)]), /as a BigInt/)
+    await assert.rejects(gateway.change(home, ["add", ["votes", Number(id)], 1]), /as a BigInt/)
+    assert.throws(() => pathOf("v1", "main", "page", Number(id)), RangeError)
+    gateway.change(home, ["set", "id", id], ["set", "ratio", 1e300])
+    assert.match(requests[1].body, /"value":1234567890123456789}.*"value":1e\+300}/)
 })
 
 test("values that JSON.stringify() loses or refuses are written as the gateway reads them", () => {
@@ -22,7 +32,7 @@ test("values that JSON.stringify() loses or refuses are written as the gateway r
 test("operations, fields and targets may have several forms", (t) => {
     const {gateway, requests} = fakeNetwork(t)
     gateway.change("/v1/main/page/a", ["add", ["votes", 7], 1])
-    gateway.change("v1/main/page/a", ["add", "votes/7", 1], {exact: true})
+    gateway.change("v1/main/page/a", ["add", "votes/7", 1], {headers: {}})
     gateway.change(gateway.url("/v1/main/page/a"), [["add", ["votes", 7n], 1n]])
     gateway.change(pathOf("v1", "main", "page", "a"), {op: "add", path: "/votes/7", value: 1})
     gateway.ask("patch", "/v1/main/page/a", [{op: "add", path: "/votes/7", value: 1}])

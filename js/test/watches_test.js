@@ -43,7 +43,7 @@ test("a socket that answers pings is kept, and a silent one is replaced within 3
     assert.deepEqual([heard, sockets.map(({readyState}) => readyState)], [[], [3, 3]])
 })
 
-test("each subscriber of an object gets the whole state, as exact as it wants, even if another one throws", (t) => {
+test("each subscriber of an object gets the whole state, with all digits, even if another one throws", (t) => {
     const {gateway, sockets} = fakeNetwork(t)
     const reported = t.mock.method(console, "error", () => {})
     gateway.watch(home, (state) => {
@@ -53,7 +53,7 @@ test("each subscriber of an object gets the whole state, as exact as it wants, e
     const early = record(gateway, home)
     sockets[0].accept()
     sockets[0].say(`{"watch":"${home}","state":{"id":9007199254740993}}`)
-    assert.deepEqual([early, record(gateway, home, {exact: true})], [[{id: 2 ** 53}], [{id: 9007199254740993n}]])
+    assert.deepEqual([early, record(gateway, home)], Array(2).fill([{id: 9007199254740993n}]))
     assert.deepEqual([sockets[0].sent.length, reported.mock.callCount()], [1, 1])
 })
 

@@ -73,7 +73,7 @@ describe("several nodes", {concurrency: true}, () => {
 
 describe("values and tokens", {concurrency: true}, () => {
     test("large ids, time points and numbers that are not finite arrive as they are", async (t) => {
-        const [node] = await startNodes(t, 1), client = clientOf(node, {exact: true})
+        const [node] = await startNodes(t, 1), client = clientOf(node)
         const id = 369553424691494913n, seen = new Date("2026-01-02T03:04:05.678Z")
         const page = await client.change(home, ["insert", "ids", id], ["add", ["votes", id], 1], ["set", "seen", seen],
             ["set", "ratio", -Infinity])

@@ -13,10 +13,10 @@ import {Gateway, GatewayError, pathOf, type Operation, type TextStatus} from "du
 // @ts-expect-error: this package comes without types
 import WebSocket from "ws"
 
-const gateway = new Gateway("${url}", {exact: true, WebSocket})
+const gateway = new Gateway("${url}", {WebSocket})
 const home: string = pathOf("v1", "main", "page", "home")
 const insert: Operation = ["insert", ["ids"], 369553424691494913n]
-await gateway.change(home, insert, ["add", "visits", 1], {exact: false})
+await gateway.change(home, insert, ["add", "visits", 1], {headers: {}})
 const stop = gateway.watchAll("/v1/main/page", (pages: Map<string, {ids: bigint[]}>, error?: GatewayError) => {
     console.log(error?.status ?? pages.get("home")?.ids[0])
     stop()

@@ -100,4 +100,4 @@ export function spanText(seconds) {
 }
 
 export const timeText = (ms) => new Date(ms).toLocaleString(undefined, {dateStyle: "medium", timeStyle: "medium"})
-export const numberText = (n) => Number(n).toLocaleString()
+export const numberText = (n) => (typeof n === "bigint" ? n : Number(n)).toLocaleString()

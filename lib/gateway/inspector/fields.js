@@ -58,7 +58,7 @@ class DescriptionReader {
             depth += Number("[{".includes(token)) - Number("]}".includes(token))
             text += token
         } while (depth && this.#tokens.length)
-        return parseJson(text, {exact: true})
+        return parseJson(text)
     }
 
     /** @type {<T>(end: string, read: () => T) => T[]} */

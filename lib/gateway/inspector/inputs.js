@@ -2,7 +2,7 @@
 // of JavaScript, which would round them.
 import {button, el} from "./dom.js"
 import {isProse} from "./fields.js"
-import {parseJson, toJson} from "./gateway.js"
+import {mayBeRounded, parseJson, toJson} from "./gateway.js"
 import {picker} from "./picker.js"
 import {durationOf, durationText, localTimeOf, msOf, msOfDate, nsInMs, onWallClock, storedDate} from "./times.js"
 import {hexOf, scalarText} from "./values.js"
@@ -35,7 +35,7 @@ function wholeNumberOf(text) {
 function numberOf(text) {
     if (/^(NaN|-?Infinity)$/.test(text)) return text
     if (!text.trim() || !Number.isFinite(Number(text))) throw new Error(`"${text}" is not a number such as 12.5.`)
-    return Number(text)
+    return mayBeRounded(Number(text)) ? BigInt(Number(text)) : Number(text)
 }
 
 /** @param {string} text A comma may be meant as a point, or may separate thousands. So it is refused. */
@@ -48,7 +48,7 @@ function decimalOf(text) {
 /** @param {string} text */
 function jsonOf(text) {
     try {
-        return parseJson(text, {exact: true})
+        return parseJson(text)
     } catch (cause) {
         throw new Error(`This is not JSON: ${/** @type {Error} */ (cause).message}`, {cause})
     }

@@ -91,7 +91,7 @@ export class Model {
 
     /** @param {string} rest What follows the path of the type. */
     get(rest) {
-        return this.gateway.get(this.path + rest, {exact: true, signal: this.ended})
+        return this.gateway.get(this.path + rest, {signal: this.ended})
     }
 
     /** @type {(filter: object, parameters: string) => Promise<any>} */

@@ -18,7 +18,7 @@ async function fetchFromApplication(url, init) {
     return Response.json({detail: "You are not logged in. Log in again in another tab."}, {status: 403})
 }
 
-/** A mounted page repeats no change, because another worker might make it a second time. */
+/** A mounted page repeats no request, because each one that waits takes a worker from the application. */
 export const ownGateway = () => (isMounted
     ? new Gateway(ownUrl.origin, {fetch: fetchFromApplication, patience: 0, token: ""})
     : new Gateway(new URL("..", ownUrl)))

@@ -103,7 +103,7 @@ const ownedKinds = {owner: "name", queue: "queue", every: "periodic work"}
 const ownedTable = () => table("Owned by this node", [
     {title: "Owned by this node", text: ([key]) => key.slice(key.indexOf("/") + 1)},
     {title: "Kind", text: ([key]) => ownedKinds[key.split("/")[0]] ?? ""},
-    {title: "Token", text: ([, token]) => token, number: true},
+    {title: "Token", text: ([, token]) => String(token), number: true},
 ], ([key]) => key)
 
 /// Only the node that runs a queue counts its jobs.

@@ -99,15 +99,14 @@ function controls(model, key, rights) {
 function follow({gateway, ended}, path, changed, failed) {
     let last, changes = 0
     async function poll() {
-        const before = changes, now = await gateway.get("/inspector" + path, {exact: true, signal: ended})
+        const before = changes, now = await gateway.get("/inspector" + path, {signal: ended})
         if (before === changes) changed((last = now))
     }
     if (isMounted) repeat(poll, ended, failed)
-    else gateway.watch("/inspector" + path, (now, error) => (error ? failed(error) : changed(now)),
-        {exact: true, signal: ended})
+    else gateway.watch("/inspector" + path, (now, error) => (error ? failed(error) : changed(now)), {signal: ended})
     return async (operation) => {
         // Without the condition, a change would bring back an object that somebody has just erased.
-        const value = await gateway.change("/v1" + path, operation, {exact: true, headers: {"If-Match": "*"}})
+        const value = await gateway.change("/v1" + path, operation, {headers: {"If-Match": "*"}})
         ++changes
         if (isMounted) changed({...last, value})
     }

@@ -122,7 +122,7 @@ export class ObjectPages {
     async #read({target}, withObjects, search = this.#search) {
         const {gateway, ended} = this.#model
         const more = (withObjects ? "&objects" : "") + (this.#scans(search) ? `&deadline=${scanPatienceMs}` : "")
-        const found = asListing(await gateway.get(target + more, {signal: ended, exact: true}))
+        const found = asListing(await gateway.get(target + more, {signal: ended}))
         await this.#model.readDefaults(found.keys)
         return {...found, next: found.next?.replace(/([?&])objects&/, "$1") ?? null}
     }

@@ -143,7 +143,7 @@ export class ObjectTable {
         row.stop = gateway.watch(path + pathOf(key), (state, error) => {
             Object.assign(row, {state, problem: error?.detail})
             this.#drawSoon()
-        }, {exact: true})
+        })
         return row
     }
 

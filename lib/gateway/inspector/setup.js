@@ -39,7 +39,7 @@ export class Setup {
 
     /** @param {Gateway} gateway */
     static async read(gateway) {
-        return new Setup(await gateway.get("inspector/setup", {exact: true}).catch(nothingIfForbidden))
+        return new Setup(await gateway.get("inspector/setup").catch(nothingIfForbidden))
     }
 
     /**

@@ -20,7 +20,7 @@ async function readUsage({gateway, space, type}, signal, progress) {
     /** @type {Usage} */
     const sum = {objects: 0, bytes: 0}
     for (let cursor = ""; ;) {
-        const step = await gateway.get(`v1${pathOf(space, type)}?usage${cursor}`, {signal, exact: true})
+        const step = await gateway.get(`v1${pathOf(space, type)}?usage${cursor}`, {signal})
         for (const {objects, bytes} of Object.values(step.types)) {
             sum.objects += objects
             sum.bytes += bytes
