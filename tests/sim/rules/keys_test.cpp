@@ -38,8 +38,8 @@ awaitable<void> sign_up(node& n, std::string key, std::size_t caller, std::optio
 }
 
 std::string json_of(std::size_t caller) {
-    auto const of = "of " + std::to_string(caller);
-    return R"({"credit":10,"page":"","password":")" + of + R"(","phone":")" + (caller ? of : "") + "\"}";
+    auto const of = "\"of " + std::to_string(caller) + '"';
+    return R"({"password":)" + of + R"(,"phone":)" + (caller ? of : "null") + R"(,"credit":10,"page":null})";
 }
 
 struct three_nodes {
@@ -198,7 +198,7 @@ TEST(erased_object, can_be_written_again_without_its_hidden_rest_and_outlasts_a_
     t.heal();
     t.c.advance(2min);
     for (std::size_t i = 0; i < 3; ++i)
-        EXPECT_EQ(t.shown(i, "ada"), R"({"credit":0,"page":"","password":"","phone":"new"})");
+        EXPECT_EQ(t.shown(i, "ada"), R"({"password":null,"phone":"new","credit":0,"page":null})");
 }
 
 TEST(erased_object, that_is_written_in_the_same_turn_exists_and_a_rollback_undoes_the_erase) {
@@ -209,7 +209,7 @@ TEST(erased_object, that_is_written_in_the_same_turn_exists_and_a_rollback_undoe
     EXPECT_EQ(t.shown(1, "ada"), json_of(0));
     t.with(0, "ada", [](ref<login> const& one) { return one.erase(), one->phone = "new", 0; });
     t.c.advance(2min);
-    EXPECT_EQ(t.shown(1, "ada"), R"({"credit":0,"page":"","password":"","phone":"new"})");
+    EXPECT_EQ(t.shown(1, "ada"), R"({"password":null,"phone":"new","credit":0,"page":null})");
 }
 
 TEST(erased_object, of_a_type_that_is_only_opened_keeps_a_concurrent_write) {
