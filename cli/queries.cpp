@@ -102,7 +102,7 @@ int query(call const& c) {
     auto left = c.number("--limit", c.wants_json && !counts ? UINT64_MAX : 100, 1, counts ? 10'000 : UINT64_MAX);
     auto node = c.connect();
     auto const ask = [&] {
-        asked["limit"] = left;
+        if (!counts || c.has("--limit")) asked["limit"] = left;
         return node.json({"query", c.space(), c.words[1], boost::json::serialize(asked)});
     };
     if (c.has("--count") || c.has("--explain")) return print_json(ask());

@@ -88,7 +88,8 @@ public:
                                                                                      body().ranking_of(std::move(key)));
     }
     template <class Token = default_token> auto read(Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, index_page)>(std::forward<Token>(token), body().reading());
+        return wait_for<void(boost::system::error_code, index_page)>(std::forward<Token>(token),
+                                                                     body().reading_uncut());
     }
     template <class Token = default_token> auto count(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), body().counting());

@@ -125,8 +125,8 @@ public:
     /// A job is done when `run` returns, and has failed if it throws. Throws bad_call if it is called twice.
     void work(handler run, job_options const& o = job_options()) const;
 
-    /// Up to `limit` jobs that were set aside. It reads all jobs of the node.
-    template <class Token = default_token> auto failed(std::size_t limit = 1000, Token&& token = Token()) const {
+    /// The jobs that were set aside, or the first `limit` of them. It reads all jobs of the node.
+    template <class Token = default_token> auto failed(std::size_t limit = SIZE_MAX, Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::vector<queued_job>)>(std::forward<Token>(token),
                                                                                   listing_failed(limit));
     }

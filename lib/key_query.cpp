@@ -1,6 +1,7 @@
 #include "key_query.hpp"
 #include "../net/explain.hpp"
 #include "node/node_body.hpp"
+#include "query_body.hpp"
 #include "service/calls/keys.hpp"
 #include "service/in_shards/shards_place.hpp"
 #include "service/in_space/space_place.hpp"
@@ -109,11 +110,17 @@ query_scope key_query::scope_for(waiter const& who) const {
 }
 
 call_start<key_page> key_query::reading() const {
-    return [all = *this](auto who) {
-        service::keys_request const r{all.type_, all.prefix_, all.after_, all.with_objects_, all.limit_};
+    call_start<key_page> listing = [all = *this](auto who) {
+        service::keys_request const r{all.type_, all.prefix_, all.after_, all.with_objects_,
+                                      all.limit_ ? all.limit_ : results_max};
         auto const in = all.scope_for(*who);
         service::spawned_call<key_page>(in.executor(), [in, r] { return service::list_keys(in, r); })(std::move(who));
     };
+    if (limit_) return listing;
+    return converted<key_page>(std::move(listing), [type = type_](boost::system::error_code& ec, key_page page) {
+        if (page.has_more) ec = too_many_results(type, !page.objects.empty());
+        return ec ? key_page() : std::move(page);
+    });
 }
 
 call_start<std::size_t> key_query::counting() const {

@@ -90,9 +90,9 @@ public:
     key_query prefix(std::string_view bytes) const;
     /// Begins behind this key, which need not exist.
     key_query after(std::string_view key) const;
-    /// At most `n` keys; 0 counts as 1. The default is 100.
+    /// At most `n` keys; 0 counts as 1. Without a limit, read() gives all, and fails with bad_call above 100,000.
     key_query limit(std::size_t n) const;
-    /// Also returns the objects. A page then ends early if they have more than 4 MiB.
+    /// Also returns the objects. If they have more than 4 MiB, a page with a limit ends early, and one without fails.
     key_query with_objects() const;
 
     ///@{
@@ -115,7 +115,7 @@ private:
     query_scope scope_;
     struct_ops const* declared_ = nullptr;
     std::string type_, prefix_, after_;
-    std::size_t limit_ = 100;
+    std::size_t limit_ = 0; // none
     bool with_objects_ = false;
 
     query_scope scope_for(waiter const& who) const;

@@ -24,7 +24,8 @@
 // Concurrent  A query shows what this node has seen. Nodes that have seen the same changes give the same answer.
 // Cost        With n objects, a page takes O(log n + rows). Its total, skip() and a rank pass the rows that they count,
 //             unless the index is in memory.
-// Bounds      A page has 100 rows if you set no limit. ranking::has_more() says whether more follow.
+// Bounds      Without a limit, a read returns all rows, and fails with bad_call if there are more than 100,000. A watch
+//             needs a limit.
 // Errors      Without a data file, a query fails with memory_full if the indexes need more than half of the memory.
 // Shards      In a sharded space, a query merges the rows of all shards. local() and rank() give nothing there.
 // Threads     Use it on the executor of the space.
@@ -160,16 +161,17 @@ template <class V> class count_query {
 public:
     explicit count_query(query_body what) : what_(std::move(what)) {}
 
-    /// Returns at most `n` values. The default is 100.
+    /// Returns at most `n` values.
     count_query limit(std::size_t n) const {
         auto other = *this;
         other.what_.range().limit = n;
+        other.what_.has_limit = true;
         return other;
     }
     /// The most frequent value comes first. Values with equal counts are in their own order.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, value_counts<V>)>(std::forward<Token>(token),
-                                                                          what_.reading_exactly());
+                                                                          what_.reading_uncut_exactly());
     }
 };
 
@@ -463,7 +465,7 @@ public:
         });
     }
 
-    /// Returns at most `n` rows. The default is 100.
+    /// Returns at most `n` rows.
     query limit(std::size_t n) const {
         return with([&](query_builder& q) { q.limit(n); });
     }
@@ -484,7 +486,8 @@ public:
     query without_total() const {
         return with([](query_builder& q) { q.wish.page.wants_total = false; });
     }
-    /// read() also returns the objects as JSON. A page then ends early if they have more than 4 MiB.
+    /// read() also returns the objects as JSON. If they have more than 4 MiB, a page with a limit ends early, and one
+    /// without fails.
     query with_json() const {
         return with([](query_builder& q) { q.with_json = true; });
     }
@@ -513,16 +516,16 @@ public:
     /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
     /// started, and waits for the first synchronisation, as open() does.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading());
+        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading_uncut());
     }
     ///@{
-    /// Like read(), but returns a snapshot_page. Without limit(), it raises an alarm if more than its 100 rows follow.
-    awaitable<page_of_objects> page() const { return read_page(load_page_or_warn(what())); }
+    /// Like read(), but returns a snapshot_page.
+    awaitable<page_of_objects> page() const { return read_page(load_shared_page(what())); }
     template <class Token> auto page(Token&& token) const {
         return with_token(what().scope().executor(), page(), std::forward<Token>(token));
     }
     ///@}
-    /// Reports the rows now, and again whenever they have changed.
+    /// Reports the rows now, and again whenever they have changed. It needs limit().
     query_watch<value_type> watch() const { return query_watch<value_type>(what()); }
 };
 

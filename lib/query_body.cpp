@@ -43,6 +43,13 @@ template <class Value, class F> call_start<Value> from_exact_page(call_start<ind
     });
 }
 
+/// The total may be from an earlier moment than the rows, so has_more() alone does not prove a cut.
+bool is_cut(index_page const& page) {
+    std::size_t bytes = 0;
+    for (auto const& json : page.objects) bytes += json.size();
+    return page.has_more() && (page.rows.size() >= results_max || bytes > service::in_space::page_bytes_max);
+}
+
 index_range range_for_rank(index_range range, std::string key) {
     range.result = index_result::rank;
     range.after = index_row{std::move(key), {}};
@@ -117,6 +124,12 @@ awaitable<std::optional<std::size_t>> count_rank(query_body query, std::vector<s
 
 } // namespace
 
+boost::system::error_code too_many_results(std::string_view type, bool with_json) {
+    return reworded(node_errc::bad_call, "this query of '" + printable(type) + "' has more than 100,000 results" +
+                                             (with_json ? ", or more than 4 MiB of JSON" : "") +
+                                             "; give it a limit, or loop over it");
+}
+
 query_body::query_body(query_scope in, struct_ops const& type, query_plan plan)
     : scope_(std::move(in).for_type(type)), type_(&type), plan_(std::move(plan)) {
     if (scope_.is_direct() && plan_.origin != row_origin::scan && !plan_.shape.examined) {
@@ -183,10 +196,12 @@ awaitable<loaded_page> load_page(query_body of) {
     loaded_page page;
     if (service::may_join(of.scope())) co_await service::join(of);
     if (auto rows = of.answer_now()) {
+        of.require_uncut(*rows);
         page.rows = std::move(*rows);
         if (load_objects_at_once(of, page)) co_return page;
     } else {
-        page.rows = co_await wait_for<void(boost::system::error_code, index_page)>(default_token(), of.reading());
+        auto reading = wait_for<void(boost::system::error_code, index_page)>(default_token(), of.reading_uncut());
+        page.rows = co_await std::move(reading);
     }
     std::vector<std::string> keys;
     keys.reserve(page.rows.rows.size());
@@ -196,18 +211,13 @@ awaitable<loaded_page> load_page(query_body of) {
     co_return page;
 }
 
-awaitable<std::shared_ptr<loaded_page>> load_page_or_warn(query_body of) {
-    auto page = co_await load_page(of);
-    if (!of.has_limit && page.rows.has_more()) of.warn_of_cut();
+awaitable<std::shared_ptr<loaded_page>> load_shared_page(query_body of) {
+    auto page = co_await load_page(std::move(of));
     co_return std::make_shared<loaded_page>(std::move(page));
 }
 
-void query_body::warn_of_cut() const {
-    node_alarm warning("page() has returned only the first 100 objects of '" + printable(type_->name()) +
-                           "'; call limit(), or loop over objects()",
-                       severity::warning, "page of " + type_->name());
-    warning.kind = alarm_kind::setting;
-    scope_.storage().beside(scope_).body()->context().setup.alarm(warning);
+void query_body::require_uncut(index_page const& page) const {
+    if (!has_limit && is_cut(page)) throw boost::system::system_error(too_many_results(type_->name(), with_json));
 }
 
 static bool serves_at_once(query_scope const& in) { return in.is_direct() && rules::serves_at_once(in.in()); }
@@ -217,7 +227,9 @@ std::optional<index_page> query_body::answer_now() const {
 }
 
 std::optional<index_page> query_body::answer_at_once() const {
-    return !with_json && serves_at_once(scope_) ? at_once() : std::nullopt;
+    auto page = !with_json && serves_at_once(scope_) ? at_once() : std::nullopt;
+    if (page) require_uncut(*page);
+    return page;
 }
 
 query_body query_body::unnumbered() const {
@@ -235,7 +247,9 @@ std::optional<index_page> query_body::shown(std::optional<index_page> page) cons
 std::optional<index_page> query_body::local() const {
     if (service::must_join(scope_, *type_)) return std::nullopt; // as in a transaction
     if (plan_.numbered) return shown(unnumbered().local());
-    return index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
+    auto page = index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
+    if (page) require_uncut(*page);
+    return page;
 }
 
 std::optional<index_page> query_body::at_once() const {
@@ -272,6 +286,18 @@ call_start<index_page> query_body::reading() const {
 
 call_start<index_page> query_body::reading_exactly() const {
     return from_exact_page<index_page>(reading(), [](index_page page) { return page; });
+}
+
+call_start<index_page> query_body::reading_uncut() const {
+    if (has_limit) return reading();
+    return converted<index_page>(reading(), [type = type_](boost::system::error_code& ec, index_page page) {
+        if (is_cut(page)) ec = too_many_results(type->name(), !page.objects.empty());
+        return ec ? index_page() : std::move(page);
+    });
+}
+
+call_start<index_page> query_body::reading_uncut_exactly() const {
+    return from_exact_page<index_page>(reading_uncut(), [](index_page page) { return page; });
 }
 
 call_start<std::size_t> query_body::counting() const {
@@ -318,6 +344,9 @@ void query_body::require_watchable() const {
     if (plan_.shape.examined)
         throw_bad_call("a watch follows only equal values, lists and bounds of indexed fields, with one order; watch "
                        "the type, and run this query again");
+    if (!has_limit)
+        throw_bad_call("a watch of '" + printable(type_->name()) +
+                       "' reports all its rows after each change, so it needs a limit; write limit(100).watch()");
 }
 
 call_start<std::optional<index_page>> query_body::next(std::shared_ptr<reported_page> const& last) const {

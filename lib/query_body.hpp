@@ -10,6 +10,10 @@ struct index_name;
 class page_watch;
 } // namespace sharding
 
+/// A read without a limit returns at most so many results. If there are more, it fails with too_many_results().
+constexpr std::size_t results_max = 100'000;
+boost::system::error_code too_many_results(std::string_view type, bool with_json);
+
 /// The page that the watch of a query returned last.
 struct reported_page {
     index_page page;
@@ -78,8 +82,11 @@ public:
     std::optional<index_page> at_once() const;
     std::optional<std::size_t> rank(std::string_view key) const;
     call_start<index_page> reading() const;
-    /// These three fail with object_unknown if the answer would not be exact.
+    /// For a program: like reading(), but with the check of require_uncut().
+    call_start<index_page> reading_uncut() const;
+    /// These four fail with object_unknown if the answer would not be exact.
     call_start<index_page> reading_exactly() const;
+    call_start<index_page> reading_uncut_exactly() const;
     call_start<std::size_t> counting() const;
     call_start<std::optional<std::size_t>> ranking_of(std::string key) const;
     call_start<std::optional<index_page>> next(std::shared_ptr<reported_page> const& last) const;
@@ -91,12 +98,13 @@ public:
     bool has_joins() const { return plan_.shape.examined && plan_.shape.examined->where.has_join(); }
     /// The size of the next page of a loop. It grows if each page may have to examine all selected objects again.
     std::size_t rows_at_once(std::size_t last) const;
-    void warn_of_cut() const;
+    /// Throws too_many_results() if the page lacks rows although the caller has set no limit.
+    void require_uncut(index_page const& page) const;
     /// Throws bad_call if next() would.
     void require_watchable() const;
     /// Like at_once(), but only if read() would give the same without waiting.
     std::optional<index_page> answer_now() const;
-    /// The same for a caller that lets other work run by itself.
+    /// The same for a program that lets other work run by itself. It calls require_uncut().
     std::optional<index_page> answer_at_once() const;
     /// Without fields, it iterates over all objects.
     std::shared_ptr<iteration_place> begin_iteration() const;
@@ -115,9 +123,8 @@ private:
 awaitable<loaded_page> load_page(query_body of);
 /// The same, if answer_at_once() has the rows, and their objects are in memory.
 std::optional<loaded_page> load_page_at_once(query_body const& of);
-/// The same, but without a limit it raises an alarm if more rows follow. The pointer spares programs compiling the
-/// destructor of a page.
-awaitable<std::shared_ptr<loaded_page>> load_page_or_warn(query_body of);
+/// load_page() with a pointer, which spares programs compiling the destructor of a page.
+awaitable<std::shared_ptr<loaded_page>> load_shared_page(query_body of);
 /// Leaves out the snapshots that are empty, or do not meet the conditions.
 awaitable<std::vector<pinned>> only_selected(query_plan plan, awaitable<std::vector<pinned>> loading);
 

@@ -9,7 +9,9 @@
 
 namespace dunlin {
 
-query_builder::query_builder(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(&type) {}
+query_builder::query_builder(query_scope in, struct_ops const& type) : scope_(std::move(in)), type_(&type) {
+    wish.page.limit = results_max;
+}
 query_builder::query_builder(query_builder const&) = default;
 query_builder::query_builder(query_builder&&) noexcept = default;
 query_builder& query_builder::operator=(query_builder const&) = default;

@@ -30,12 +30,12 @@ awaitable<std::vector<pinned>> next_snapshots(query_body query, std::shared_ptr<
 
 index_page rows_of(link const& db, query_builder const& query) {
     auto const at = db.get();
-    return at->result([&] { return body_of(*at, query).reading(); });
+    return at->result([&] { return body_of(*at, query).reading_uncut(); });
 }
 
 std::shared_ptr<loaded_page> page_of(link const& db, query_builder const& query) {
     auto const at = db.get();
-    return at->result([&] { return load_page_or_warn(body_of(*at, query)); });
+    return at->result([&] { return load_shared_page(body_of(*at, query)); });
 }
 
 std::size_t count_of(link const& db, query_builder const& query) {

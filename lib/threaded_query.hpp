@@ -180,7 +180,7 @@ public:
         static_assert(blocking::never<U>, "on threads, loop over the query itself: for (auto const& one : query)");
     }
 
-    /// A snapshot_page. Without limit(), it raises an alarm if more than its 100 rows follow.
+    /// A snapshot_page.
     auto page() const {
         using rows = decltype(as_query(query_));
         return typed_page<T, typename rows::value_type>(*blocking::page_of(db_, builder_of(query_)));
@@ -195,8 +195,12 @@ public:
     std::optional<std::size_t> rank(object_key const& key) const {
         return result_of([&](Query const& q) { return as_query(q).read_rank(key); });
     }
-    /// How many objects have each of the `most` most frequent values.
-    template <class M, class B> auto count_by(M B::*member, std::size_t most = 100) const {
+    /// How many objects have each value. The most frequent one comes first.
+    template <class M, class B> auto count_by(M B::*member) const {
+        return result_of([&](Query const& q) { return q.count_by(member).read(); });
+    }
+    /// The same for the `most` most frequent values.
+    template <class M, class B> auto count_by(M B::*member, std::size_t most) const {
         return result_of([&](Query const& q) { return q.count_by(member).limit(most).read(); });
     }
     /// A query of the keys of all objects of the type, see key_query.
@@ -238,7 +242,7 @@ public:
     ///@}
 
     ///@{
-    /// Reports the rows now, and again whenever they have changed: to next(), or to f(rows).
+    /// Reports the rows now, and again whenever they have changed: to next(), or to f(rows). It needs limit().
     auto watch() const {
         return threaded_watch<typename decltype(as_query(query_))::rows>(blocking::any_watch(db_, builder_of(query_)));
     }

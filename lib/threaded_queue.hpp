@@ -43,8 +43,8 @@ public:
     bool cancel(std::string id) const;
     bool retry(std::string id) const;
     ///@}
-    /// Up to `limit` jobs that were set aside.
-    std::vector<queued_job> failed(std::size_t limit = 1000) const;
+    /// The jobs that were set aside, or the first `limit` of them.
+    std::vector<queued_job> failed(std::size_t limit = SIZE_MAX) const;
 
 private:
     blocking::link db_;

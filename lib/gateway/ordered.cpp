@@ -240,7 +240,9 @@ ordered_list::ordered_list(query_scope const& in, struct_ops const& type, wish c
             bound == "to" ? what_.plan().set_greatest(std::move(value)) : what_.plan().set_least(std::move(value));
             add_to_link(bound + "=" + percent_encoded(*text));
         }
-    if (gives_ != result::count && gives_ != result::sums)
+    // A page of rows links to the next one. Counts cannot, so without a limit they are all returned.
+    what_.has_limit = gives_ != result::counts || t.has("limit");
+    if (what_.has_limit && gives_ != result::count && gives_ != result::sums)
         range.limit = t.take_number("limit", 1, rows_max).value_or(rows_usual);
     if (gives_ == result::rows) take_page(t);
     if (gives_ == result::rows && t.take_switch("explain")) gives_ = result::explanation;
@@ -357,7 +359,9 @@ awaitable<void> ordered_list::count_allowed(response& a) const {
     for (auto const& [value, count] : counts) counted.push_back(counted_row(value, count));
     frequent_values best(what_.range());
     best.add(std::move(counted));
-    a.body = R"({"counts":)" + service::counts_json(what_.plan(), best.finish()) + "}\n";
+    auto const page = best.finish();
+    what_.require_uncut(page);
+    a.body = R"({"counts":)" + service::counts_json(what_.plan(), page) + "}\n";
 }
 
 /// Finds the objects that the client may read, and then asks for the groups of just these.
@@ -392,6 +396,7 @@ awaitable<void> ordered_list::read_groups(response& a) const {
     if (only_ && !examines()) co_return co_await count_allowed(a);
     auto reading = only_ ? groups_of_allowed() : rules::read_exactly(what_);
     auto const page = co_await std::move(reading);
+    what_.require_uncut(page);
     a.body = gives_ == result::sums ? R"({"groups":)" + service::sums_json(built_, page)
                                     : R"({"counts":)" + service::counts_json(what_.plan(), page);
     a.body += "}\n";

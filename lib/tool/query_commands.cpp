@@ -34,7 +34,8 @@ query_builder query_of_tool(query_scope const& in, struct_ops const& type, boost
     if (asked.contains("order")) reader.set_order(text("order"), asked.contains("descending"));
     all.examines = asked.contains("filter");
     all.page.descending = asked.contains("descending");
-    all.page.limit = std::min<std::size_t>(asked.at("limit").to_number<std::size_t>(), 10'000);
+    if (asked.contains("limit"))
+        all.page.limit = std::min<std::size_t>(asked.at("limit").to_number<std::size_t>(), 10'000);
     all.page.wants_total = false;
     reader.query.with_json = asked.contains("objects");
     if (asked.contains("count-by")) reader.query.count_by(reader.field(type, text("count-by")));
@@ -75,6 +76,7 @@ awaitable<std::string> answer_of_query(query_builder query, boost::json::object 
         co_return std::to_string(count);
     }
     auto const page = co_await wait_for<void(error_code, index_page)>(use_awaitable, what.reading_exactly());
+    if (!asked.contains("limit")) what.require_uncut(page);
     if (asked.contains("aggregate")) co_return service::sums_json(query, page);
     co_return asked.contains("count-by") ? service::counts_json(what.plan(), page)
                                          : rows_for_tool(what, query.type(), page);

@@ -1,5 +1,6 @@
 """Jobs: work that must happen at least once, on any one node. docs/guides/jobs.md has the rules."""
 
+import sys
 from collections.abc import Callable
 from datetime import UTC, datetime
 from typing import Annotated, NamedTuple, Never, TypeAlias, TypeVar
@@ -19,7 +20,6 @@ from ._attempt import refuse_in_transaction, running
 from ._dispatcher import Dispatcher, Handler
 from ._errors import error
 from ._life import Life, Part
-from ._limits import cut, to_ask
 from ._receipt import Receipt
 from ._waiting import Steps, twins
 
@@ -141,9 +141,9 @@ class Queue:
         return Receipt((yield (yield from self._part.get()).cancel(id)))
 
     def _failed(self, limit: int | None = None) -> Steps[list[Job]]:
-        """The jobs that have used up their attempts. Without a limit the first 1,000, with a warning if more exist."""
-        found = yield (yield from self._part.get()).failed(to_ask(limit))
-        return cut(list(map(_job_of, found)), limit, "pass a limit to failed()")
+        """The jobs that have used up their attempts."""
+        found = yield (yield from self._part.get()).failed(sys.maxsize if limit is None else count_of(limit, "limit"))
+        return list(map(_job_of, found))
 
     def _retry(self, id: str) -> Steps[Receipt]:
         """Makes a failed job due at once, with new attempts. The receipt is false if no such job has failed."""

@@ -28,7 +28,6 @@ from ._collections import Set
 from ._conditions import BOUNDS, Q, compared_as, field_of
 from ._errors import error
 from ._fields import BoundedCounter
-from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, declare_followers, type_of
 from ._origins import name_of_space
@@ -42,7 +41,6 @@ T = TypeVar("T", bound=Object)
 V = TypeVar("V")
 
 _PAGE = 1000  # of an iteration
-_COUNTS = 100
 _RANDOM_KEYS = range(10**15, 2**53)  # as in new_key_for(), lib/service/rules/write.cpp
 _HALVES = {"range": ("gte", "lte"), "date__range": ("date__gte", "date__lte")}
 _DAY_BOUNDS = tuple(f"date__{how}" for how in BOUNDS)
@@ -270,7 +268,7 @@ class _Selection(Generic[T]):
         return self._then((_Native.skip, (count,)), {"skip": count})
 
     def limit(self, count: int) -> "Query[T]":
-        """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
+        """Gives `count` rows at most. Without it, `rows` and `page` give all, and raise BadCall above 100,000."""
         count = count_of(count, "limit")
         return self._then((_Native.limit, (count,)), {"limit": count})
 
@@ -325,12 +323,10 @@ class _Selection(Generic[T]):
             vars(rows).update({} if source.after else {"first": page[1]}, _later=(total, len(rows), rows.has_more))
         elif source.has_total:
             rows.first, rows.total = page[1:3]
-        if source.limit is None and rows.has_more:
-            warn_of_cut(len(rows), "call limit(), or loop over the query")
         return rows
 
     def _rows(self) -> Steps[Rows]:
-        """Reads one page. Without a limit it has 100 rows at most, and warns if more follow."""
+        """Reads the rows. Without a limit it has all, and raises BadCall above 100,000."""
         return self._converted((yield self._made_in((yield from self._source.scope())).read()))
 
     def _page(self, *, blocks: bool) -> Steps[Page[T]]:
@@ -343,12 +339,9 @@ class _Selection(Generic[T]):
         found, fields, is_counted = yield query.page(not counts_later)
         page = Page(_rules.objects_of(source.cls, scope, fields))
         total = None if is_counted else LaterTotal(source.cls, query)
-        if source.limit is None:  # it may have to warn
-            page.rows = self._converted(found(), total)
-        else:
-            page._read_rows = lambda: self._converted(found(), total)
-            if source.expects_sequence:
-                source.check_keys(one.key() for one in fields)
+        page._read_rows = lambda: self._converted(found(), total)
+        if source.expects_sequence:
+            source.check_keys(one.key() for one in fields)
         return page
 
     def page(self) -> Page[T]:
@@ -475,13 +468,11 @@ class _Selection(Generic[T]):
     def _count_by(self, field: object, *, limit: int | None = None) -> Steps[list[Counted]]:
         """How many objects have each value, or each element. The most frequent value comes first.
 
-        Without a limit it has 100 values at most, and warns if more follow.
+        Without a limit it has all values, and raises BadCall above 100,000.
         """
         field, codec = field_of(self._source.cls, self._name_of(field))
-        limit = self._source.limit if limit is None else count_of(limit, "limit")
-        found, _, total, _ = yield (yield from self._make()).count_by(field, _COUNTS if limit is None else limit)
-        if limit is None and total > len(found):
-            warn_of_cut(len(found), "pass a limit to count_by()")
+        query = self if limit is None else self.limit(limit)
+        found, *_ = yield (yield from query._make()).count_by(field)
         return [Counted(codec.from_native(value), count) for value, count in found]
 
     count_by, acount_by = twins(_count_by)
@@ -686,12 +677,13 @@ class Objects(_Selection[T]):
         return read
 
     def _keys(self, *, prefix: str = "", after: AnyKey = "", limit: int | None = None) -> Steps[list[str]]:
-        """A page of keys, in order. For the next page, pass the last one as `after`.
+        """The keys, in order. For the next page, pass the last one as `after`.
 
-        Without a limit it has 1,000 keys at most, and warns if more follow.
+        Without a limit it has all, and raises BadCall above 100,000.
         """
-        keys: list[str] = yield (yield from self._make()).keys(prefix, text(key_text(self._source.cls, after), "after"), to_ask(limit))
-        return cut(keys, limit, "pass a limit to keys(), or loop over all(...)")
+        limit = None if limit is None else count_of(limit, "limit")
+        keys: list[str] = yield (yield from self._make()).keys(prefix, text(key_text(self._source.cls, after), "after"), limit)
+        return keys[:limit]  # the C++ half takes 0 as 1
 
     def _count(self, *, prefix: str = "") -> Steps[int]:
         """How many objects there are whose keys begin with `prefix`."""
@@ -794,7 +786,7 @@ class Query(_Selection[T]):
         return self._then((_Native.scan, ()), {"scans": True})
 
     def watch(self) -> Watch[Rows]:
-        """Gives the present rows, and then the rows after each change."""
+        """Gives the present rows, and then the rows after each change. It needs `limit`."""
         if self._source.scans:
             raise error("bad_call", "a scan cannot be watched; declare its fields as dunlin.Indexed")
         return Watch(wait(self._make()).watch(), self._converted)

@@ -290,8 +290,8 @@ void bind_queries(nb::module_& m) {
                      q, [](auto& rows, auto done) { rows.count(std::move(done)); }, reader_of(q));
              })
         .def("count_by",
-             [](any_query const& q, std::string const& field, std::size_t limit) {
-                 auto const counts = q.get().count_by(field).skip(0).limit(limit);
+             [](any_query const& q, std::string const& field) {
+                 auto const counts = q.get().count_by(field).skip(0);
                  return operation(
                      q, [&](auto&, auto done) { counts.read(std::move(done)); }, rows_for_python(counts, true),
                      reader_of(q));
@@ -312,13 +312,17 @@ void bind_queries(nb::module_& m) {
                  q.read([](auto const& rows) { rows.builder().body().require_watchable(); });
                  return q.with(followed_query{q.get()});
              })
-        .def("keys",
-             [](any_query const& q, std::string const& prefix, std::string const& after, std::size_t limit) {
-                 auto const start = [&](auto& all, auto done) {
-                     all.keys().prefix(prefix).after(after).limit(limit).read(std::move(done));
-                 };
-                 return operation(q, start, [](key_page page) { return later(std::move(page.keys)); });
-             })
+        .def(
+            "keys",
+            [](any_query const& q, std::string const& prefix, std::string const& after,
+               std::optional<std::size_t> limit) {
+                auto const start = [&](auto& all, auto done) {
+                    auto const keys = all.keys().prefix(prefix).after(after);
+                    (limit ? keys.limit(*limit) : keys).read(std::move(done));
+                };
+                return operation(q, start, [](key_page page) { return later(std::move(page.keys)); });
+            },
+            nb::arg(), nb::arg(), nb::arg().none())
         .def("keys_with_json",
              [](any_query const& q, std::string const& after, std::size_t limit) {
                  auto const start = [&](auto& all, auto done) {

@@ -123,7 +123,9 @@ object_type& type_named(space const& in, std::string const& name) {
 
 query_body query_named(space const& in, sharding::index_query r) {
     auto const& type = declared_here(in, r.index.type);
-    return {in, *type.ops, plan_named(type, std::move(r))};
+    query_body query(in, *type.ops, plan_named(type, std::move(r)));
+    query.has_limit = true; // the caller has chosen one
+    return query;
 }
 
 std::string json_of(any_ref const& o) {
