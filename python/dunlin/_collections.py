@@ -40,7 +40,7 @@ from ._errors import Error
 from ._fields import position
 from ._keys import Keys
 from ._origins import check_new_element, note_removal, one_step, read_from
-from ._plain import View, plain, popped
+from ._plain import View, plain, popped, without_secrets
 from ._snapshot import is_of, snapshot, stored
 from ._values import Codec, Watched
 
@@ -94,7 +94,7 @@ class _Collection(View):
         return self.copy()
 
     def __reduce__(self) -> tuple[type, tuple[object]]:
-        return self._built_in, (plain(self),)
+        return self._built_in, (without_secrets(self),)
 
     if not TYPE_CHECKING:
 

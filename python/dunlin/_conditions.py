@@ -8,13 +8,12 @@ from typing import Any
 from . import _native
 from ._arguments import SECRET, shown, text
 from ._attempt import for_each_run
-from ._caller import warn
 from ._declarations import target_of
 from ._errors import Error, error
 from ._forms import TextForm
 from ._object import Object, classes, type_of
 from ._references import key_type
-from ._values import Codec, Json, Reference, as_number, codec_of, inside_optional
+from ._values import Codec, Json, Reference, as_number, codec_of, inside_optional, is_tuple
 
 BOUNDS = ("gte", "gt", "lte", "lt")
 _OF_TEXT = ("startswith", "endswith", "contains", "iexact", "istartswith", "iendswith", "icontains", "words", "search")
@@ -85,6 +84,8 @@ def field_of(cls: type[Object], name: str) -> tuple[str, Codec]:
 def compared_as(cls: type[Object], field: str) -> str:
     """The name from `field_of` for an order or a bound. A declaration could not say that a later class has integer keys."""
     form = cls._forms.get(field)
+    if form and form.codec and is_tuple(form.codec):
+        raise error("bad_call", f"a query cannot order the tuples of '{cls.__name__}.{field}' as Python does; give each part a field")
     target = form and target_of(form)
     return f"number({field})" if target and key_type(target) is int else field
 
@@ -198,16 +199,23 @@ def _day_of(path: str, value: object) -> tuple[int, int]:
     zone = value.tzinfo if isinstance(value, datetime) else UTC
     day = date(value.year, value.month, value.day)
     if not isinstance(value, datetime):
-        _warn_of_django_zone(day)
+        _require_utc_in_django(path, day)
     begin = int(datetime.combine(day, time(), zone).timestamp())
     return begin, begin + _DAY if day == date.max else int(datetime.combine(day + timedelta(1), time(), zone).timestamp())
 
 
-def _warn_of_django_zone(day: date) -> None:
-    """The result must not depend on whether Django is loaded, but its users expect their own time zone."""
+def _require_utc_in_django(path: str, day: date) -> None:
+    """A date is a day in UTC, whether or not Django is loaded. But Django's users mean the day in their own time zone."""
     zones = sys.modules.get("django.utils.timezone")
-    if zones and zones.settings.configured and datetime.combine(day, time(), zones.get_current_timezone()).utcoffset():
-        warn("__date takes a date as a day in UTC; for a day in Django's time zone, pass a datetime, such as timezone.localtime()")
+    if not (zones and zones.settings.configured):
+        return
+    zone = zones.get_current_timezone()
+    if any(datetime.combine(day, end, zone).utcoffset() for end in (time.min, time.max)):
+        raise error(
+            "bad_call",
+            f"{path} takes a date as a day in UTC, but Django's time zone is {zone}; pass a datetime of that day with the "
+            "zone that you mean, such as timezone.localtime()",
+        )
 
 
 def _native_of(codec: Codec, path: str, value: object) -> object:

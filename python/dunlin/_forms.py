@@ -12,6 +12,7 @@ from ._fields import BoundedCounter, Expiry, Text
 from ._keys import keys_of
 from ._origins import note_removal, origin, read_from, was_removed
 from ._plain import Popped, plain
+from ._secrets import refuse_marker
 from ._snapshot import is_of, snapshot
 from ._values import Codec, Watched, codec_of, require
 
@@ -163,6 +164,8 @@ class ObjectForm(Form):
         require(value, Mapping)
         for name in value.keys() - self._members.keys():
             raise TypeError(f"a {self.name} has no field {name!r}")
+        for name, part in value.items():
+            refuse_marker(self.name, name, part, is_secret=self._members[name].has_secret)
         return {name: form.state_of(value[name]) if name in value else None for name, form in self._members.items()}
 
 

@@ -4,7 +4,6 @@ import dataclasses
 import functools
 import importlib
 import inspect
-import itertools
 import operator
 import typing
 import weakref
@@ -27,7 +26,6 @@ from ._declarations import (
     take_limits,
     target_of,
 )
-from ._dispatcher import log
 from ._errors import FIELD_NAMES, Error, NotFound, error
 from ._fields import BoundedCounter, Expiry, Text
 from ._forms import (
@@ -54,10 +52,10 @@ from ._origins import (
     read_from,
 )
 from ._places import Place
-from ._plain import Secrets, View, plain, secrets_wanted, with_secrets
+from ._plain import Secrets, View, plain, secrets_wanted, without_secrets
 from ._pydantic import schema_of
 from ._references import Later, Ref, refs_to, typed_key
-from ._secrets import copied_fields, guard_fastapi
+from ._secrets import MARKER, refuse_marker
 from ._snapshot import are_equal
 from ._transactional import InTransactions, redirect_fields, stands_for_itself
 from ._tree import Tree, TreeForm
@@ -114,7 +112,7 @@ def refusal_of(cls: "type[Object]", name: str, value: object, problem: Exception
 
 
 def _unreadable(of: "Object", name: str, problem: Exception) -> Exception:
-    """For a stored value that a validator of the program refuses. The error keeps its class."""
+    """For a stored value that a validator or a `convert` of the program refuses. The error keeps its class."""
     if isinstance(problem, Error) or is_strict():
         return problem
     where = f"{type(of).__name__}.{name} of the key {key(of)!r} has a stored value that the program refuses"
@@ -145,6 +143,8 @@ class _Member:
         return read_from(instance, value) if self.form.has_origin else value
 
     def __set__(self, instance: "Object", value: object) -> None:
+        if value is MARKER or self.form.has_secret:
+            refuse_marker(type(instance).__name__, self.name, value, is_secret=self.form.has_secret)
         if isinstance(value, MAY_HAVE_TARGETS) and isinstance(space := origin(instance)[0], _native.Space):
             check_target_spaces(type(instance), self.name, space, value)
         try:
@@ -226,15 +226,9 @@ class _ConvertedMember(_Member):
             return super().__get__(instance, owner)
         try:
             return self._convert(self._was.from_native(old))
-        except (ValueError, ArithmeticError) as problem:
-            if is_strict():
-                raise
+        except Exception as problem:  # noqa: BLE001
             assert instance is not None
-            assert isinstance(self.form, ValueForm)
-            where = f"{type(instance).__name__}.{self.name}"
-            why = SECRET if instance._dunlin_declared[self.name].secret else problem
-            log.warning("convert= of %s of the key %r failed, so it reads as its default: %r", where, key(instance), why)
-            return self.form.watched.from_native(None)
+            raise _unreadable(instance, self.name, problem) from None
 
 
 # The class keywords that must not get lost on their way to Object, and where it notes each.
@@ -325,8 +319,6 @@ class Object(View, metaclass=_ObjectClass):
         may_break = may_break and not any(isinstance(form, BoundedCounterForm) for form in cls._forms.values())
         cls._dunlin_fragile = next((field for field, one in cls._dunlin_declared.items() if one.required and may_break), "")
         cls._dunlin_has_secret = any(form.has_secret for form in cls._forms.values())
-        if cls._dunlin_has_secret:
-            guard_fastapi()
         _choose_view(cls, label, columns)
         _warn_of_ignored_members(cls)
         if cls.__dictoffset__ and cls.__setattr__ is object.__setattr__:  # a base class has no __slots__
@@ -384,10 +376,17 @@ class Object(View, metaclass=_ObjectClass):
         return hash(_own_key(self)) if _is_whole(self) else self._field.identity()
 
     def __iter__(self) -> Iterator[tuple[str, Any]]:
-        """So dict() takes an object, and FastAPI can return one."""
+        """So dict() takes an object, and FastAPI can return one. Secret fields have the value "(secret)"."""
+        copy: dict[str, Any] = without_secrets(self) if self._dunlin_has_secret else self._dunlin_plain_copy()
+        return iter(copy.items())
+
+    def _dunlin_plain_copy(self) -> dict[str, Any]:
         state = self._field.state() or {}
+        wanted = secrets_wanted.get()
 
         def read(name: str, form: Form) -> Any:
+            if wanted is Secrets.MARKED and self._dunlin_declared[name].secret:
+                return MARKER
             if self._dunlin_declared[name].convert:
                 return plain(getattr(self, name))
             try:
@@ -396,14 +395,11 @@ class Object(View, metaclass=_ObjectClass):
                 raise _unreadable(self, name, problem) from None
 
         _native.warn_if_gone(self)
-        own_key = [(self._dunlin_key, _own_key(self))] if self._dunlin_key else []
-        fields = copied_fields(type(self)) if self._dunlin_has_secret else self._forms.items()
-        return itertools.chain(own_key, ((name, read(name, form)) for name, form in fields))
-
-    def _dunlin_plain_copy(self) -> dict[str, Any]:
-        if self._dunlin_has_secret and not secrets_wanted.get():  # a copy for this package itself
-            return with_secrets(Secrets.INCLUDED, self._dunlin_plain_copy)  # type: ignore[no-any-return]
-        return dict(iter(self))  # dict(self) would call a field that is named `keys`
+        copy = {self._dunlin_key: _own_key(self)} if self._dunlin_key else {}
+        for name, form in self._forms.items():
+            if not (wanted is Secrets.LEFT_OUT and self._dunlin_declared[name].secret):
+                copy[name] = read(name, form)
+        return copy
 
     def __repr__(self) -> str:
         try:
@@ -674,8 +670,6 @@ def _form_of(hint: Any, structs: dict[str, type[Object]], default: object = NO_D
         empty = (codec.empty if is_field else None) if default is NO_DEFAULT else codec.to_native(default)
         form = ValueForm("flag" if "flag" in marks else f"{view}<{codec.name}>" if view else codec.name, codec, empty)
     if is_indexed or (is_field and target_of(form)):
-        if form.name.startswith("vector<"):
-            warn(f"{hint!r}: the index finds equal tuples, but does not order them as Python does; index a str")
         form.name = f"indexed<{form.name}>"
     return form
 
@@ -721,9 +715,10 @@ def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
     other = structs.get(cls._name, cls)
     declared, before = ({name: form.declaration() for name, form in one._forms.items()} for one in (cls, other))
     if declared != before:
-        warn(
-            f"{other.__qualname__} is stored with the fields of {cls.__qualname__}, because both are named "
-            f"'{cls._name}'; give one another name, as in class {cls.__name__}(dunlin.Object, name=...)"
+        raise TypeError(
+            f"{other.__qualname__} would be stored with the fields of {cls.__qualname__}, because both are named "
+            f"'{cls._name}'; give one another name, as in class {cls.__name__}(dunlin.Object, name=...). If objects are "
+            f"stored already, keep the names, and give {other.__name__} the fields of {cls.__name__}"
         )
     for name, kind in declared.items():
         if kind.startswith("indexed<") and not target_of(cls._forms[name]):

@@ -3,7 +3,6 @@
 import enum
 import functools
 import importlib
-from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any, NoReturn
 
@@ -14,20 +13,24 @@ class Secrets(enum.Enum):
     """What a plain copy does with secret fields (_secrets.py)."""
 
     INCLUDED = enum.auto()
-    UNSAID = enum.auto()  # it has them, and warns
+    MARKED = enum.auto()  # it has "(secret)" in their place
     LEFT_OUT = enum.auto()
-    KEPT_FROM_CLIENT = enum.auto()  # it leaves them out, and logs that
 
 
-secrets_wanted: ContextVar[Secrets | None] = ContextVar("dunlin.secrets", default=None)
+secrets_wanted: ContextVar[Secrets] = ContextVar("dunlin.secrets", default=Secrets.INCLUDED)
 
 
-def with_secrets(wanted: Secrets, copy: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
+def plain_with(wanted: Secrets, value: Any) -> Any:
     before = secrets_wanted.set(wanted)
     try:
-        return copy(*arguments, **named)
+        return plain(value)
     finally:
         secrets_wanted.reset(before)
+
+
+def without_secrets(value: Any) -> Any:
+    """The copy for a program or a library that has not asked for secrets."""
+    return plain_with(Secrets.MARKED, value)
 
 
 def plain(value: Any) -> Any:
@@ -51,7 +54,7 @@ def plain(value: Any) -> Any:
 @functools.cache
 def _pydantic_serializer() -> object:
     core = importlib.import_module("pydantic_core")
-    as_plain = core.core_schema.wrap_serializer_function_ser_schema(lambda value, dump: dump(with_secrets(Secrets.KEPT_FROM_CLIENT, plain, value)))
+    as_plain = core.core_schema.wrap_serializer_function_ser_schema(lambda value, dump: dump(without_secrets(value)))
     return core.SchemaSerializer(core.core_schema.any_schema(serialization=as_plain))
 
 
@@ -144,7 +147,7 @@ def _teach_yaml(representer: Any) -> None:
     """PyYAML knows only the classes that are registered. Its subclasses may have tables of their own."""
     if "yaml_multi_representers" in vars(representer):
         for kind in (View, Marked, _native.Counter):
-            representer.add_multi_representer(kind, lambda dumper, value: dumper.represent_data(with_secrets(Secrets.UNSAID, plain, value)))
+            representer.add_multi_representer(kind, lambda dumper, value: dumper.represent_data(without_secrets(value)))
     for subclass in representer.__subclasses__():
         _teach_yaml(subclass)
 

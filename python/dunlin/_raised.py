@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from ._errors import CallFailed, Error, NotFound, Protected, Taken, error
-from ._plain import plain
+from ._plain import without_secrets
 
 _VALUE_MAX = 10_000  # bytes
 _VALUES_MAX = 32
@@ -53,7 +53,7 @@ def _read(data: bytes) -> Any:
 
 def _portable(value: object) -> object:
     with contextlib.suppress(Exception):
-        if len(data := pickle.dumps(plain(value))) <= _VALUE_MAX:
+        if len(data := pickle.dumps(without_secrets(value))) <= _VALUE_MAX:
             return _read(data)
     return (value if isinstance(value, str) else repr(value))[: _VALUE_MAX // 4]
 

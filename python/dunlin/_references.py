@@ -17,7 +17,6 @@ from typing import (
 from uuid import UUID
 
 from . import _native
-from ._caller import warn
 from ._plain import Marked
 
 T_co = TypeVar("T_co", covariant=True)
@@ -52,7 +51,7 @@ class Ref(Marked, _native.Key, Generic[T_co]):
             if key_type(self.target()) is not str:
                 return True
             kind = type(other).__name__
-            warn(f"a Ref is a string, so it differs from this {kind}; compare it with str(...) of that, or declare a Key[{kind}]")
+            raise TypeError(f"this Ref is a string, so it would differ from the {kind} with its text; compare it with str(...) of that, or declare a Key[{kind}]")
         return isinstance(other, self.target()) and str.__eq__(self, key_of(other))
 
     def _dunlin_key(self) -> Any:

@@ -9,7 +9,7 @@ from ._arguments import SECRET, shown
 from ._collections import Map
 from ._forms import Form, MapForm, ObjectForm, SetForm, ValueForm
 from ._origins import note_removal, read_from
-from ._plain import View, plain
+from ._plain import View, plain, without_secrets
 from ._snapshot import Snapshot, snapshot
 from ._values import codec_of
 
@@ -136,7 +136,7 @@ class Tree(View, Generic[T]):
         return SECRET if self._form.has_secret else f"Tree({plain(self)!r})"
 
     def __reduce__(self) -> tuple[type, tuple[object]]:
-        return list, (plain(self),)
+        return list, (without_secrets(self),)
 
     def _dunlin_plain_copy(self) -> list[dict[str, Any]]:
         state = self._field.state() or {}

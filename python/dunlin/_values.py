@@ -61,12 +61,6 @@ def is_strict() -> bool:
     return _is_strict.get()
 
 
-def _warn_of_stored(text: str) -> None:
-    if is_strict():
-        raise ValueError(text)
-    warn(text)
-
-
 SURELY_FITS = 2**17  # characters; a value has at most 1 MiB
 _NATIVE_TYPES: dict[str, type] = {"i": int, "u": int, "d": float, "b": bool, "s": str, "n": str}
 
@@ -78,7 +72,7 @@ class Codec:
     needs_default = False  # an empty field reads as a value that nobody has chosen
     has_order = True
     is_constant = True  # nobody can change a value that was read, so several readers may share it
-    has_validator = False  # reading runs code of the program, which may refuse a stored value
+    has_validator = False  # reading may refuse a stored value
 
     def __init__(self, name: str, kind: str) -> None:
         self.name = name  # its logical type, as in docs/guides/dynamic.md
@@ -420,6 +414,7 @@ class _Json(Codec):
     def __init__(self) -> None:
         super().__init__("json", "s")
         self.is_constant = False
+        self.has_validator = True
 
     def to_native(self, value: object) -> str:
         text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
@@ -433,8 +428,7 @@ class _Json(Codec):
         try:
             return frozen(json.loads(native or "null"))
         except (ValueError, RecursionError):
-            _warn_of_stored("another program has stored a text which is not valid JSON; it reads as a string")
-            return native
+            raise ValueError("the stored text is not valid JSON; assign the field, or declare it as a str") from None
 
 
 class _Model(_Json):
@@ -458,20 +452,14 @@ class _Model(_Json):
     def from_native(self, native: str) -> object:
         if not native:
             return None if self.needs_default else self._of()
-        try:
-            return self._of.model_validate_json(native)
-        except ValueError:
-            if is_strict():
-                raise
-            warn(f"a stored {self._of.__name__} is not valid any more, and is not checked; give new members a default")
-            members = super().from_native(native)
-            return self._of.model_construct(**members if isinstance(members, dict) else {})
+        return self._of.model_validate_json(native)
 
 
 def _warn_of_other_type(what: str) -> None:
-    _warn_of_stored(
-        f"{what} was stored with another type, and reads as empty; keep the old type, and give the new one a new name"
-    )
+    text = f"{what} was stored with another type, and reads as empty; keep the old type, and give the new one a new name"
+    if is_strict():
+        raise ValueError(text)
+    warn(text)
 
 
 class _Optional(_Compound):
@@ -670,6 +658,10 @@ def warn_of_marks(annotation: Any, marks: Iterable[object]) -> None:
 
 def inside_optional(codec: Codec) -> Codec | None:
     return codec.of if isinstance(codec, _Optional) else None
+
+
+def is_tuple(codec: Codec) -> bool:
+    return isinstance(inside_optional(codec) or codec, _Tuple)
 
 
 def stored_native(codec: Codec, value: object) -> Any:

@@ -125,5 +125,5 @@ def test_a_scan_refuses_a_field_that_python_converts(node):
 
 def test_a_reference_does_not_differ_from_its_uuid_in_silence(node):
     made = node.create(with_field(int), f=1)
-    with pytest.warns(UserWarning, match="compare it with str"):
+    with pytest.raises(TypeError, match="compare it with str"):
         assert dunlin.ref(made) != UUID(dunlin.key(made))

@@ -26,7 +26,7 @@ from models import Article, Comment, User, node
 @app.get("/audit")
 async def audit():
     async def every(cls):
-        return {key: dunlin.plain(o) for key, o in (await node.aload(cls, await node.all(cls).akeys(limit=10**5))).items()}
+        return {key: dunlin.plain(o, secrets=True) for key, o in (await node.aload(cls, await node.all(cls).akeys(limit=10**5))).items()}
     return {"users": await every(User), "articles": await every(Article), "comments": await every(Comment)}
 '''
 

@@ -223,7 +223,7 @@ def test_a_wrong_date_says_what_to_pass(at):
     assert "needs a field with times" in at.tool("query", "deck__date=2026-03-29", "--scan")
 
 
-def test_a_date_warns_if_django_has_another_time_zone():
+def test_a_date_is_refused_if_django_has_another_time_zone():
     program = """
 import datetime, dunlin, django.conf, django.utils.timezone as zones
 django.conf.settings.configure(TIME_ZONE="UTC")
@@ -235,8 +235,8 @@ zones.activate("Europe/Oslo")
 tides.where(at__date=zones.localtime())
 tides.where(at__date=zones.localdate())
 """
-    said = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120, check=True).stderr
-    assert said.startswith("<string>:10: UserWarning: __date takes a date as a day in UTC") and said.count("Warning") == 1
+    said = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120, check=False).stderr
+    assert '"<string>", line 10' in said and "BadCall" in said and "Django's time zone is Europe/Oslo" in said
 
 
 def test_a_mark_belongs_to_the_character_before_it(at):

@@ -145,7 +145,7 @@ def test_a_new_object_gets_the_defaults_that_create_gives(filled):
     assert {"Hamper", "Portion"} & set(ask("GET", "/inspector/setup")[1]["classes"]) == {"Hamper"}
     creating = "PATCH", "/v1/main/Hamper/a", [{"op": "set", "path": "/old", "value": 0}]
     assert [ask(*creating, headers=OWN_PAGE | {"HTTP_IF_NONE_MATCH": "*"})[0] for _ in range(2)] == [200, 412]
-    assert dunlin.plain(store.get(Hamper, "a")) == dunlin.plain(store.create(Hamper, given=0))
+    assert dunlin.plain(store.get(Hamper, "a"), secrets=True) == dunlin.plain(store.create(Hamper, given=0), secrets=True)
 
 
 def test_changes_obey_the_rules(filled):

@@ -211,8 +211,6 @@ def test_slips_say_what_to_write(node):
         with pytest.raises((dunlin.BadCall, TypeError, AttributeError), match=advice):
             slip()
     assert (node.all(Writer).count(), node.all(Remark).count()) == (1, 0)
-    with pytest.warns(UserWarning, match="always true"):
-        assert node.all(Writer).where(nick="nobody")
 
 
 @pytest.mark.parametrize("hint", [float, int, str, bool, bytes, Decimal, date, timedelta, uuid.UUID, tuple[float, ...]])
@@ -383,8 +381,16 @@ def test_old_and_new_classes_run_together(pair, caplog):
 
 
 @pytest.mark.parametrize("file", ["items.jsonl", "items.csv"])
-def test_an_export_has_what_the_program_reads(file, caplog):
+def test_an_export_has_what_the_program_reads(file):
     old, new = old_item(), new_item()
+
+    def readable(node):
+        odd = node.get(new, "odd")
+        with pytest.raises(ArithmeticError, match=r"Goods\.price of the key 'odd'"):
+            odd.price  # noqa: B018
+        odd.price = 0
+        return {dunlin.key(one): dunlin.plain(one) for one in node.all(new).objects()}
+
     with dunlin.Node(data="state") as a, dunlin.Node(data="state") as b:
         for key in ("cold", "changed", "changed again"):
             b.create(old, key, **VALUES)
@@ -398,15 +404,14 @@ def test_an_export_has_what_the_program_reads(file, caplog):
         b.update(b.get(old, "changed again"), **VALUES)
         level(a, b)
         assert tool("export", file, "--type", "Item").returncode == 0
-        shown = {dunlin.key(one): dunlin.plain(one) for one in a.all(new).objects()}
+        shown = readable(a)
     assert (shown["cold"]["price"], shown["changed"]["price"], shown["odd"]["price"]) == (1250, 7, 0)
-    assert "Goods.price of the key 'odd' failed" in caplog.text
     assert "size:" not in Path(file).read_text()
     with dunlin.Node(data="copy") as copy:
         copy.declare(new)
         imported = tool("import", file, "--type", "Item", folder="copy")
         assert imported.returncode == 0, imported.stderr
-        assert {dunlin.key(one): dunlin.plain(one) for one in copy.all(new).objects()} == shown
+        assert readable(copy) == shown
     with dunlin.Node(data="copy") as copy:
         assert dunlin.plain(copy.get(new, "cold")) == shown["cold"]
 

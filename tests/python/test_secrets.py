@@ -3,6 +3,7 @@
 import copy
 import io
 import json
+import pickle
 import traceback
 import warnings
 from dataclasses import dataclass
@@ -12,6 +13,7 @@ from typing import Annotated, Any, Literal
 
 import dunlin
 import pytest
+import yaml
 from conftest import PROGRAMS, ask, eventually, free_port, listens, run_script
 from dunlin import field
 from fastapi import FastAPI
@@ -40,6 +42,7 @@ class Shift:
 
 
 WITHOUT = {"name": "ada", "drawers": {"a": {"row": 4}}}
+MARKED = {"name": "ada", "pin": "(secret)", "drawers": {"a": {"code": "(secret)", "row": 4}}}
 WHOLE = {"name": "ada", "pin": CODE, "drawers": {"a": {"code": CODE, "row": 4}}}
 
 
@@ -54,18 +57,39 @@ def test_a_plain_copy_has_the_secrets_that_the_program_asks_for(ada):
         assert dunlin.plain(ada.drawers, secrets=False) == WITHOUT["drawers"]
         assert dunlin.plain(ada, secrets=True) == WHOLE
         assert ada == WHOLE and CODE not in repr(ada)
-        assert copy.deepcopy(ada.drawers) == WHOLE["drawers"]
         ada.drawers["b"] = ada.drawers.pop("a")
         assert ada.drawers["b"].code == CODE
     with pytest.raises(TypeError, match="secrets='no'"):
         dunlin.plain(ada, secrets="no")
 
 
-@pytest.mark.parametrize("copy_of", [dunlin.plain, dict])
-def test_a_copy_that_does_not_say_so_keeps_its_secrets_and_warns(ada, copy_of):
-    with pytest.warns(UserWarning, match="secrets=False") as warned:
-        assert copy_of(ada) == WHOLE
-    assert {one.filename for one in warned} == {__file__}
+def through_json(one):
+    return json.loads(json.dumps(one, default=dunlin.plain))
+
+
+@pytest.mark.parametrize("copy_of", [dunlin.plain, dict, through_json, jsonable_encoder, lambda one: yaml.safe_load(yaml.safe_dump(one))])
+def test_any_other_copy_has_a_marker_that_cannot_be_stored(node, ada, copy_of):
+    made = copy_of(ada)
+    assert made == MARKED
+    for store in [
+        lambda: node.create(Teller, **made),
+        lambda: node.create(Teller, drawers=made["drawers"]),
+        lambda: node.update(ada, pin=made["pin"]),
+        lambda: setattr(ada, "pin", made["pin"]),
+    ]:
+        with pytest.raises(dunlin.BadValue, match="secrets=True"):
+            store()
+    assert ada == WHOLE and node.all(Teller).count() == 1
+
+
+def test_a_copy_of_a_collection_has_the_marker_too(ada):
+    assert copy.deepcopy(ada.drawers) == pickle.loads(pickle.dumps(ada.drawers)) == MARKED["drawers"]
+
+
+def test_another_field_refuses_the_marker_but_takes_the_same_text(ada):
+    with pytest.raises(dunlin.BadValue, match=r"Teller\.name"):
+        ada.name = dict(ada)["pin"]
+    ada.name = "(secret)"
 
 
 @pytest.mark.parametrize("model", [None, Any, dict[str, Any]])
@@ -73,27 +97,9 @@ def test_a_route_sends_no_secret_unless_it_asks(ada, model):
     app = FastAPI()
     app.get("/", response_model=model)(lambda: {"one": ada, "list": [ada], "map": ada.drawers, "shift": Shift(ada.drawers)})
     app.get("/asks", response_model=model)(lambda: dunlin.plain(ada, secrets=True))
-    drawers = WITHOUT["drawers"]
-    assert call_asgi(app, "GET", "/")[0] == {"one": WITHOUT, "list": [WITHOUT], "map": drawers, "shift": {"drawers": drawers}}
+    drawers = MARKED["drawers"]
+    assert call_asgi(app, "GET", "/")[0] == {"one": MARKED, "list": [MARKED], "map": drawers, "shift": {"drawers": drawers}}
     assert call_asgi(app, "GET", "/asks")[0] == WHOLE
-    with pytest.warns(UserWarning, match="has secrets"):
-        assert jsonable_encoder(ada, exclude={"name", "drawers"}) == {"pin": CODE}
-
-
-def test_that_holds_if_fastapi_is_imported_last():
-    script = """
-        class Teller(dunlin.Object):
-            name: str
-            pin: str = dunlin.field(secret=True)
-        ada = dunlin.Node().create(Teller, name="ada", pin="1")
-        import asyncio, logging, sys, fastapi.routing
-        logging.basicConfig(stream=sys.stdout)
-        for _ in range(2):
-            print(asyncio.run(fastapi.routing.serialize_response(response_content=ada)))
-    """
-    told, *sent = run_script(script).splitlines()
-    assert "secret fields of 'Teller' are left out" in told
-    assert sent == ["{'name': 'ada'}"] * 2
 
 
 def test_no_reader_gets_the_result_of_a_transaction(pair):

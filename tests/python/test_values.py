@@ -453,15 +453,44 @@ class Loose:
         ({"a": Annotated[int, pydantic.Field(gt=0)]}, "ignores"),
         ({"a": List[int, str]}, "ignores"),
         ({"a": Set[Loose]}, "compares all members"),
-        ({"a": dunlin.Indexed[tuple[str, ...]]}, "does not order"),
         ({"a": List[declared(b=dunlin.Indexed[int])]}, "not indexed"),
-        ({"a": List[declared(c=int)], "b": List[declared(c=dunlin.Maximum[int])]}, "both are named"),
     ],
 )
 def test_a_part_of_a_field_that_has_no_effect_gives_a_warning(fields, words):
     with pytest.warns(UserWarning, match=words) as warnings:
         declared(**fields)
     assert [one.filename for one in warnings] == [__file__]
+
+
+def test_two_classes_of_elements_cannot_share_a_name():
+    with pytest.raises(dunlin.BadType, match="both are named"):
+        declared(a=List[declared(c=int)], b=List[declared(c=dunlin.Maximum[int])])
+
+
+def test_a_query_finds_equal_tuples_but_does_not_order_them(node):
+    cls = declared(names=dunlin.Indexed[tuple[str, ...]])
+    node.create(cls, names=("b", "aa"))
+    objects = node.all(cls)
+    assert objects.where(names=("b", "aa")).count() == 1
+    for read in objects.order_by("names").rows, objects.where(names__gt=("a",)).rows, lambda: objects.min("names"):
+        with pytest.raises(dunlin.BadCall, match="cannot order the tuples"):
+            read()
+
+
+@pytest.mark.parametrize("stored", ['{"floor": "top"}', "no JSON"])
+def test_a_stored_value_that_its_model_refuses_raises_until_it_is_replaced(stored):
+    class Flat(pydantic.BaseModel, frozen=True):
+        floor: int = 0
+
+    with dunlin.Node(data="state") as node:
+        node.open(declared(flat=str), "one").flat = stored
+    with dunlin.Node(data="state") as node:
+        one = node.open(declared(flat=Flat), "one")
+        for read in lambda: one.flat, lambda: dunlin.plain(one):
+            with pytest.raises(pydantic.ValidationError, match="flat of the key 'one'"):
+                read()
+        one.flat = Flat(floor=3)
+        assert one.flat.floor == 3
 
 
 def test_a_part_of_a_class_that_has_no_effect_gives_a_warning(node):

@@ -93,7 +93,7 @@ class Record:
 
 
 class Bid(dunlin.Object, name="Item"):
-    price: dunlin.Maximum[int]
+    price: int  # 0.3 took a Maximum here, but stored it with the fields of Offer
 
 
 class Offer(dunlin.Object, name="Item"):
