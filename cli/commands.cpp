@@ -92,7 +92,7 @@ std::vector<command> const& commands() {
          {space, {"--order", "FIELDS", "in the order of these fields, such as city,-score"},
           {"--filter", "JSON", "a condition that may have \"or\" and \"not\""},
           {"--descending", nullptr, "the greatest value first"},
-          {"--limit", "N", "at most N rows; the default is 100 on a terminal and for counts, and all otherwise"},
+          {"--limit", "N", "at most N rows; the default is 100 for objects on a terminal, and all otherwise"},
           {"--objects", nullptr, "also prints the objects"},
           {"--count", nullptr, "prints only how many there are"},
           {"--count-by", "FIELD", "prints the most frequent values of this field"},

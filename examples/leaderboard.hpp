@@ -55,7 +55,7 @@ class game {
         for (std::size_t k = 0; k < by_hand_.size(); ++k) all.emplace_back(by_hand_[k], key_of(k));
         auto n = std::min<std::size_t>(10, all.size());
         std::partial_sort(all.begin(), all.begin() + std::ptrdiff_t(n), all.end(), std::greater<>());
-        fine_ = fine_ && rows.size() == n && rows.total() == all.size() && rows.is_exact();
+        fine_ = fine_ && rows.size() == n && rows.total() == all.size();
         for (std::size_t k = 0; k < rows.size() && fine_; ++k)
             fine_ = rows[k].key == all[k].second && rows[k].value == all[k].first;
     }

@@ -89,7 +89,7 @@ public:
     }
     template <class Token = default_token> auto read(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, index_page)>(std::forward<Token>(token),
-                                                                     body().reading_uncut());
+                                                                     body().reading_complete());
     }
     template <class Token = default_token> auto count(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, std::size_t)>(std::forward<Token>(token), body().counting());

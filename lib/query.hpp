@@ -77,8 +77,8 @@ public:
     std::size_t total() const { return total_; }
     /// True if the limit has left out rows behind the last one.
     bool has_more() const { return first_ + rows_.size() < total_; }
-    /// False if this node's file is damaged. Then objects may be missing, or be sorted by an old value, until the node
-    /// has fetched them from peers.
+    /// False in the report of a watch if this node's file is damaged. Then objects may be missing, or be sorted by an
+    /// old value, until the node has fetched them from peers. A read fails with object_unknown instead.
     bool is_exact() const { return exact_; }
     friend bool operator==(ranking const& a, ranking const& b) { return a.rows_ == b.rows_; }
 };
@@ -109,7 +109,8 @@ template <class T> struct object_batch : std::vector<ref<T>> {
     }
 };
 
-/// Returns any number of objects, a batch at a time. An object whose place changes meanwhile may come twice, or never.
+/// Returns any number of objects, a batch at a time. None comes twice, also if the loop moves it. Those that this
+/// node creates after the first next() are left out.
 template <class T> class object_cursor {
     query_body what_;
     std::shared_ptr<iteration_place> place_ = what_.begin_iteration();
@@ -171,7 +172,7 @@ public:
     /// The most frequent value comes first. Values with equal counts are in their own order.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, value_counts<V>)>(std::forward<Token>(token),
-                                                                          what_.reading_uncut_exactly());
+                                                                          what_.reading_complete());
     }
 };
 
@@ -378,7 +379,8 @@ public:
     ///@{
     /// Calls space::update() for each of these objects, or erases it. Returns their number. After an error, the
     /// changes so far stay. Outside of a transaction this is no lock: two callers may both find an object, and change
-    /// it.
+    /// it. So in an ordinary type, update() throws bad_call if it changes a tested field of the one object that the
+    /// query names by its key or a unique value.
     template <class F> awaitable<std::size_t> update(F change) const;
     awaitable<std::size_t> erase() const;
     ///@}
@@ -493,14 +495,14 @@ public:
     }
 
     /// Returns the rows from the memory. Its first call may block to copy the index there. Returns nothing before the
-    /// first read() or watch of this index in this run, while an object is being loaded, and if the indexes would need
-    /// more than half of the memory.
+    /// first read() or watch of this index in this run, while an object is being loaded or is unknown, and if the
+    /// indexes would need more than half of the memory.
     std::optional<rows> local() const {
         auto p = what().local();
         return p ? std::optional<rows>(*p) : std::nullopt;
     }
     /// Returns the position of an object among the rows, counted from 0 and ignoring the page. Returns nothing if
-    /// the object is not among them, or if the answer would not be exact: see local() and ranking::is_exact().
+    /// the object is not among them, or if the answer would not be exact: see local().
     std::optional<std::size_t> rank(std::string_view key) const { return what().rank(key); }
     /// Like rank(), but for an index of any size.
     template <class Token = default_token> auto read_rank(object_key key, Token&& token = Token()) const {
@@ -516,7 +518,7 @@ public:
     /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
     /// started, and waits for the first synchronisation, as open() does.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading_uncut());
+        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading_complete());
     }
     ///@{
     /// Like read(), but returns a snapshot_page.

@@ -43,11 +43,14 @@ template <class Value, class F> call_start<Value> from_exact_page(call_start<ind
     });
 }
 
-/// The total may be from an earlier moment than the rows, so has_more() alone does not prove a cut.
-bool is_cut(index_page const& page) {
+boost::system::error_code why_incomplete(index_page const& page, struct_ops const& type, bool has_limit) {
+    if (!page.exact) return node_errc::object_unknown;
+    if (has_limit || !page.has_more()) return {};
+    // The total may be from an earlier moment than the rows, so has_more() alone does not prove a cut.
     std::size_t bytes = 0;
     for (auto const& json : page.objects) bytes += json.size();
-    return page.has_more() && (page.rows.size() >= results_max || bytes > service::in_space::page_bytes_max);
+    if (page.rows.size() < results_max && bytes <= service::in_space::page_bytes_max) return {};
+    return too_many_results(type.name(), !page.objects.empty());
 }
 
 index_range range_for_rank(index_range range, std::string key) {
@@ -124,6 +127,14 @@ awaitable<std::optional<std::size_t>> count_rank(query_body query, std::vector<s
 
 } // namespace
 
+std::vector<pinned> opened_objects::take() {
+    if (!next.left) next.skipped.reset();
+    if (next.skipped && next.skips_given)
+        for (auto const& one : objects) next.skipped->add(one.key());
+    if (of) *of = std::move(next);
+    return std::move(objects);
+}
+
 boost::system::error_code too_many_results(std::string_view type, bool with_json) {
     return reworded(node_errc::bad_call, "this query of '" + printable(type) + "' has more than 100,000 results" +
                                              (with_json ? ", or more than 4 MiB of JSON" : "") +
@@ -196,11 +207,11 @@ awaitable<loaded_page> load_page(query_body of) {
     loaded_page page;
     if (service::may_join(of.scope())) co_await service::join(of);
     if (auto rows = of.answer_now()) {
-        of.require_uncut(*rows);
+        of.require_complete(*rows);
         page.rows = std::move(*rows);
         if (load_objects_at_once(of, page)) co_return page;
     } else {
-        auto reading = wait_for<void(boost::system::error_code, index_page)>(default_token(), of.reading_uncut());
+        auto reading = wait_for<void(boost::system::error_code, index_page)>(default_token(), of.reading_complete());
         page.rows = co_await std::move(reading);
     }
     std::vector<std::string> keys;
@@ -216,8 +227,8 @@ awaitable<std::shared_ptr<loaded_page>> load_shared_page(query_body of) {
     co_return std::make_shared<loaded_page>(std::move(page));
 }
 
-void query_body::require_uncut(index_page const& page) const {
-    if (!has_limit && is_cut(page)) throw boost::system::system_error(too_many_results(type_->name(), with_json));
+void query_body::require_complete(index_page const& page) const {
+    if (auto const why = why_incomplete(page, *type_, has_limit)) throw boost::system::system_error(why);
 }
 
 static bool serves_at_once(query_scope const& in) { return in.is_direct() && rules::serves_at_once(in.in()); }
@@ -228,7 +239,7 @@ std::optional<index_page> query_body::answer_now() const {
 
 std::optional<index_page> query_body::answer_at_once() const {
     auto page = !with_json && serves_at_once(scope_) ? at_once() : std::nullopt;
-    if (page) require_uncut(*page);
+    if (page) require_complete(*page);
     return page;
 }
 
@@ -248,7 +259,8 @@ std::optional<index_page> query_body::local() const {
     if (service::must_join(scope_, *type_)) return std::nullopt; // as in a transaction
     if (plan_.numbered) return shown(unnumbered().local());
     auto page = index_ && !with_json ? body().features().indexes.page(*index_, range()) : std::nullopt;
-    if (page) require_uncut(*page);
+    if (!page || !page->exact) return std::nullopt;
+    require_complete(*page);
     return page;
 }
 
@@ -288,16 +300,12 @@ call_start<index_page> query_body::reading_exactly() const {
     return from_exact_page<index_page>(reading(), [](index_page page) { return page; });
 }
 
-call_start<index_page> query_body::reading_uncut() const {
-    if (has_limit) return reading();
-    return converted<index_page>(reading(), [type = type_](boost::system::error_code& ec, index_page page) {
-        if (is_cut(page)) ec = too_many_results(type->name(), !page.objects.empty());
+call_start<index_page> query_body::reading_complete() const {
+    auto const check = [type = type_, is_limited = has_limit](boost::system::error_code& ec, index_page page) {
+        ec = why_incomplete(page, *type, is_limited);
         return ec ? index_page() : std::move(page);
-    });
-}
-
-call_start<index_page> query_body::reading_uncut_exactly() const {
-    return from_exact_page<index_page>(reading_uncut(), [](index_page page) { return page; });
+    };
+    return converted<index_page>(reading(), check);
 }
 
 call_start<std::size_t> query_body::counting() const {
@@ -322,7 +330,13 @@ call_start<std::optional<std::size_t>> query_body::ranking_of(std::string key) c
 }
 
 std::shared_ptr<iteration_place> query_body::begin_iteration() const {
-    return std::make_shared<iteration_place>(iteration_place{range().after, -1, has_limit ? range().limit : SIZE_MAX});
+    auto const& examined = plan_.shape.examined;
+    bool const has_one_value = examined ? examined->orders.empty() : range().from && range().from == range().to;
+    auto place = std::make_shared<iteration_place>();
+    place->row = range().after;
+    if (has_limit) place->left = range().limit;
+    place->skips_given = plan_.kind && !has_one_value;
+    return place;
 }
 
 call_start<opened_objects> query_body::next_objects(std::shared_ptr<iteration_place> const& place) const {

@@ -10,6 +10,8 @@ struct index_name;
 class page_watch;
 } // namespace sharding
 
+class skipped_keys;
+
 /// A read without a limit returns at most so many results. If there are more, it fails with too_many_results().
 constexpr std::size_t results_max = 100'000;
 boost::system::error_code too_many_results(std::string_view type, bool with_json);
@@ -28,6 +30,8 @@ struct iteration_place {
     std::size_t left = SIZE_MAX;
     std::shared_ptr<index_page const> ahead{}; // rows that were read before their objects
     std::size_t taken = 0;                     // of these
+    std::shared_ptr<skipped_keys> skipped{};   // from the first read to the last (running_loops.hpp)
+    bool skips_given = false;                  // a change can move an object ahead of the iteration
 };
 
 /// The next objects of an iteration. It moves on when they are taken, so a cancelled call loses none.
@@ -36,10 +40,7 @@ struct opened_objects {
     iteration_place next{};
     std::shared_ptr<iteration_place> of{};
 
-    std::vector<pinned> take() {
-        if (of) *of = std::move(next);
-        return std::move(objects);
-    }
+    std::vector<pinned> take();
 };
 
 /// Rows, and snapshots of those of their objects that still meet the conditions.
@@ -82,11 +83,10 @@ public:
     std::optional<index_page> at_once() const;
     std::optional<std::size_t> rank(std::string_view key) const;
     call_start<index_page> reading() const;
-    /// For a program: like reading(), but with the check of require_uncut().
-    call_start<index_page> reading_uncut() const;
-    /// These four fail with object_unknown if the answer would not be exact.
+    /// For a program: like reading(), but with the check of require_complete().
+    call_start<index_page> reading_complete() const;
+    /// These three fail with object_unknown if the answer would not be exact.
     call_start<index_page> reading_exactly() const;
-    call_start<index_page> reading_uncut_exactly() const;
     call_start<std::size_t> counting() const;
     call_start<std::optional<std::size_t>> ranking_of(std::string key) const;
     call_start<std::optional<index_page>> next(std::shared_ptr<reported_page> const& last) const;
@@ -98,13 +98,13 @@ public:
     bool has_joins() const { return plan_.shape.examined && plan_.shape.examined->where.has_join(); }
     /// The size of the next page of a loop. It grows if each page may have to examine all selected objects again.
     std::size_t rows_at_once(std::size_t last) const;
-    /// Throws too_many_results() if the page lacks rows although the caller has set no limit.
-    void require_uncut(index_page const& page) const;
+    /// Throws object_unknown unless the page is exact, and too_many_results() if it lacks rows without a limit.
+    void require_complete(index_page const& page) const;
     /// Throws bad_call if next() would.
     void require_watchable() const;
     /// Like at_once(), but only if read() would give the same without waiting.
     std::optional<index_page> answer_now() const;
-    /// The same for a program that lets other work run by itself. It calls require_uncut().
+    /// The same for a program that lets other work run by itself. It calls require_complete().
     std::optional<index_page> answer_at_once() const;
     /// Without fields, it iterates over all objects.
     std::shared_ptr<iteration_place> begin_iteration() const;

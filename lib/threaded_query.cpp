@@ -1,6 +1,5 @@
 #include "threaded_query.hpp"
 #include "threads/node_thread.hpp"
-#include <boost/unordered/unordered_flat_set.hpp>
 
 namespace dunlin {
 
@@ -30,7 +29,7 @@ awaitable<std::vector<pinned>> next_snapshots(query_body query, std::shared_ptr<
 
 index_page rows_of(link const& db, query_builder const& query) {
     auto const at = db.get();
-    return at->result([&] { return body_of(*at, query).reading_uncut(); });
+    return at->result([&] { return body_of(*at, query).reading_complete(); });
 }
 
 std::shared_ptr<loaded_page> page_of(link const& db, query_builder const& query) {
@@ -56,7 +55,6 @@ struct cursor::state {
     std::shared_ptr<iteration_place> place{};
     std::vector<pinned> batch{};
     std::size_t taken = 0;
-    boost::unordered_flat_set<std::string> seen{}; // only in the order of a field can an object move ahead of the loop
 };
 
 cursor::cursor(link const& db, query_builder const& query) : state_(std::make_shared<state>(state{db, query})) {}
@@ -72,8 +70,6 @@ pinned cursor::next() {
             return next_snapshots(body, s.place);
         });
         s.taken = 0;
-        if (!s.query.value_kinds().empty())
-            std::erase_if(s.batch, [&](pinned const& one) { return !s.seen.insert(one.key()).second; });
     }
     return std::move(s.batch[s.taken++]);
 }

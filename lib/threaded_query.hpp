@@ -141,6 +141,7 @@ public:
     ///@}
 
     /// A loop gives the objects of all rows, or of as many as limit() says. Each comes once, also if the loop moves it.
+    /// Those that this node creates meanwhile are left out.
     class iterator {
         std::optional<blocking::cursor> rest_;
         ref<T> present_;

@@ -360,7 +360,7 @@ awaitable<void> ordered_list::count_allowed(response& a) const {
     frequent_values best(what_.range());
     best.add(std::move(counted));
     auto const page = best.finish();
-    what_.require_uncut(page);
+    what_.require_complete(page);
     a.body = R"({"counts":)" + service::counts_json(what_.plan(), page) + "}\n";
 }
 
@@ -396,7 +396,7 @@ awaitable<void> ordered_list::read_groups(response& a) const {
     if (only_ && !examines()) co_return co_await count_allowed(a);
     auto reading = only_ ? groups_of_allowed() : rules::read_exactly(what_);
     auto const page = co_await std::move(reading);
-    what_.require_uncut(page);
+    what_.require_complete(page);
     a.body = gives_ == result::sums ? R"({"groups":)" + service::sums_json(built_, page)
                                     : R"({"counts":)" + service::counts_json(what_.plan(), page);
     a.body += "}\n";

@@ -76,7 +76,7 @@ awaitable<std::string> answer_of_query(query_builder query, boost::json::object 
         co_return std::to_string(count);
     }
     auto const page = co_await wait_for<void(error_code, index_page)>(use_awaitable, what.reading_exactly());
-    if (!asked.contains("limit")) what.require_uncut(page);
+    if (!asked.contains("limit")) what.require_complete(page);
     if (asked.contains("aggregate")) co_return service::sums_json(query, page);
     co_return asked.contains("count-by") ? service::counts_json(what.plan(), page)
                                          : rows_for_tool(what, query.type(), page);

@@ -283,6 +283,9 @@ awaitable<write_result> attempt::write(query_scope in, write_request r) {
         undo && (before_waits.empty() || before_waits == fingerprint(o)) ? undo() : spoil(std::current_exception());
         throw;
     }
+    if (auto& loops = (in.shards() ? main_ : in.in()).body()->context().loops;
+        r.creates() && loops.may_have_some() && !one->before().shows())
+        loops.note_created(in.storage().name(in), r.type, r.key);
     done.exists = o.shows();
     done.object = one.object;
     if (r.shows_json) done.json = object_json(o);

@@ -14,10 +14,13 @@ _SEEN_IN_MEMORY = 50_000
 
 
 class Loop(Generic[R]):
-    """Each loop over it reads anew, a page at a time."""
+    """Each loop over it reads anew, a page at a time. It leaves out the objects that this node creates meanwhile."""
 
     def __init__(self, begin: Callable[[], Pages[R]]) -> None:
         self._begin = begin
+
+    def __bool__(self) -> bool:
+        raise TypeError("a loop has no truth value, because it has read nothing yet; call exists() of its query")
 
     def __iter__(self) -> Iterator[R]:
         read = self._begin()

@@ -431,7 +431,8 @@ class _Selection(Generic[T]):
         """Sets these fields in each selected object, and returns their number. After an error, the changes so far stay.
 
         For a transactional class, the transaction that changes an object also tests it. For any other this is no lock: two
-        callers may both find an object, and both change it.
+        callers may both find an object, and both change it. So there it raises BadCall if the query names one object, by
+        its key or a Unique value, and tests one of these fields.
         """
         return self._write_each("update", _rules.states_for_update(self._source.cls, fields), fields)
 
@@ -443,6 +444,8 @@ class _Selection(Generic[T]):
         query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
         _rules.check_targets(self._source.cls, scope, values)
         selection = query.selection(f"{how}()")
+        if states:
+            _native.refuse_checked_update(type_of(self._source.cls), states, query)
         if not _native.is_in_atomic():  # a view may show a page, and then change all objects that it selects
             yield from count_all(of=self._source.cls)
         if self._source.may_join and not (running() or _native.is_in_atomic()):
@@ -558,8 +561,7 @@ class _Selection(Generic[T]):
             raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}{advice}")
 
     def __bool__(self) -> bool:
-        warn("a query is always true; test its count(), or its rows()")
-        return True
+        raise TypeError("a query has no truth value, because it has read nothing yet; call exists(), or await aexists()")
 
     def _make(self) -> Steps[_native.Query]:
         return self._made_in((yield from self._source.scope()))
@@ -636,10 +638,10 @@ class Objects(_Selection[T]):
     """All objects of a type. A loop over it gives all their keys, in order."""
 
     def __iter__(self) -> Iterator[str]:
-        return iter(Loop(self._pages_of_keys))
+        return iter(self._loop_of_keys())
 
     def __aiter__(self) -> AsyncIterator[str]:
-        return aiter(Loop(self._pages_of_keys))
+        return aiter(self._loop_of_keys())
 
     def scan(self) -> "Objects[T]":
         """For a query that reads all objects for each page. Its fields need not be indexed, and it makes no index."""
@@ -648,33 +650,39 @@ class Objects(_Selection[T]):
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:
         """For a loop over each key and its object, as the gateway shows it."""
 
-        def begin() -> Pages[tuple[str, dict[str, Any]]]:
-            after: str | None = ""
+        def page(query: _native.Query, after: str) -> Steps[tuple[list[str], list[tuple[str, dict[str, Any]]], bool]]:
+            keys, objects, has_more = yield query.keys_with_json(after, _PAGE)
+            return keys, list(zip(keys, map(json.loads, objects), strict=True)), has_more
 
-            def read() -> Steps[list[tuple[str, dict[str, Any]]] | None]:
-                nonlocal after
+        return self._loop_by_keys(page)
+
+    def _loop_of_keys(self) -> Loop[str]:
+        def page(query: _native.Query, after: str) -> Steps[tuple[list[str], list[str], bool]]:
+            keys = yield query.keys("", after, _PAGE)
+            return keys, keys, len(keys) == _PAGE
+
+        return self._loop_by_keys(page)
+
+    def _loop_by_keys(self, page: Callable[[_native.Query, str], Steps[tuple[list[str], list[V], bool]]]) -> Loop[V]:
+        """`page` gives the keys behind a key, a result for each, and whether more may follow."""
+
+        def begin() -> Pages[V]:
+            after: str | None = ""
+            created: _native.CreatedKeys | None = None
+
+            def read() -> Steps[list[V] | None]:
+                nonlocal after, created
                 if after is None:
                     return None
-                keys, objects, has_more = yield (yield from self._make()).keys_with_json(after, _PAGE)
+                query = yield from self._make()
+                created = query.created_keys() if created is None else created
+                keys, results, has_more = yield from page(query, after)
                 after = keys[-1] if has_more else None
-                return list(zip(keys, map(json.loads, objects), strict=True))
+                return [one for key, one in zip(keys, results, strict=True) if key not in created] if created else results
 
             return read
 
         return Loop(begin)
-
-    def _pages_of_keys(self) -> Pages[str]:
-        after: str | None = ""
-
-        def read() -> Steps[list[str] | None]:
-            nonlocal after
-            if after is None:
-                return None
-            keys = yield from self._keys(after=after, limit=_PAGE)
-            after = keys[-1] if len(keys) == _PAGE else None  # a further read would find what the loop has created
-            return keys or None
-
-        return read
 
     def _keys(self, *, prefix: str = "", after: AnyKey = "", limit: int | None = None) -> Steps[list[str]]:
         """The keys, in order. For the next page, pass the last one as `after`.
@@ -705,6 +713,7 @@ class _Cursor:
         self._rest: _native.Query | None = None
         self._size = _PAGE
         self._seen = Seen() if source.has_order else None
+        self._created: _native.CreatedKeys | None = None
         self._left = sys.maxsize if source.limit is None else source.limit
 
     def rows(self) -> Steps[list[Row] | None]:
@@ -719,6 +728,8 @@ class _Cursor:
         if not self._left:
             return None
         rest = (self._rest or (yield from self._make())).copy()
+        if self._created is None:
+            self._created = rest.created_keys()
         rest.without_total()
         rest.limit(min(self._left, self._size))
         page: _Page = yield rest.read()
@@ -730,10 +741,11 @@ class _Cursor:
             self._rest.skip(0)
             self._rest.after(key, value if isinstance(value, list) else [value])
             self._size = rest.rows_at_once(self._size)
+        created = self._created or ()
         found = [
             (key, value, objects[at] if objects else "")
             for at, (key, value) in enumerate(rows)
-            if not self._seen or self._seen.is_new(key)
+            if key not in created and (not self._seen or self._seen.is_new(key))
         ]
         self._left = self._left - len(found) if first + len(rows) < total else 0
         return found

@@ -21,6 +21,7 @@ from ._object import (
 )
 from ._origins import MAY_HAVE_TARGETS, check_target_spaces, note_removal, read_from
 from ._references import Ref, key_text, typed_key
+from ._secrets import MARKER, refuse_marker
 from ._values import require
 from ._waiting import Steps
 
@@ -49,6 +50,8 @@ def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
     for name, value in values.items():
         if name not in cls._forms:
             raise _no_field(cls, name)
+        if value is MARKER or cls._dunlin_has_secret:
+            refuse_marker(cls.__name__, name, value, is_secret=cls._forms[name].has_secret)
         try:
             states[name] = cls._forms[name].state_of(for_each_run(value) if may_rerun else value)
         except (TypeError, OverflowError, ValueError) as problem:
@@ -195,6 +198,22 @@ def erase(of: Object, scope: Scope) -> Steps[None]:
 
 def is_unique_alone(cls: type[Object], field: str) -> bool:
     return field in cls._forms and cls._forms[field].rules.startswith(" unique") and not cls._dunlin_declared[field].unique_with
+
+
+def require_one_winner(cls: type[Object], conditions: dict[str, object]) -> None:
+    """For get_or_create(). Only a transaction or a unique value keeps concurrent callers from making an object each."""
+
+    def has_value(field: str) -> bool:
+        lookups = ("", "__exact", "__iexact") if cls._dunlin_declared[field].ignore_case else ("", "__exact")
+        return any(conditions.get(field + lookup) is not None for lookup in lookups)
+
+    unique = (field for field, form in cls._forms.items() if form.rules.startswith(" unique"))
+    if not (cls._dunlin_transactional or any(all(map(has_value, (one, *cls._dunlin_declared[one].unique_with))) for one in unique)):
+        raise error(
+            "bad_call",
+            f"get_or_create() by {', '.join(conditions)} could make several objects of '{cls.__name__}', because two nodes "
+            "may both find none; pass a key or the value of a Unique field, or declare the class with transactional=True",
+        )
 
 
 def sought_by(cls: type[Object], name: str | None, values: dict[str, object]) -> object:

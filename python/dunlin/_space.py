@@ -170,7 +170,7 @@ class Space:
     ) -> tuple[T, bool]:
         """The object with this key or these values, and True if this call has created it, with these and the `defaults`.
 
-        Concurrent callers get the same object if the fields are unique, or the class is transactional.
+        Concurrent callers get the same object. So it raises BadCall unless the values are unique, or the class is transactional.
         """
         steps = functools.partial(self._get_or_create, cls, key, fields, defaults or {})
         return place_of(cls).get_or_create(self._of, steps)
@@ -477,6 +477,8 @@ class Space:
         scope = yield from self._scope(cls, name)
         is_direct = len(fields) < 2 and all(v is not None and _rules.is_unique_alone(cls, field) for field, v in fields.items())
         sought = _rules.sought_by(cls, name, fields) if is_direct else (yield from self._query_for(cls, fields))
+        if not is_direct:
+            _rules.require_one_winner(cls, fields)
         if (found := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:  # so no factory runs in vain
             return found, False
         values = {field: value for field, value in fields.items() if field in cls._forms} | dict(defaults)  # without lookups

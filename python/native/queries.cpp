@@ -4,7 +4,9 @@
 #include "values.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/rules.hpp>
+#include <dunlin/lib/service/calls/iteration.hpp>
 #include <dunlin/lib/service/calls/lookups.hpp>
+#include <dunlin/lib/space/context/running_loops.hpp>
 
 namespace dunlin::python {
 
@@ -70,7 +72,6 @@ operation read_page(any_query const& q, bool must_count) {
         bool const is_counted = must_count || found.rows.is_counted || !(found.rows.has_more() || of.wish.page.after);
         later_rows rows{of.value_kinds(), std::make_shared<index_page>(std::move(found.rows))};
         return [rows = std::move(rows), objects = as_fields(q, q.get().type(), std::move(found.objects)), is_counted] {
-            if (!rows.page->exact) throw boost::system::system_error(node_errc::object_unknown);
             return nb::make_tuple(rows, objects(), is_counted);
         };
     };
@@ -85,6 +86,16 @@ operation read_page(any_query const& q, bool must_count) {
 struct iterated_query {
     dynamic_query objects;
     std::shared_ptr<iteration_place> place;
+};
+
+iterated_query iteration_over(dynamic_query const& rows) {
+    auto place = rows.begin_iteration();
+    place->skips_given = false; // Python remembers these, in a file if there are many
+    return {rows, std::move(place)};
+}
+
+struct created_keys {
+    std::shared_ptr<skipped_keys> all;
 };
 
 operation next_objects(held<iterated_query> const& i) {
@@ -296,9 +307,12 @@ void bind_queries(nb::module_& m) {
                      q, [&](auto&, auto done) { counts.read(std::move(done)); }, rows_for_python(counts, true),
                      reader_of(q));
              })
-        .def("objects",
+        .def("objects", [](any_query const& q) { return outside_atomic(q, iteration_over); })
+        .def("created_keys",
              [](any_query const& q) {
-                 return outside_atomic(q, [](auto& rows) { return iterated_query{rows, rows.begin_iteration()}; });
+                 return q.read([](dynamic_query const& rows) {
+                     return created_keys{service::begin_loop(rows.builder().scope(), rows.builder().type())};
+                 });
              })
         .def("page", read_page)
         .def("rank",
@@ -336,6 +350,9 @@ void bind_queries(nb::module_& m) {
             return operation(
                 q, [&](auto& all, auto done) { all.keys().prefix(prefix).count(std::move(done)); }, run_by::caller);
         });
+    bind_class<created_keys>(m, "CreatedKeys")
+        .def("__bool__", [](created_keys const& keys) { return !keys.all->empty(); })
+        .def("__contains__", [](created_keys const& keys, std::string const& key) { return keys.all->has(key); });
     bind_class<held<iterated_query>>(m, "Iteration").def("next", next_objects);
     bind_class<held<followed_query>>(m, "QueryWatch").def("next", [](held<followed_query> const& w) {
         return operation(

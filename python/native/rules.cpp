@@ -8,6 +8,7 @@
 #include <dunlin/crdt/type/description.hpp>
 #include <dunlin/dunlin.hpp>
 #include <dunlin/lib/node/node_body.hpp>
+#include <dunlin/lib/service/calls/checked_update.hpp>
 #include <dunlin/lib/service/in_shards/shards_place.hpp>
 #include <dunlin/lib/service/in_space/space_place.hpp>
 #include <dunlin/lib/space/core/object/snapshots.hpp>
@@ -306,6 +307,10 @@ void bind_rules(nb::module_& m) {
     bind_writes<query_scope>(m);
     bind_methods(m);
     bind_checks(m);
+    m.def("refuse_checked_update", [](dynamic_type type, nb::dict const& states, held<dynamic_query> const& query) {
+        auto model = request_of(type, "update", {}, states, {});
+        service::refuse_checked_update(query.get().builder(), model);
+    });
     m.def("freeze",
           [](any_field const& f) { return f.read([&](dynamic_field const& d) { return f.with(d.frozen()); }); });
     m.def("life", [](any_field const& f) { return f.get().life(); });

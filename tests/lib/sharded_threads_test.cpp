@@ -41,7 +41,7 @@ class station {
         add_ = meters_->function("add", add_reading);
         meters_->declare<meter>();
         co_await node_->start();
-        highest_.emplace(meters_->all<meter>().order_by(&meter::readings, dunlin::descending).watch());
+        highest_.emplace(meters_->all<meter>().order_by(&meter::readings, dunlin::descending).limit(100).watch());
     }
     awaitable<std::size_t> count_at(std::int64_t readings) {
         for (;;) {

@@ -443,10 +443,19 @@ TEST(a_temporary_snapshot, lasts_for_a_loop_over_its_vector) {
 
 // ---- watches and jobs
 
+TEST(a_threaded_query, leaves_out_what_its_loop_creates_and_needs_a_limit_for_a_watch) {
+    threaded_node const db(dunlin::test::in_memory());
+    auto const welcome = [](hall& h) { h.guests += 1; };
+    for (int k = 0; k < 1200; ++k) db.change<hall>(std::to_string(k), welcome);
+    for (auto const& one : db.all<hall>()) db.change<hall>("copy of " + one.key(), welcome);
+    EXPECT_EQ(db.all<hall>().order_by(&hall::guests).read().size(), 2400U);
+    EXPECT_EQ(error_from([&] { db.all<hall>().order_by(&hall::guests).watch(); }), node_errc::bad_call);
+}
+
 TEST(a_threaded_watch, waits_until_a_change_a_limit_a_request_or_the_stop) {
     threaded_node const db(dunlin::test::in_memory());
     auto const one = db.watch<hall>("h"), all = db.watch<hall>();
-    auto const rows = db.all<hall>().order_by(&hall::guests).watch();
+    auto const rows = db.all<hall>().order_by(&hall::guests).limit(100).watch();
     EXPECT_EQ(one.next().value().key(), "h");
     EXPECT_TRUE(rows.next().value().empty());
     EXPECT_FALSE(all.next(0s));

@@ -136,7 +136,7 @@ def test_queries_select_order_and_follow(node):
     assert players.where(country="NO").order_by("score").at_least(2).rows() == [("c", 3)]
     page = best.after(best.rows()[0]).limit(2).rows()
     assert (page, page.first, page.total) == ([("c", 3), ("b", 2)], 1, 4)
-    assert next(players.where(score__range=(2, 3)).watch()) == [("b", 2), ("c", 3)]
+    assert next(players.where(score__range=(2, 3)).limit(9).watch()) == [("b", 2), ("c", 3)]
     leader = best.limit(1).watch()
     assert next(leader) == [("d", 4)]
     node.open(Player, "a").score += 10

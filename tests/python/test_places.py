@@ -161,8 +161,8 @@ CALLS = {
     "a date": (lambda at: [[at.new(seen=datetime(2026, 1, n, 23, tzinfo=UTC)) for n in (1, 2, 3)], at.all.where(seen__date=date(2026, 1, 2)).count()][1], 1),
     "get_or_create by a value": (lambda at: [at.node.get_or_create(at.Climber, email=one)[1] for one in "Gg"], [True, False]),
     "get_or_create by a key": (lambda at: [at.node.get_or_create(at.Climber, "g", defaults={"email": "gk"})[1] for _ in "ab"], [True, False]),
-    "get_or_create by a query": (lambda at: [asyncio.run(at.node.aget_or_create(at.Climber, age=41, defaults={"email": "gq"}))[1] for _ in "ab"], [True, False]),
     "get_or_create of several": (lambda at: [at.new(age=42), at.new(age=42), at.node.get_or_create(at.Climber, age=42)], dunlin.BadCall),
+    "update of another field of one object": (lambda at: [at.new("seen", age=45), at.all.where(pk="seen", age=45).update(nick="seen")][1], 1),
     "load": (lambda at: at.node.load(at.Climber, ["ready", "nobody"]) == {"ready": at.ready}, True),
     "update": (lambda at: dunlin.plain(at.node.update(at.new(falls=5, grips={"a"}), falls=2, grips={"b"}).grips), {"b"}),
     "update of nothing": (lambda at: at.node.update(at.new(age=3)).age, 3),
@@ -228,6 +228,8 @@ DIFFERENCES = {
     "A method raises after a change": (lambda at: falls_after(at, at.new(), is_hurt=True), [1, 0, 1, 0]),
     "Watch one object": (lambda at: at.node.watch(at.ready).close(), [None, None, dunlin.BadCall, dunlin.BadCall]),
     "Watch a class": (lambda at: watched(at, at.Climber, at.new()), [True, True, False, False]),
+    "`get_or_create` by a field that is not unique": (lambda at: [asyncio.run(at.node.aget_or_create(at.Climber, age=41, defaults={"email": "gq"}))[1] for _ in "ab"], [dunlin.BadCall, [True, False]] * 2),
+    "`update` of a tested field of one object": (lambda at: [at.new("won", age=43), *(at.all.where(pk="won", age=43).update(age=44) for _ in "ab")][1:], [dunlin.BadCall, [1, 0]] * 2),
     "Write 500 kB": (lambda at: len(at.new(log="x" * 500_000).log), [500_000, dunlin.Error] * 2),
 }
 
@@ -468,6 +470,8 @@ MAY_ASK = {
     "lib/space.hpp": (1, "the same"),
     "lib/gateway/objects.cpp": (3, "the same, by the name in a URL"),
     "lib/service/calls/write.cpp": (3, "a write may begin a transaction"),
+    "lib/service/calls/checked_update.cpp": (1, "only a transaction lets one caller win"),
+    "python/dunlin/_rules.py": (1, "the same"),
     "lib/service/calls/get.cpp": (1, "warm reads stay direct"),
     "lib/query_body.cpp": (4, "the same"),
     "python/dunlin/_space.py": (3, "the same"),

@@ -1,12 +1,10 @@
-"""A result is whole, or dunlin says that it is not."""
+"""A result is whole, or the call is refused."""
 
 import asyncio
 import sys
 
 import dunlin
 import pytest
-
-pytestmark = pytest.mark.filterwarnings("error::RuntimeWarning")
 
 
 class Ranked(dunlin.Object):
@@ -45,16 +43,56 @@ def test_a_limit_and_a_loop_give_all_rows(space):
     assert asyncio.run(awaited()) == (keys, keys)
 
 
-def test_only_a_default_limit_that_cuts_warns(space):
-    keys = filled(space, 1001)
+def test_a_read_without_a_limit_gives_all_results(space):
+    keys = filled(space, 1200)
     objects = space.all(Ranked)
     query = objects.order_by("points")
-    for read, count in (objects.keys, 1000), (query.rows, 100), (query.watch().next, 100):
-        with pytest.warns(RuntimeWarning, match=f"first {count} results") as warned:
-            assert len(read()) == count
-        assert warned[0].filename == __file__
-    assert objects.keys(after=keys[0]) == keys[1:]
-    assert len(query.skip(901).rows()) == len(query.limit(100).rows()) == 100
+    assert objects.keys() == [row.key for row in query.rows()] == list(map(dunlin.key, query.page())) == keys
+    assert sum(one.objects for one in objects.count_by("points")) == 1200
+    assert len(query.limit(100).rows()) == len(objects.count_by("points", limit=100)) == 100
+    with pytest.raises(dunlin.BadCall, match=r"limit\(100\)\.watch\(\)"):
+        query.watch()
+
+
+def test_it_refuses_more_than_100_000(node):
+    node.create_many(Ranked, ({"points": number} for number in range(100_001)))
+    objects = node.all(Ranked)
+    query = objects.order_by("points")
+    for read in objects.keys, query.rows, query.without_total().page, lambda: objects.count_by("points"):
+        with pytest.raises(dunlin.BadCall, match="more than 100,000 results; give it a limit"):
+            read()
+    assert len(query.skip(1).rows()) == 100_000
+    assert len(query.limit(200_000).rows()) == 100_001
+
+
+def test_a_query_has_no_truth_value(node):
+    objects = node.all(Ranked)
+    for query in objects, objects.where(points=1), objects.objects():
+        with pytest.raises(TypeError, match=r"exists\(\)"):
+            bool(query)
+
+
+LOOPS = {
+    "keys": lambda objects: objects,
+    "json": lambda objects: (key for key, _ in objects.json()),
+    "objects": lambda objects: map(dunlin.key, objects.objects()),
+    "rows": lambda objects: (row.key for row in objects.order_by("points")),
+    "json of rows": lambda objects: (key for key, _ in objects.order_by("points").json()),
+    "objects of rows": lambda objects: map(dunlin.key, objects.order_by("points").objects()),
+}
+
+
+@pytest.mark.parametrize("loop", LOOPS)
+def test_a_loop_leaves_out_what_its_node_creates(node, loop):
+    keys = filled(node, 1200)
+    met = []
+    for key in LOOPS[loop](node.all(Ranked)):
+        met.append(key)
+        node.open(Ranked, f"opened for {key}").points = 1000
+        node.create(Ranked, points=1000)
+        assert len(met) <= len(keys)
+    assert sorted(met) == keys
+    assert sum(1 for _ in LOOPS[loop](node.all(Ranked))) == 3 * len(keys)
 
 
 def test_a_loop_that_moves_its_objects_meets_each_once(node):

@@ -338,7 +338,7 @@ awaitable<void> history::check_order(dunlin::node& n, std::size_t i) {
     auto query = n.all<stay>().order_by(&stay::uses).limit(10'000);
     auto rows = co_await query.read();
     auto now = query.local();
-    if (!now || !now->is_exact()) co_return;
+    if (!now) co_return;
     std::size_t there = 0;
     for (auto& [key, one] : all) there += one.exists();
     if (now->total() != there)

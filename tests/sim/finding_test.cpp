@@ -130,7 +130,7 @@ TEST(keys_in_order, and_counts_do_not_read_all_objects) {
     EXPECT_EQ(count_of(c, keys_at(c, 0)), 3000u);
     c.stop(0);
     c.restart(0);
-    page_of(c, keys_at(c, 0));
+    page_of(c, keys_at(c, 0).limit(100));
     c.stop(0);
     c.restart(0);
     c.advance(1s);

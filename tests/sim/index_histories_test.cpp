@@ -338,7 +338,7 @@ private:
 
     /// Only atomics move money, so no query may ever see another sum.
     awaitable<void> add_up_balances(dunlin::node& n) {
-        auto const all = dunlin::dynamic_objects(n.space("main")).all(account_type()).order_by("balance");
+        auto const all = dunlin::dynamic_objects(n.space("main")).all(account_type()).order_by("balance").limit(100);
         auto const last = std::make_shared<dunlin::reported_page>();
         try {
             for (;;) {

@@ -174,7 +174,7 @@ TEST_F(misuse, does_not_include_the_first_use_of_a_type_inside_an_atomic) {
 
 TEST_F(misuse, of_a_watch_that_waits_leaves_the_first_call_waiting) {
     auto of_type = n.watch<entrant>();
-    auto of_query = n.all<entrant>().order_by(&entrant::points).watch();
+    auto of_query = n.all<entrant>().order_by(&entrant::points).limit(100).watch();
     auto by_name = dunlin::any_objects(n.space("main")).watch("entrant");
     of_query.next(noted());
     c.advance(1s);
@@ -217,7 +217,7 @@ TEST_F(misuse, of_empty_refs_and_watches) {
     EXPECT_REFUSED(moved_from(p.watch()), node_errc::bad_call);
     EXPECT_REFUSED(moved_from(all.watch("purse")), node_errc::bad_call);
     EXPECT_REFUSED(moved_from(all.local("purse", "p").watch()), node_errc::bad_call);
-    EXPECT_REFUSED(moved_from(n.all<entrant>().order_by(&entrant::points).watch()), node_errc::bad_call);
+    EXPECT_REFUSED(moved_from(n.all<entrant>().order_by(&entrant::points).limit(100).watch()), node_errc::bad_call);
     expect_no_change();
 }
 

@@ -162,7 +162,7 @@ TEST(query, goes_on_after_a_state_was_joined) {
     EXPECT_GT(cut_entries(c, 1), 0u);
 }
 
-TEST(query, is_not_exact_while_a_row_is_damaged_and_is_again_when_a_peer_gave_it) {
+TEST(query, fails_while_a_row_is_damaged_until_a_peer_gives_it) {
     cluster c(2, seed(608), [](std::size_t i, dunlin::options& o) {
         if (i == 1) little(i, o);
     });
@@ -173,7 +173,9 @@ TEST(query, is_not_exact_while_a_row_is_damaged_and_is_again_when_a_peer_gave_it
     ASSERT_EQ(flip(c, 1, "p0", "tail") + flip(c, 1, "p0", "state"), 1);
     c.partition({0}, {1});
     c.restart(1);
-    by_index(c, 1, false);
+    try {
+        ADD_FAILURE() << by_index(c, 1);
+    } catch (boost::system::system_error const& e) { EXPECT_EQ(e.code(), node_errc::object_unknown); }
     c.heal();
     ASSERT_SETTLES(c);
     c.advance(1s);

@@ -65,11 +65,10 @@ inline std::string by_hand(cluster& c, std::size_t i, std::size_t most = 100) {
     for (auto& [n, key] : all) out += key + ':' + std::to_string(n) + ' ';
     return out;
 }
-inline auto top(dunlin::node& n) { return n.all<runner>().order_by(&runner::score, descending); }
-inline std::string by_index(cluster& c, std::size_t i, bool exact = true) {
-    return c.run(i, [=](dunlin::node& n) -> awaitable<std::string> {
+inline auto top(dunlin::node& n) { return n.all<runner>().order_by(&runner::score, descending).limit(100); }
+inline std::string by_index(cluster& c, std::size_t i) {
+    return c.run(i, [](dunlin::node& n) -> awaitable<std::string> {
         auto rows = co_await top(n).read();
-        EXPECT_EQ(rows.is_exact(), exact);
         co_return text(rows);
     });
 }

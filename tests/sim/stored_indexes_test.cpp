@@ -154,7 +154,7 @@ TEST(stored_index, leaves_no_read_waiting_for_a_join_that_a_full_disk_holds_up) 
 
 TEST(stored_index, goes_on_with_its_build_after_a_power_cut) {
     library c(seed(4));
-    c.best().read([](auto, auto const&) {});
+    c.best().limit(100).read([](auto, auto const&) {});
     while (c.stored().empty() || c.stored()[0].terms < 1000) c.advance(100us);
     ASSERT_FALSE(c.stored()[0].is_built());
     c.crash(0);
@@ -174,7 +174,7 @@ TEST(stored_index, gives_ranks_at_once_if_it_fits_into_memory) {
         c.stop(0);
         c.restart(0);
         c.run(0, [](dunlin::node& n) -> awaitable<void> {
-            auto const best = n.all<essay>().order_by(&essay::likes, dunlin::descending);
+            auto const best = n.all<essay>().order_by(&essay::likes, dunlin::descending).limit(100);
             co_await best.read();
             EXPECT_EQ(n.space("main").body()->features().indexes.bytes(), 0u);
             EXPECT_EQ(best.rank("p10"), 4990u);

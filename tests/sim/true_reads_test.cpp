@@ -41,7 +41,7 @@ TEST(true_reads, a_removed_node_refuses_every_kind_of_read) {
         ends[call] = {};
         return [&ends, call](error_code ec, auto const&...) { ends[call] = ec; };
     };
-    auto const query = removed.all<item>().order_by(&item::size);
+    auto const query = removed.all<item>().order_by(&item::size).limit(100);
     auto const held = removed.local<item>("0");
     auto rows = query.watch();
     auto changes = removed.watch<item>();

@@ -27,7 +27,9 @@ awaitable<void> next_by_query(query_body const& query, opened_objects& to) {
     auto rows = std::span(at.ahead->rows).subspan(at.taken);
     rows = rows.first(std::min(rows.size(), query.has_limit ? limited_batch_objects : batch_objects));
     to.objects = co_await query.scope().place().open(query.scope(), query.type(), rows);
-    std::erase_if(to.objects, [&](pinned const& o) { return o.is_empty() || !query.selects(object_in(o)); });
+    std::erase_if(to.objects, [&](pinned const& o) {
+        return o.is_empty() || at.skipped->has(o.key()) || !query.selects(object_in(o));
+    });
     at.taken += rows.size();
     at.left = at.taken < at.ahead->rows.size() || at.ahead->has_more() ? at.left - to.objects.size() : 0;
     if (!rows.empty()) at.row = rows.back();
@@ -49,19 +51,27 @@ awaitable<void> next_by_hash(query_body const& query, opened_objects& to) {
         };
         in.body()->lister().open(in.body()->type_of(query.type()), to.next.hash, batch_objects, take);
     };
-    to = co_await awaited<opened_objects>(open);
+    auto page = co_await awaited<opened_objects>(open);
+    std::erase_if(page.objects, [&](pinned const& o) { return to.next.skipped->has(o.key()); });
+    page.next.skipped = to.next.skipped;
+    to = std::move(page);
 }
 
 awaitable<opened_objects> next_batch(query_body query, std::shared_ptr<iteration_place> place) {
     auto const beside = query.scope().storage().beside(query.scope());
     co_await ready(beside);
     opened_objects found{{}, *place};
+    if (found.next.left && !found.next.skipped) found.next.skipped = begin_loop(query.scope(), query.type());
     auto const next = query.has_index() && query.name().fields.empty() ? next_by_hash : next_by_query;
     while (found.objects.empty() && found.next.left) co_await next(query, found);
     found.of = place;
     co_return found;
 }
 } // namespace
+
+std::shared_ptr<skipped_keys> begin_loop(query_scope const& in, struct_ops const& type) {
+    return in.storage().beside(in).body()->context().loops.begin(in.storage().name(in), type.name());
+}
 
 call_start<opened_objects> next_objects(query_body const& query, std::shared_ptr<iteration_place> const& place) {
     return spawned_call<opened_objects>(query.scope().executor(), [query, place] { return next_batch(query, place); });

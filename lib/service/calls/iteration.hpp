@@ -5,7 +5,10 @@
 
 namespace dunlin::service {
 
-/// The batch is empty only at the end. Objects that were erased since their rows were read are left out.
+/// The result gets each key of the type that this node creates from now on.
+std::shared_ptr<skipped_keys> begin_loop(query_scope const& in, struct_ops const& type);
+/// The batch is empty only at the end. It leaves out objects that were erased since their rows were read, and those
+/// that this node has created since the first batch.
 call_start<opened_objects> next_objects(query_body const& query, std::shared_ptr<iteration_place> const& place);
 
 } // namespace dunlin::service

@@ -4,6 +4,7 @@
 #include "../../call/awaited.hpp"
 #include "../joining.hpp"
 #include "../rules/key_sequence.hpp"
+#include "checked_update.hpp"
 #include "joins.hpp"
 
 namespace dunlin::service {
@@ -255,7 +256,8 @@ awaitable<std::size_t> create_many(query_scope in, struct_ops const& type, std::
 awaitable<std::size_t> change_selected(query_builder of, filler change) {
     if (service::may_join(of.scope())) co_await service::join(of, service::use::write);
     auto const action = change ? write_action::update : write_action::erase;
-    auto const model = request_for(of.type(), {}, action, std::move(change), {});
+    auto model = request_for(of.type(), {}, action, std::move(change), {});
+    service::refuse_checked_update(of, model);
     auto const count = co_await service::write_selected_at_once(of, model);
     if (count) co_return *count;
     co_return co_await service::write_selected(of, model);

@@ -171,6 +171,7 @@ awaitable<write_result> in_shards::write(query_scope scope, write_request r) {
         r.change = rules::filler(list->source);
         done = co_await send_function(in, main, r);
     }
+    if (r.creates() && done.is == verdict::made) main.body()->context().loops.note_created(in.name, r.type, r.key);
     // A change may have let its object expire.
     if (done.exists || r.creates() || r.action == write_action::update)
         done.object = holders_snapshot{done.exists, std::move(done.snapshot), done.now_ms}.read(*r.declared, r.key);

@@ -10,6 +10,7 @@
 #include "../../error.hpp"
 #include "daily_total.hpp"
 #include "figure_sender.hpp"
+#include "running_loops.hpp"
 #include "space_observer.hpp"
 #include "space_setup.hpp"
 #include "space_state.hpp"
@@ -33,6 +34,7 @@ public:
     space_counts counts;
     figure_sender figures;
     daily_total kept_replies; // their bytes (lib/service/in_space/kept_reply.hpp)
+    running_loops loops;
 
     void own(writer_id const& w);
     writer_id const& writer() const { return table.id(self); }

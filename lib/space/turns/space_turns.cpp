@@ -101,6 +101,8 @@ void space_turns::take_in_turn(object& o) {
         only_erases_ = true;
     }
     if (!turn_.add(o)) return;
+    if (context_.loops.may_have_some() && !o.shows())
+        context_.loops.note_created(context_.setup.name, o.type()->name, o.key);
     o.will_change();
     objects_.pin(o);
     if (turn_.is_atomic()) return;

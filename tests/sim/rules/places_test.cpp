@@ -398,14 +398,54 @@ TEST(a_sharded_update, may_write_an_empty_string_when_it_runs_again) {
     EXPECT_EQ(c.result(c.node(0).get<lounge>("a"))->unread, 3);
 }
 
-TEST(a_page, that_is_cut_raises_an_alarm) {
+TYPED_TEST(places, a_read_without_a_limit_gives_all_results) {
+    using T = TypeParam;
+    using boost::asio::use_awaitable;
     club c(1);
-    c.result(create_all<ordinary>(c.node(0), numbered(101)));
-    auto const by_age = c.node(0).all<ordinary>().order_by(&ordinary::age);
-    c.result(by_age.limit(100).page());
-    EXPECT_FALSE(has_alarm(c, 0, "page()"));
-    EXPECT_EQ(c.result(by_age.page()).size(), 100U);
-    EXPECT_TRUE(has_alarm(c, 0, "page()"));
+    c.result(create_all<T>(c.node(0), numbered(150)));
+    auto const all = c.node(0).all<T>();
+    auto const by_age = all.order_by(&T::age);
+    auto const count = c.result(all.count(use_awaitable));
+    ASSERT_GT(count, 100U);
+    EXPECT_EQ(c.result(by_age.page()).size(), count);
+    EXPECT_EQ(c.result(by_age.read(use_awaitable)).size(), count);
+    EXPECT_EQ(c.result(all.count_by(&T::email).read(use_awaitable)).size(), count);
+    EXPECT_EQ(c.result(all.keys().read(use_awaitable)).keys.size(), count);
+    EXPECT_EQ(c.result(by_age.limit(100).page()).size(), 100U);
+}
+
+TYPED_TEST(places, a_loop_meets_neither_what_it_creates_nor_what_it_moves) {
+    using T = TypeParam;
+    for (bool const is_ordered : {false, true}) {
+        club c(1);
+        c.result(create_all<T>(c.node(0), numbered(300)));
+        auto const all = c.node(0).all<T>();
+        auto const count = c.result(all.count(boost::asio::use_awaitable));
+        auto cursor = is_ordered ? all.order_by(&T::age).objects() : all.objects();
+        auto const first = c.result(cursor.next(boost::asio::use_awaitable));
+        std::vector<row> copies;
+        for (auto const& one : first) copies.push_back({"z" + one.key(), "z" + one.key(), 1000});
+        c.result(create_all<T>(c.node(0), copies));
+        c.result(all.where(&T::email, first[0]->email.value()).update([](T& one) { one.age = 1000; }));
+        auto met = first.size();
+        while (auto const size = c.result(cursor.next(boost::asio::use_awaitable)).size()) met += size;
+        EXPECT_EQ(met, count) << is_ordered;
+    }
+}
+
+TYPED_TEST(places, only_a_transactional_type_changes_a_tested_field_of_one_object) {
+    using T = TypeParam;
+    club c(1);
+    c.result(create_all<T>(c.node(0), numbered(3)));
+    auto const key = c.result(c.node(0).get(&T::email, "e1")).key();
+    auto const by_key = c.node(0).all<T>().where(dunlin::the_key<T>() == key && the(&T::age) < 50);
+    auto const by_email = c.node(0).all<T>().where(&T::email, "e2").where_below(&T::age, 50);
+    auto const take = [](T& one) { one.age = 50; };
+    EXPECT_EQ(c.result(by_key.update([](T& one) { one.note = "seen"; })), 1U);
+    bool const is_exclusive = dunlin::struct_of<T>().is_transactional();
+    for (auto const& refusal : {c.failure(by_key.update(take)), c.failure(by_email.update(take))})
+        EXPECT_EQ(refusal.find("declare the type as transactional") == text::npos, is_exclusive) << refusal;
+    EXPECT_EQ(c.result(c.node(0).all<T>().where_below(&T::age, 50).update(take)), is_exclusive ? 1U : 3U);
 }
 
 } // namespace
