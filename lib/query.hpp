@@ -24,7 +24,8 @@
 // Concurrent  A query shows what this node has seen. Nodes that have seen the same changes give the same answer.
 // Cost        With n objects, a page takes O(log n + rows). Its total, skip() and a rank pass the rows that they count,
 //             unless the index is in memory.
-// Bounds      A page has 100 rows if you set no limit. ranking::has_more() says whether more follow.
+// Bounds      Without a limit, a read returns all rows, and fails with bad_call if there are more than 100,000. A watch
+//             needs a limit.
 // Errors      Without a data file, a query fails with memory_full if the indexes need more than half of the memory.
 // Shards      In a sharded space, a query merges the rows of all shards. local() and rank() give nothing there.
 // Threads     Use it on the executor of the space.
@@ -76,8 +77,8 @@ public:
     std::size_t total() const { return total_; }
     /// True if the limit has left out rows behind the last one.
     bool has_more() const { return first_ + rows_.size() < total_; }
-    /// False if this node's file is damaged. Then objects may be missing, or be sorted by an old value, until the node
-    /// has fetched them from peers.
+    /// False in the report of a watch if this node's file is damaged. Then objects may be missing, or be sorted by an
+    /// old value, until the node has fetched them from peers. A read fails with object_unknown instead.
     bool is_exact() const { return exact_; }
     friend bool operator==(ranking const& a, ranking const& b) { return a.rows_ == b.rows_; }
 };
@@ -108,7 +109,8 @@ template <class T> struct object_batch : std::vector<ref<T>> {
     }
 };
 
-/// Returns any number of objects, a batch at a time. An object whose place changes meanwhile may come twice, or never.
+/// Returns any number of objects, a batch at a time. None comes twice, also if the loop moves it. Those that this
+/// node creates after the first next() are left out.
 template <class T> class object_cursor {
     query_body what_;
     std::shared_ptr<iteration_place> place_ = what_.begin_iteration();
@@ -160,16 +162,17 @@ template <class V> class count_query {
 public:
     explicit count_query(query_body what) : what_(std::move(what)) {}
 
-    /// Returns at most `n` values. The default is 100.
+    /// Returns at most `n` values.
     count_query limit(std::size_t n) const {
         auto other = *this;
         other.what_.range().limit = n;
+        other.what_.has_limit = true;
         return other;
     }
     /// The most frequent value comes first. Values with equal counts are in their own order.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
         return wait_for<void(boost::system::error_code, value_counts<V>)>(std::forward<Token>(token),
-                                                                          what_.reading_exactly());
+                                                                          what_.reading_complete());
     }
 };
 
@@ -376,7 +379,8 @@ public:
     ///@{
     /// Calls space::update() for each of these objects, or erases it. Returns their number. After an error, the
     /// changes so far stay. Outside of a transaction this is no lock: two callers may both find an object, and change
-    /// it.
+    /// it. So in an ordinary type, update() throws bad_call if it changes a tested field of the one object that the
+    /// query names by its key or a unique value.
     template <class F> awaitable<std::size_t> update(F change) const;
     awaitable<std::size_t> erase() const;
     ///@}
@@ -463,7 +467,7 @@ public:
         });
     }
 
-    /// Returns at most `n` rows. The default is 100.
+    /// Returns at most `n` rows.
     query limit(std::size_t n) const {
         return with([&](query_builder& q) { q.limit(n); });
     }
@@ -484,20 +488,21 @@ public:
     query without_total() const {
         return with([](query_builder& q) { q.wish.page.wants_total = false; });
     }
-    /// read() also returns the objects as JSON. A page then ends early if they have more than 4 MiB.
+    /// read() also returns the objects as JSON. If they have more than 4 MiB, a page with a limit ends early, and one
+    /// without fails.
     query with_json() const {
         return with([](query_builder& q) { q.with_json = true; });
     }
 
     /// Returns the rows from the memory. Its first call may block to copy the index there. Returns nothing before the
-    /// first read() or watch of this index in this run, while an object is being loaded, and if the indexes would need
-    /// more than half of the memory.
+    /// first read() or watch of this index in this run, while an object is being loaded or is unknown, and if the
+    /// indexes would need more than half of the memory.
     std::optional<rows> local() const {
         auto p = what().local();
         return p ? std::optional<rows>(*p) : std::nullopt;
     }
     /// Returns the position of an object among the rows, counted from 0 and ignoring the page. Returns nothing if
-    /// the object is not among them, or if the answer would not be exact: see local() and ranking::is_exact().
+    /// the object is not among them, or if the answer would not be exact: see local().
     std::optional<std::size_t> rank(std::string_view key) const { return what().rank(key); }
     /// Like rank(), but for an index of any size.
     template <class Token = default_token> auto read_rank(object_key key, Token&& token = Token()) const {
@@ -513,16 +518,16 @@ public:
     /// Returns the rows, with every change that this node has seen before the call. Starts the node if it was not
     /// started, and waits for the first synchronisation, as open() does.
     template <class Token = default_token> auto read(Token&& token = Token()) const {
-        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading());
+        return wait_for<void(boost::system::error_code, rows)>(std::forward<Token>(token), what().reading_complete());
     }
     ///@{
-    /// Like read(), but returns a snapshot_page. Without limit(), it raises an alarm if more than its 100 rows follow.
-    awaitable<page_of_objects> page() const { return read_page(load_page_or_warn(what())); }
+    /// Like read(), but returns a snapshot_page.
+    awaitable<page_of_objects> page() const { return read_page(load_shared_page(what())); }
     template <class Token> auto page(Token&& token) const {
         return with_token(what().scope().executor(), page(), std::forward<Token>(token));
     }
     ///@}
-    /// Reports the rows now, and again whenever they have changed.
+    /// Reports the rows now, and again whenever they have changed. It needs limit().
     query_watch<value_type> watch() const { return query_watch<value_type>(what()); }
 };
 

@@ -28,7 +28,6 @@ from ._collections import Set
 from ._conditions import BOUNDS, Q, compared_as, field_of
 from ._errors import error
 from ._fields import BoundedCounter
-from ._limits import cut, to_ask, warn_of_cut
 from ._loops import Loop, Pages, Seen
 from ._object import Object, declare_followers, type_of
 from ._origins import name_of_space
@@ -42,7 +41,6 @@ T = TypeVar("T", bound=Object)
 V = TypeVar("V")
 
 _PAGE = 1000  # of an iteration
-_COUNTS = 100
 _RANDOM_KEYS = range(10**15, 2**53)  # as in new_key_for(), lib/service/rules/write.cpp
 _HALVES = {"range": ("gte", "lte"), "date__range": ("date__gte", "date__lte")}
 _DAY_BOUNDS = tuple(f"date__{how}" for how in BOUNDS)
@@ -270,7 +268,7 @@ class _Selection(Generic[T]):
         return self._then((_Native.skip, (count,)), {"skip": count})
 
     def limit(self, count: int) -> "Query[T]":
-        """Gives `count` rows at most. Without it, `rows` and `watch` give 100 at most, and warn if more follow."""
+        """Gives `count` rows at most. Without it, `rows` and `page` give all, and raise BadCall above 100,000."""
         count = count_of(count, "limit")
         return self._then((_Native.limit, (count,)), {"limit": count})
 
@@ -325,12 +323,10 @@ class _Selection(Generic[T]):
             vars(rows).update({} if source.after else {"first": page[1]}, _later=(total, len(rows), rows.has_more))
         elif source.has_total:
             rows.first, rows.total = page[1:3]
-        if source.limit is None and rows.has_more:
-            warn_of_cut(len(rows), "call limit(), or loop over the query")
         return rows
 
     def _rows(self) -> Steps[Rows]:
-        """Reads one page. Without a limit it has 100 rows at most, and warns if more follow."""
+        """Reads the rows. Without a limit it has all, and raises BadCall above 100,000."""
         return self._converted((yield self._made_in((yield from self._source.scope())).read()))
 
     def _page(self, *, blocks: bool) -> Steps[Page[T]]:
@@ -343,12 +339,9 @@ class _Selection(Generic[T]):
         found, fields, is_counted = yield query.page(not counts_later)
         page = Page(_rules.objects_of(source.cls, scope, fields))
         total = None if is_counted else LaterTotal(source.cls, query)
-        if source.limit is None:  # it may have to warn
-            page.rows = self._converted(found(), total)
-        else:
-            page._read_rows = lambda: self._converted(found(), total)
-            if source.expects_sequence:
-                source.check_keys(one.key() for one in fields)
+        page._read_rows = lambda: self._converted(found(), total)
+        if source.expects_sequence:
+            source.check_keys(one.key() for one in fields)
         return page
 
     def page(self) -> Page[T]:
@@ -438,7 +431,8 @@ class _Selection(Generic[T]):
         """Sets these fields in each selected object, and returns their number. After an error, the changes so far stay.
 
         For a transactional class, the transaction that changes an object also tests it. For any other this is no lock: two
-        callers may both find an object, and both change it.
+        callers may both find an object, and both change it. So there it raises BadCall if the query names one object, by
+        its key or a Unique value, and tests one of these fields.
         """
         return self._write_each("update", _rules.states_for_update(self._source.cls, fields), fields)
 
@@ -450,6 +444,8 @@ class _Selection(Generic[T]):
         query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
         _rules.check_targets(self._source.cls, scope, values)
         selection = query.selection(f"{how}()")
+        if states:
+            _native.refuse_checked_update(type_of(self._source.cls), states, query)
         if not _native.is_in_atomic():  # a view may show a page, and then change all objects that it selects
             yield from count_all(of=self._source.cls)
         if self._source.may_join and not (running() or _native.is_in_atomic()):
@@ -475,13 +471,11 @@ class _Selection(Generic[T]):
     def _count_by(self, field: object, *, limit: int | None = None) -> Steps[list[Counted]]:
         """How many objects have each value, or each element. The most frequent value comes first.
 
-        Without a limit it has 100 values at most, and warns if more follow.
+        Without a limit it has all values, and raises BadCall above 100,000.
         """
         field, codec = field_of(self._source.cls, self._name_of(field))
-        limit = self._source.limit if limit is None else count_of(limit, "limit")
-        found, _, total, _ = yield (yield from self._make()).count_by(field, _COUNTS if limit is None else limit)
-        if limit is None and total > len(found):
-            warn_of_cut(len(found), "pass a limit to count_by()")
+        query = self if limit is None else self.limit(limit)
+        found, *_ = yield (yield from query._make()).count_by(field)
         return [Counted(codec.from_native(value), count) for value, count in found]
 
     count_by, acount_by = twins(_count_by)
@@ -567,8 +561,7 @@ class _Selection(Generic[T]):
             raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}{advice}")
 
     def __bool__(self) -> bool:
-        warn("a query is always true; test its count(), or its rows()")
-        return True
+        raise TypeError("a query has no truth value, because it has read nothing yet; call exists(), or await aexists()")
 
     def _make(self) -> Steps[_native.Query]:
         return self._made_in((yield from self._source.scope()))
@@ -645,10 +638,10 @@ class Objects(_Selection[T]):
     """All objects of a type. A loop over it gives all their keys, in order."""
 
     def __iter__(self) -> Iterator[str]:
-        return iter(Loop(self._pages_of_keys))
+        return iter(self._loop_of_keys())
 
     def __aiter__(self) -> AsyncIterator[str]:
-        return aiter(Loop(self._pages_of_keys))
+        return aiter(self._loop_of_keys())
 
     def scan(self) -> "Objects[T]":
         """For a query that reads all objects for each page. Its fields need not be indexed, and it makes no index."""
@@ -657,41 +650,48 @@ class Objects(_Selection[T]):
     def json(self) -> Loop[tuple[str, dict[str, Any]]]:
         """For a loop over each key and its object, as the gateway shows it."""
 
-        def begin() -> Pages[tuple[str, dict[str, Any]]]:
-            after: str | None = ""
+        def page(query: _native.Query, after: str) -> Steps[tuple[list[str], list[tuple[str, dict[str, Any]]], bool]]:
+            keys, objects, has_more = yield query.keys_with_json(after, _PAGE)
+            return keys, list(zip(keys, map(json.loads, objects), strict=True)), has_more
 
-            def read() -> Steps[list[tuple[str, dict[str, Any]]] | None]:
-                nonlocal after
+        return self._loop_by_keys(page)
+
+    def _loop_of_keys(self) -> Loop[str]:
+        def page(query: _native.Query, after: str) -> Steps[tuple[list[str], list[str], bool]]:
+            keys = yield query.keys("", after, _PAGE)
+            return keys, keys, len(keys) == _PAGE
+
+        return self._loop_by_keys(page)
+
+    def _loop_by_keys(self, page: Callable[[_native.Query, str], Steps[tuple[list[str], list[V], bool]]]) -> Loop[V]:
+        """`page` gives the keys behind a key, a result for each, and whether more may follow."""
+
+        def begin() -> Pages[V]:
+            after: str | None = ""
+            created: _native.CreatedKeys | None = None
+
+            def read() -> Steps[list[V] | None]:
+                nonlocal after, created
                 if after is None:
                     return None
-                keys, objects, has_more = yield (yield from self._make()).keys_with_json(after, _PAGE)
+                query = yield from self._make()
+                created = query.created_keys() if created is None else created
+                keys, results, has_more = yield from page(query, after)
                 after = keys[-1] if has_more else None
-                return list(zip(keys, map(json.loads, objects), strict=True))
+                return [one for key, one in zip(keys, results, strict=True) if key not in created] if created else results
 
             return read
 
         return Loop(begin)
 
-    def _pages_of_keys(self) -> Pages[str]:
-        after: str | None = ""
-
-        def read() -> Steps[list[str] | None]:
-            nonlocal after
-            if after is None:
-                return None
-            keys = yield from self._keys(after=after, limit=_PAGE)
-            after = keys[-1] if len(keys) == _PAGE else None  # a further read would find what the loop has created
-            return keys or None
-
-        return read
-
     def _keys(self, *, prefix: str = "", after: AnyKey = "", limit: int | None = None) -> Steps[list[str]]:
-        """A page of keys, in order. For the next page, pass the last one as `after`.
+        """The keys, in order. For the next page, pass the last one as `after`.
 
-        Without a limit it has 1,000 keys at most, and warns if more follow.
+        Without a limit it has all, and raises BadCall above 100,000.
         """
-        keys: list[str] = yield (yield from self._make()).keys(prefix, text(key_text(self._source.cls, after), "after"), to_ask(limit))
-        return cut(keys, limit, "pass a limit to keys(), or loop over all(...)")
+        limit = None if limit is None else count_of(limit, "limit")
+        keys: list[str] = yield (yield from self._make()).keys(prefix, text(key_text(self._source.cls, after), "after"), limit)
+        return keys[:limit]  # the C++ half takes 0 as 1
 
     def _count(self, *, prefix: str = "") -> Steps[int]:
         """How many objects there are whose keys begin with `prefix`."""
@@ -713,6 +713,7 @@ class _Cursor:
         self._rest: _native.Query | None = None
         self._size = _PAGE
         self._seen = Seen() if source.has_order else None
+        self._created: _native.CreatedKeys | None = None
         self._left = sys.maxsize if source.limit is None else source.limit
 
     def rows(self) -> Steps[list[Row] | None]:
@@ -727,6 +728,8 @@ class _Cursor:
         if not self._left:
             return None
         rest = (self._rest or (yield from self._make())).copy()
+        if self._created is None:
+            self._created = rest.created_keys()
         rest.without_total()
         rest.limit(min(self._left, self._size))
         page: _Page = yield rest.read()
@@ -738,10 +741,11 @@ class _Cursor:
             self._rest.skip(0)
             self._rest.after(key, value if isinstance(value, list) else [value])
             self._size = rest.rows_at_once(self._size)
+        created = self._created or ()
         found = [
             (key, value, objects[at] if objects else "")
             for at, (key, value) in enumerate(rows)
-            if not self._seen or self._seen.is_new(key)
+            if key not in created and (not self._seen or self._seen.is_new(key))
         ]
         self._left = self._left - len(found) if first + len(rows) < total else 0
         return found
@@ -794,7 +798,7 @@ class Query(_Selection[T]):
         return self._then((_Native.scan, ()), {"scans": True})
 
     def watch(self) -> Watch[Rows]:
-        """Gives the present rows, and then the rows after each change."""
+        """Gives the present rows, and then the rows after each change. It needs `limit`."""
         if self._source.scans:
             raise error("bad_call", "a scan cannot be watched; declare its fields as dunlin.Indexed")
         return Watch(wait(self._make()).watch(), self._converted)

@@ -103,6 +103,8 @@ void space_turns::take_in_turn(object& o) {
     }
     if (!turn_.add(o)) return;
     if (o.is_hidden() && o.past()) to_mark_.push_back(&o);
+    if (context_.loops.may_have_some() && !o.shows())
+        context_.loops.note_created(context_.setup.name, o.type()->name, o.key);
     o.will_change();
     objects_.pin(o);
     if (turn_.is_atomic()) return;
