@@ -1,5 +1,6 @@
 #include "decisions.hpp"
 #include "call/refusal.hpp"
+#include "call/transaction_mark.hpp"
 #include "decide/decisions_body.hpp"
 #include "decide/names.hpp"
 #include "decide/node_decisions.hpp"
@@ -85,6 +86,7 @@ bool stock_outcome(decision_result const& r, error_code& ec) {
 
 call_start<bool> node::claiming(std::string_view kind, std::string_view name, std::string_view holder,
                                 std::chrono::nanoseconds deadline) const {
+    transaction_mark::refuse("claim()");
     return asking<bool>(body()->decisions.body(), check_claim(kind, name, holder),
                         claim_request(decision::claim, kind, name, holder), deadline,
                         [](decision_result const& r, error_code&) { return r.is_yes(); });
@@ -92,6 +94,7 @@ call_start<bool> node::claiming(std::string_view kind, std::string_view name, st
 
 call_start<nothing> node::unclaiming(std::string_view kind, std::string_view name, std::string_view holder,
                                      std::chrono::nanoseconds deadline) const {
+    transaction_mark::refuse("release_claim()");
     return asking<nothing>(body()->decisions.body(), check_claim(kind, name, holder),
                            claim_request(decision::release, kind, name, holder), deadline, any_outcome);
 }
@@ -127,6 +130,7 @@ decided_stock node::stock(std::string name) const { return {body()->decisions.bo
 
 call_start<nothing> decided_stock::adding(std::int64_t n, std::string_view id,
                                           std::chrono::nanoseconds deadline) const {
+    transaction_mark::refuse("add()");
     return asking<nothing>(not_empty(body_, "stock"), check_stock(name_, id, n),
                            stock_request(decision::add_stock, name_, id, n), deadline,
                            [](decision_result const& r, error_code& ec) {
@@ -136,11 +140,13 @@ call_start<nothing> decided_stock::adding(std::int64_t n, std::string_view id,
 }
 
 call_start<bool> decided_stock::taking(std::int64_t n, std::string_view id, std::chrono::nanoseconds deadline) const {
+    transaction_mark::refuse("take()");
     return asking<bool>(not_empty(body_, "stock"), check_stock(name_, id, n),
                         stock_request(decision::take_stock, name_, id, n), deadline, stock_outcome);
 }
 
 call_start<nothing> decided_stock::giving_back(std::string_view id, std::chrono::nanoseconds deadline) const {
+    transaction_mark::refuse("give_back()");
     return asking<nothing>(not_empty(body_, "stock"), check_stock(name_, id, 1),
                            stock_request(decision::give_back, name_, id, 0), deadline, any_outcome);
 }
@@ -154,6 +160,7 @@ call_start<std::int64_t> decided_stock::counting(std::chrono::nanoseconds deadli
 // ---- owners
 
 call_start<std::shared_ptr<deciding::tenure>> node::owning(std::string name, std::chrono::nanoseconds deadline) const {
+    transaction_mark::refuse("own()");
     return [b = body()->decisions.body(), name = std::move(name), deadline](auto who) {
         auto handler = handler_of(std::move(who), b->context().setup.executor);
         if (auto const why = check_name("the name", name))
@@ -177,6 +184,7 @@ std::uint64_t ownership::token() const { return not_empty(tenure_, "ownership")-
 std::string const& ownership::value() const { return not_empty(tenure_, "ownership")->value; }
 
 call_start<nothing> ownership::storing(std::string value, std::chrono::nanoseconds deadline) const {
+    transaction_mark::refuse("store()");
     return [t = not_empty(tenure_, "ownership"), value = std::move(value), deadline](auto who) {
         auto const body = t->body.lock();
         if (!body || !t->is_valid())

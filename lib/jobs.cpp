@@ -100,8 +100,14 @@ call_start<receipt> changing_job(space const& main, std::string const& queue, st
     };
 }
 
-ref<job_entry> new_job(std::shared_ptr<space_body> const& main, transaction_view* within, std::string const& key,
-                       std::uint64_t serial, std::string payload, std::chrono::milliseconds delay) {
+/// Without `within`, the job joins the transaction whose function runs, if there is one.
+ref<job_entry> new_job(space const& in, transaction_view* within, std::string const& key, std::uint64_t serial,
+                       std::string payload, std::chrono::milliseconds delay) {
+    auto const& main = in.body();
+    if (auto const* const mark = within ? nullptr : transaction_mark::now()) {
+        if (!mark->running->is_at_node_of(in)) throw_not_in_transaction("push() at another node");
+        within = mark->running.get();
+    }
     auto const& type = struct_of<job_entry>();
     delay = std::max(delay, delay.zero()); // as for a deadline that has just passed
     ref<job_entry> job(within ? within->add(type, key)
@@ -151,10 +157,6 @@ std::uint64_t job_queue::stamp_for_push(std::string const& payload, std::chrono:
     if (auto const why = node ? context.ended() : node_errc::stopped) throw boost::system::system_error(why);
     if (!node->context.state.has_started())
         throw_bad_call("a job was pushed before the node has started: co_await node.start() first");
-    if (!transaction_ && transaction_mark::now())
-        main_.body()->turns().warn_in_transaction("calls push() of the queue '" + printable(name_) +
-                                                  "'. Each run adds a job, also if it is undone; use "
-                                                  "t.push(queue, payload)");
     return node->decisions.next_job_stamp();
 }
 
@@ -164,7 +166,7 @@ std::string job_queue::push(std::string const& payload, duration delay) const {
     unique.u64(stamp_for_push(payload, delay));
     unique.u64(main_.body()->context().setup.chance->next());
     auto id = to_hex(unique.view());
-    new_job(main_.body(), transaction_.get(), name_ + "/" + id, 1, payload, delay);
+    new_job(main_, transaction_.get(), name_ + "/" + id, 1, payload, delay);
     return id;
 }
 
@@ -179,13 +181,14 @@ std::string job_queue::push(std::string const& payload, unique_job_id const& id,
     encoder ending;
     ending.u64(serial);
     auto const key = prefix_of_pushes(name_, id.text) + to_hex(ending.view().substr(0, random_bytes));
-    auto const job = new_job(main_.body(), transaction_.get(), key, serial, payload, delay);
+    auto const job = new_job(main_, transaction_.get(), key, serial, payload, delay);
     job->given = given_job_id{id.text, stamp, id.unique_for.count()};
     return id.text;
 }
 
 call_start<receipt> job_queue::reminding(std::string id, time_point due, std::string payload,
                                          std::chrono::milliseconds period) const {
+    transaction_mark::refuse("remind()");
     auto const refused = check_job(payload, period);
     auto const due_ms = std::chrono::ceil<std::chrono::milliseconds>(
                             std::min(due, time_point::max() - std::chrono::seconds(1)).time_since_epoch())
@@ -199,6 +202,7 @@ call_start<receipt> job_queue::reminding(std::string id, time_point due, std::st
 }
 
 call_start<receipt> job_queue::cancelling(std::string id) const {
+    transaction_mark::refuse("cancel()");
     return changing_job(main_, name_, id, {}, [main = main_](auto const& job, auto const& of_id) {
         bool const exists = job->order->serial != 0;
         // On a full disk, the note could take the room that the erase frees.
@@ -210,6 +214,7 @@ call_start<receipt> job_queue::cancelling(std::string id) const {
 }
 
 call_start<receipt> job_queue::retrying(std::string id) const {
+    transaction_mark::refuse("retry()");
     return changing_job(main_, name_, id, {}, [](auto const& job, auto const&) {
         auto const p = job->present_progress();
         if (!p.serial || !p.failures) return false;

@@ -99,8 +99,8 @@ public:
     job_queue within(std::shared_ptr<transaction_view> of) const;
     bool is_in_transaction() const { return transaction_ != nullptr; }
 
-    /// Adds a job that is due after `delay`, and returns its id. It never waits, and may be part of an atomic. The
-    /// payload has at most 512 KiB. Throws bad_call before the node has started.
+    /// Adds a job that is due after `delay`, and returns its id. It never waits, and may be part of an atomic or a
+    /// transaction. The payload has at most 512 KiB. Throws bad_call before the node has started.
     std::string push(std::string const& payload, duration delay = std::chrono::milliseconds(0)) const;
     /// The same with an id, which it returns. Of its repeats at any nodes, only one runs, even if that is done already.
     std::string push(std::string const& payload, unique_job_id const& id,

@@ -184,26 +184,22 @@ static bool is_ending(object const& o) {
     return o.in_turn ? life && life->is_ending() : o.is_over();
 }
 
-/// The function of a transaction must not read a transactional object that is not one of its copies. Programs of 0.5 do
-/// that in coroutines, so there it only warns.
-[[gnu::noinline]] static void check_read_in_transaction(pinned const& one) {
+/// The function of a transaction must not read a transactional object that is not one of its copies, nor change an
+/// ordinary one. A field reports only its first change in a turn, so the turn that has changed this one must end.
+[[gnu::noinline]] static void check_use_in_transaction(pinned const& one, space_body* live_in) {
     auto const& o = object_in(one);
-    if (!o.made_by()->is_transactional() || !o.made_by()->is_struct() || one.is_in_transaction() ||
-        o.type()->name.starts_with("dunlin"))
-        return;
-    auto const reads = "reads a '" + printable(o.type()->name) + "' that was fetched outside of it, so that read ";
-    if (blocking::node_thread::runs_plain_function())
-        throw_bad_call("the function of a transaction " + reads +
-                       "could not be checked; get the object again inside the function, or keep it in a "
-                       "dunlin::snapshot<T> to read its old values");
-    transaction_mark::now()->running->warn_once("the function of a transaction " + reads +
-                                                "is not checked; get the object again inside the function");
+    if (o.type()->name.starts_with("dunlin")) return;
+    if (live_in && o.in_turn) live_in->turns().try_seal();
+    if (!o.made_by()->is_transactional() || !o.made_by()->is_struct() || one.is_in_transaction()) return;
+    throw_bad_call("the function of a transaction reads a '" + printable(o.type()->name) +
+                   "' that was fetched outside of it, so that read could not be checked; get the object again inside "
+                   "the function, or keep it in a dunlin::snapshot<T> to read its old values");
 }
 
 void* pinned::fields(bool has_expiry) const {
     auto& o = used();
     if ((transaction_mark::now() || blocking::node_thread::runs_plain_function()) && !tie_.is_meant_frozen) [[unlikely]]
-        check_read_in_transaction(*this);
+        check_use_in_transaction(*this, space_.get());
     if (o.type()->has_lives && (is_replaced() || is_ending(o))) return stand_in_for(o).value();
     if (has_expiry || o.undeclared()) o.prepare();
     return o.value();
@@ -275,6 +271,7 @@ void pinned::copy_to(struct_ops const& type, void* to) const {
 
 call_start<receipt> pinned::spending(bounded_counter& from, std::int64_t n, std::chrono::nanoseconds deadline) const {
     own_space();
+    transaction_mark::refuse("spend()");
     return [self = *this, &from, n, deadline](auto who) {
         auto handler = handler_of(std::move(who), self.space_->executor());
         auto slot = boost::asio::get_associated_cancellation_slot(handler);

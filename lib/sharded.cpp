@@ -1,6 +1,7 @@
 #include "sharded.hpp"
 #include "../net/explain.hpp"
 #include "call/awaited.hpp"
+#include "call/transaction_mark.hpp"
 #include "node/node_body.hpp"
 #include "service/in_shards/shard_queries.hpp"
 #include "service/in_shards/shards_place.hpp"
@@ -27,6 +28,7 @@ template <class Value, class F>
 call_start<Value> call_on_node(sharding::address const& in, any_io_executor const& to, F f) {
     return call_with_callback<Value>(to, [&in, to, f](auto done) {
         boost::asio::dispatch(in.executor, [weak = in.node, f, answer = posted_to(to, done)] {
+            transaction_mark::scope const unmarked(nullptr); // the calls of others may begin here
             auto const alive = weak.lock();
             if (!alive) return answer(node_errc::stopped, Value());
             if (alive->context.state.has_started()) return f(*alive, answer);
@@ -73,6 +75,7 @@ void sharding::throw_other_result() {
 
 awaitable<std::string> sharding::call(address in, std::uint32_t shard, std::string function, std::string arguments,
                                       std::chrono::nanoseconds deadline) {
+    if (!function.starts_with("dunlin")) transaction_mark::refuse("a shard function");
     return call_at(std::nullopt, std::move(in), shard, std::move(function), std::move(arguments), deadline);
 }
 

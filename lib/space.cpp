@@ -34,6 +34,7 @@ static void await_first_data(std::shared_ptr<space_body> const& body) {
 space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b)
     : body_(b), is_inner_(atomic_now == &b->context() && b->turns().in_atomic()) {
     auto& turns = body_->turns();
+    transaction_mark::refuse("atomic()");
     await_first_data(body_);
     if (!is_inner_) turns.begin_atomic();
     if (is_inner_ && !turns.nested) turns.nested = std::make_shared<outer_atomic>();
@@ -125,7 +126,7 @@ static bool may_open_at_once(space_body& body, std::weak_ptr<node_body> const& w
 space::opening::opening(space const& in, struct_ops const& type, std::string key, std::chrono::nanoseconds deadline,
                         bool is_of_program)
     : body_(in.body()), node_(in.node_), type_(&body_->type_of(type)), key_(std::move(key)), deadline_(deadline),
-      may_join_(transaction_mark::now() && is_of_program && service::must_join(in.scope().of_program(), type)) {}
+      may_join_(transaction_mark::now() && is_of_program) {}
 
 std::optional<pinned> space::opening::answer_now() const {
     auto* const o =
@@ -267,6 +268,7 @@ call_start<std::string> space::digesting() const {
 }
 
 call_start<nothing> space::ending(std::optional<drop_options> drop) const {
+    transaction_mark::refuse(drop ? "drop()" : "close()");
     if (name() == "main" || name() == "dunlin")
         throw_bad_call("the space " + name() + " cannot be closed or dropped, because every node holds it");
     return call_with_callback<nothing>(executor(), [s = *this, drop](auto done) {

@@ -41,20 +41,17 @@ rules::filler lent(rules::filler const& f) {
 
 void freeze_one(pinned* object) { blocking::freeze(*object); }
 
-/// A function that switches something off and returns the new value undoes its own change.
-void warn_of_undone_switch(space_body& in, object const& o) {
-    for (auto const& m : o.made_by()->members()) {
-        auto const* const at = static_cast<char const*>(o.value()) + m.offset;
-        auto const& kind = m.type->kind();
-        if ((kind != "F" && kind != "Rb") || !static_cast<field const*>(static_cast<void const*>(at))->is_dirty())
-            continue;
-        boost::json::value shown;
-        m.type->to_json(at, shown);
-        if (shown != false) continue;
-        in.turns().warn_once("the function of change() has set " + printable(o.type()->name + "." + m.name) +
-                             " to false and has returned false, which undoes that; to keep it, return "
-                             "dunlin::keep_changes(false)");
-    }
+/// A function that switches a flag off may return its new value, and one that gives up may mean to undo its changes.
+[[noreturn]] void refuse_false_after_changes(struct_ops const& type, std::string_view key) {
+    throw_bad_call("the function of change() has returned false after it has changed " + printable(type.name()) + " '" +
+                   printable(key) +
+                   "'. To keep the changes, return dunlin::keep_changes(false); to undo them, throw, or use update()");
+}
+
+bool has_changes(turn const& changed) {
+    for (std::size_t k = 0; k < changed.size(); ++k)
+        if (!changed[k].was_only_looked_at()) return true;
+    return false;
 }
 
 bool would_wait_for_itself() {
@@ -175,24 +172,31 @@ bool threaded_node::erase(named_type type, std::string_view key, std::optional<s
 }
 
 void threaded_node::change(struct_ops const& type, std::string_view key, function_view<bool(pinned const&)> f,
-                           function_view<void()> after) const {
+                           bool returns_bool, function_view<void()> after) const {
     auto& at = *node_;
     auto const& main = at.main();
-    auto const make = [&](pinned const& object) {
-        main.atomic([&] {
-            if (f(object)) return true;
-            warn_of_undone_switch(*main.body(), object_in(object));
-            return false;
-        });
-    };
-    if (at.is_in_atomic()) return make(rules::insider::open_now(main, type, std::string(key)));
+    if (at.is_in_atomic()) { // after a false, that one cannot commit
+        auto const object = rules::insider::open_now(main, type, std::string(key));
+        return void(main.atomic([&] { return f(object); }));
+    }
     if (at.transaction()) {
+        auto const content = [&](pinned const& copy) {
+            if (!returns_bool) return std::string();
+            thread_check::borrowed_lock const for_schema(*at.threads());
+            return transacting::fingerprint(object_in(copy));
+        };
         auto const on_copy = [&](pinned const& copy) {
-            if (!f(copy)) throw rules::declined();
+            auto const before = content(copy);
+            if (!f(copy) && content(copy) != before) refuse_false_after_changes(type, key);
         };
         update({type, nullptr}, key, on_copy, {});
         return;
     }
+    auto const make = [&](pinned const& object) {
+        main.atomic([&] {
+            if (!f(object) && has_changes(main.body()->turns().changed())) refuse_false_after_changes(type, key);
+        });
+    };
     {
         node_thread::access const locked(at, true);
         if (auto const object = object_at_hand(main, type, key); !object.is_empty() && !main.body()->overloaded()) {

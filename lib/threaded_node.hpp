@@ -62,16 +62,17 @@ public:
     // ---- writing. If a function throws or returns false, nothing is changed
 
     /// Calls f(T&) in an atomic, and returns its result. A missing object is empty, and the change creates it. In a
-    /// transaction, this is update().
+    /// transaction, this is update(). If f returns false after a change, this throws bad_call: see keep_changes.
     template <class T, class F> auto change(key_view key, F&& f) const {
         static_assert(!names_its_home<T>, "the objects of this type are on other nodes: use create() or update()");
         if constexpr (can_fill<T, F>()) {
-            blocking::outcome<std::remove_cvref_t<std::invoke_result_t<F&, T&>>> made;
+            using result = std::remove_cvref_t<std::invoke_result_t<F&, T&>>;
+            blocking::outcome<result> made;
             auto const call = [&](pinned const& object) {
                 ref<T> const typed{pinned(object)};
                 return made.call(f, *typed);
             };
-            change(struct_of<T>(), key, call, [&] { made.freeze(); });
+            change(struct_of<T>(), key, call, std::same_as<result, bool>, [&] { made.freeze(); });
             return made.take();
         }
     }
@@ -304,7 +305,7 @@ private:
     pinned update(named_type type, std::string_view key, rules::filler f, std::optional<std::uint64_t> life) const;
     bool erase(named_type type, std::string_view key, std::optional<std::uint64_t> life) const;
     /// These three call `after` under the lock, when the changes are made or undone.
-    void change(struct_ops const& type, std::string_view key, function_view<bool(pinned const&)> f,
+    void change(struct_ops const& type, std::string_view key, function_view<bool(pinned const&)> f, bool returns_bool,
                 function_view<void()> after) const;
     void atomic(function_view<bool()> f, function_view<void()> after) const;
     /// `f` sets what a repeat should get. Returns that of the earlier call with this id, if there was one.

@@ -11,10 +11,7 @@ using boost::asio::use_awaitable;
 /// Any other function under the lock may run again, and would push its job each time.
 std::string threaded_queue::pushed(function_view<std::string(job_queue const&)> push) const {
     auto const at = db_.get();
-    if (at->is_in_atomic()) return push(queue_);
-    if (auto const* const mark = transaction_mark::now();
-        mark && at->has_lock() && mark->running->is_at_node_of(at->main()))
-        return push(queue_.within(mark->running));
+    if (at->is_in_atomic() || (transaction_mark::now() && at->has_lock())) return push(queue_);
     std::string id;
     if (auto const run = at->transaction()) {
         node_thread::access const locked(*at, true);

@@ -2,13 +2,19 @@
 //
 // That function runs on an executor of its own, which has the mark. So a call that is awaited knows it for certain,
 // and can join the transaction. A call that is not awaited has only now(). That is also set while the function starts
-// another coroutine, so it serves for warnings and refusals, and as a quick first test.
+// another coroutine, which therefore counts as a part of the function until it first waits.
 #pragma once
+#include "../error.hpp"
 #include "wrapping_executor.hpp"
 
 namespace dunlin {
 
 class transaction_view;
+
+[[noreturn]] inline void throw_not_in_transaction(char const* call) {
+    throw_bad_call(std::string(call) +
+                   " cannot be a part of a transaction, which may run several times; call it before or after");
+}
 
 class transaction_mark final : public handler_wrapper {
 public:
@@ -27,6 +33,10 @@ public:
         return mark && mark->running ? mark : nullptr;
     }
     ///@}
+    /// For a call whose effect a transaction could not undo.
+    static void refuse(char const* call) {
+        if (now()) throw_not_in_transaction(call);
+    }
 
     /// Sets the mark of this thread while it exists.
     class scope {

@@ -1,6 +1,7 @@
 #include "joining.hpp"
 #include "../space/space_body.hpp"
 #include "place.hpp"
+#include <boost/asio/post.hpp>
 
 namespace dunlin::service {
 
@@ -13,8 +14,8 @@ query_scope joined(query_scope const& in, any_io_executor const& awaited_on, str
     auto const beside = in.storage().beside(in);
     if (!mark->running->is_at_node_of(beside)) return alone;
     if (type.is_transactional()) return in.within(mark->running);
+    if (for_use == use::write) return in.within(mark->running);
     if (in.executor() != mark->running->executor()) return alone;
-    if (for_use == use::write) beside.body()->turns().warn_of_write_in_transaction(type.name());
     return for_use == use::query ? in.within(mark->running).for_type(type) : alone;
 }
 
@@ -24,11 +25,13 @@ query_body joined(query_body const& query, any_io_executor const& awaited_on) {
 
 awaitable<void> join(query_scope& in, struct_ops const& type, use for_use) {
     any_io_executor const own = co_await boost::asio::this_coro::executor;
+    if (!transaction_mark::of(own)) co_await boost::asio::post(own, boost::asio::use_awaitable);
     in = joined(in, own, type, for_use);
 }
 
 awaitable<void> join(query_builder& query, use for_use) {
     any_io_executor const own = co_await boost::asio::this_coro::executor;
+    if (!transaction_mark::of(own)) co_await boost::asio::post(own, boost::asio::use_awaitable);
     query.move_to(joined(query.scope(), own, query.type(), for_use));
 }
 

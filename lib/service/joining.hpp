@@ -8,8 +8,8 @@
 
 namespace dunlin::service {
 
-/// What a call does. That matters for an ordinary type: a query may follow a reference to a transactional one, and a
-/// write warns.
+/// What a call does. That matters for an ordinary type: a query may follow a reference to a transactional one, and the
+/// transaction refuses each write that it cannot make itself.
 enum class use : std::uint8_t { fetch, query, write };
 
 inline bool may_join(query_scope const& in) { return in.is_of_program() && transaction_mark::now(); }
@@ -24,7 +24,8 @@ query_body joined(query_body const& query, any_io_executor const& awaited_on);
 ///@}
 
 ///@{
-/// The same for the calling coroutine. Await these only if may_join().
+/// The same for the calling coroutine. Await these only if may_join(). A coroutine that stays outside first leaves the
+/// handler of the transaction, where its changes would be refused.
 awaitable<void> join(query_scope& in, struct_ops const& type, use for_use);
 awaitable<void> join(query_builder& query, use for_use = use::query);
 awaitable<void> join(query_body& query);

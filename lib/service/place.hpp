@@ -113,7 +113,6 @@ namespace dunlin {
 class transaction_view : public service::place {
 public:
     virtual any_io_executor executor() const = 0;
-    virtual void warn_once(std::string const& text) const = 0;
     virtual bool is_at_node_of(space const& any) const = 0;
     /// Its private copy of the object, which need not exist.
     virtual awaitable<pinned> open_copy(query_scope in, struct_ops const& type, std::string key) = 0;

@@ -308,9 +308,7 @@ std::shared_ptr<transacting::attempt> node_thread::transaction() const {
 }
 
 void node_thread::refuse_in_transaction(char const* call) const {
-    if (runs_plain_function() && transaction())
-        throw_bad_call(std::string(call) + " cannot be a part of a transaction, which may run several times; call it "
-                                           "before or after");
+    if (runs_plain_function() && transaction()) throw_not_in_transaction(call);
 }
 
 } // namespace dunlin::blocking

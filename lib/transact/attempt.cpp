@@ -34,8 +34,6 @@ void attempt::will_change(private_copy& one) {
     if (one.class_name) changes_[one.class_name].note(one);
 }
 
-void attempt::warn_once(std::string const& text) const { main_.body()->turns().warn_once(text); }
-
 bool attempt::is_at_node_of(space const& any) const {
     return rules::insider::node_of(any).lock() == rules::living_node(main_);
 }

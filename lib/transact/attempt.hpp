@@ -86,7 +86,6 @@ public:
     void close();
 
     any_io_executor executor() const override { return main_.executor(); }
-    void warn_once(std::string const& text) const override;
     bool is_at_node_of(space const& any) const override;
     std::optional<loss> const& lost() const { return lost_; }
     /// That of the name, or empty.

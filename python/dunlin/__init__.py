@@ -4,6 +4,7 @@ docs/guides/objects.md is the manual. This package converts values and runs the 
 """
 
 from ._aggregates import Aggregate
+from ._attempt import keep_changes
 from ._changes import check_classes
 from ._collections import List, Map, Presence, Set
 from ._conditions import Q
@@ -133,6 +134,7 @@ __all__ = [
     "exists",
     "field",
     "fresh_nodes",
+    "keep_changes",
     "key",
     "method",
     "plain",

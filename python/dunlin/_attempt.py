@@ -5,15 +5,15 @@ import functools
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import ContextVar
-from typing import Any, NoReturn, TypeAlias
+from typing import Any, NoReturn, TypeAlias, TypeVar
 
 from . import _native
-from ._caller import warn
 from ._errors import error
 from ._reruns import Arguments
 from ._threads import not_inherited
 from ._waiting import Steps, impatience
 
+R = TypeVar("R")
 Home: TypeAlias = _native.Space | _native.Sharded
 Scope: TypeAlias = Home | _native.Scope
 Wanted: TypeAlias = dict[_native.Field, Callable[[], Steps[_native.Field]]]
@@ -36,6 +36,7 @@ class Attempt(bytearray):
         self.replaced: set[int] = set()  # the identities of the collections that it has assigned
         self.spoiled_by: BaseException | None = None
         self.open_parts = self.reads = self._changes = 0
+        self.kept_changes = 0  # count_changes() at the last keep_changes()
         self._scopes: dict[Home, _native.Scope] = {}
 
     def open_call(self) -> _native.Call:
@@ -60,13 +61,13 @@ class Attempt(bytearray):
                         place.note_change(key, token, True)
 
     @contextlib.contextmanager
-    def nested(self, *, read_only: bool = False) -> Iterator[None]:
-        """A part cannot be undone alone. So if it fails after a change, the whole fails."""
+    def nested(self, *, read_only: bool = False) -> Iterator[Callable[[object], object]]:
+        """Yields `checked` for its result. A part cannot be undone alone. So if it fails after a change, the whole fails."""
         self.open_call()
-        before = self.count_changes()
+        before, kept_before = self.count_changes(), self.kept_changes
         self.open_parts += 1
         try:
-            yield
+            yield functools.partial(self.checked, since=before)
             if read_only and self.count_changes() != before:
                 raise error("bad_call", "this part of a transaction is read-only, but has changed an object")
         except BaseException as failure:
@@ -75,6 +76,18 @@ class Attempt(bytearray):
             raise
         finally:
             self.open_parts -= 1
+            if kept_before != before:  # a part can vouch only for its own changes
+                self.kept_changes = kept_before
+
+    def checked(self, result: object, since: int = 0) -> object:
+        """False may mean that the function has given up halfway, or may be a value that it has stored."""
+        if result is False and self.count_changes() not in (since, self.kept_changes):
+            raise error(
+                "bad_call",
+                "the function of a transaction has returned False after changes, so nothing is committed; "
+                "raise an exception to undo them, or return dunlin.keep_changes(False) to keep them",
+            )
+        return result
 
     @contextlib.contextmanager
     def giving_way(self, prepare: Callable[[], object]) -> Iterator[None]:
@@ -100,37 +113,34 @@ class Attempt(bytearray):
 
 current: ContextVar[Attempt | None] = not_inherited(ContextVar("dunlin.attempt", default=None), None)
 running = current.get
-_beside: ContextVar[Attempt | None] = not_inherited(ContextVar("dunlin.beside", default=None), None)  # it has given this work to a pool
 
 
-def watch_pools() -> None:
-    """A pool does not pass the context on, so nothing else tells its work from that of other requests."""
+def keep_changes(result: R) -> R:
+    """Returns `result`. A transaction that returns False after changes fails, unless it returns `keep_changes(False)`."""
+    if attempt := running():
+        attempt.kept_changes = attempt.count_changes()
+    return result
+
+
+def include_pools() -> None:
+    """A pool does not pass the context on, so the work that a transaction gives to it would commit on its own."""
     submit: Callable[..., Any] = ThreadPoolExecutor.submit
 
     @functools.wraps(submit)
-    def submit_and_note(pool: ThreadPoolExecutor, function: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
+    def submit_as_part(pool: ThreadPoolExecutor, function: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
         if attempt := running():
-            function = functools.partial(_run_beside, attempt, function)
+            function = functools.partial(_run_as_part, attempt, function)
         return submit(pool, function, *arguments, **named)
 
-    ThreadPoolExecutor.submit = submit_and_note  # type: ignore[method-assign, assignment]
+    ThreadPoolExecutor.submit = submit_as_part  # type: ignore[method-assign, assignment]
 
 
-def _run_beside(attempt: Attempt, function: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
-    before = _beside.set(attempt)
+def _run_as_part(attempt: Attempt, function: Callable[..., Any], /, *arguments: object, **named: object) -> Any:
+    before = current.set(attempt)
     try:
         return function(*arguments, **named)
     finally:
-        _beside.reset(before)
-
-
-def warn_if_beside() -> None:
-    """For a call on transactional objects that is part of no transaction."""
-    if (attempt := _beside.get()) and attempt.call:
-        warn(
-            "a transaction has given this call to a thread pool, so it is no part of that transaction, and commits separately; "
-            "make it in the function itself, or use pool.submit(contextvars.copy_context().run, function)"
-        )
+        current.reset(before)
 
 
 def count_reads() -> int:

@@ -228,7 +228,8 @@ class Node(Space, Decisions):
     def transact(self, function: Callable[[], H], /, *, id: str | None = None, timeout: Duration = USUAL_TIMEOUT, read_only: bool = False) -> H:
         """Runs the function as one transaction, and returns its result. It may run several times.
 
-        An exception undoes all. With an `id`, a repeat within a day gets the first result, which is kept as JSON.
+        An exception undoes all. So does False after changes, and it raises BadCall, unless it is `keep_changes(False)`.
+        With an `id`, a repeat within a day gets the first result, which is kept as JSON.
         With `read_only`, it sees one moment however long it takes, delays nobody, and cannot change anything.
         """
         require_function(function)

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any, TypeAlias
 
 from . import _native
-from ._attempt import Attempt, Home, Scope, count_reads, running, warn_if_beside
+from ._attempt import Attempt, Home, Scope, count_reads, running
 from ._errors import error
 from ._origins import is_kept_frozen, origin, read_from
 from ._places import Found, Handle, Place
@@ -83,10 +83,7 @@ class InTransactions(Place):
         self.home, self.space_to_open, self.declare, self.watch = below.home, below.space_to_open, below.declare, below.watch  # type: ignore[method-assign]
 
     def scope_in(self, home: Home) -> Scope:
-        if attempt := running():
-            return attempt.scope(home)
-        warn_if_beside()
-        return home
+        return attempt.scope(home) if (attempt := running()) else home
 
     def get_or_create(self, at: Handle, steps: Callable[[], Steps[Found]]) -> Found:
         return wait(_made_live(transact(lambda: self.home(at), lambda: wait(steps()))))

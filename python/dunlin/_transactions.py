@@ -11,15 +11,7 @@ from typing import Any
 
 from . import _native
 from ._arguments import shown
-from ._attempt import (
-    Attempt,
-    Home,
-    Wanted,
-    current,
-    running,
-    warn_if_beside,
-    watch_pools,
-)
+from ._attempt import Attempt, Home, Wanted, current, include_pools, running
 from ._caller import warn
 from ._errors import NotFound, error
 from ._reruns import Arguments
@@ -33,7 +25,7 @@ _busy_loops: weakref.WeakSet[asyncio.AbstractEventLoop] = weakref.WeakSet()  # t
 def _watch_changes() -> None:
     """Programs without transactions do not pay for that."""
     _native.mark_transactions_in(current)
-    watch_pools()
+    include_pools()
 
 
 class _Call:
@@ -46,7 +38,6 @@ class _Call:
         self._arguments, self._needs_thread = Arguments(), False
         self._call: _native.Call | None = None
         self._failure: Exception | None = None
-        warn_if_beside()
 
     def must_run(self) -> Steps[bool]:
         """Ends the last attempt, and begins another if that has lost a conflict."""
@@ -83,13 +74,8 @@ class _Call:
         self._outside = current.set(self._attempt)
 
     def take(self, result: object) -> None:
-        """Inside the with block, so that a warning that is an error undoes the changes."""
-        if result is False and self._attempt.count_changes():
-            warn(
-                "this transaction returns False, and its changes are committed all the same; "
-                "raise an exception to undo them, or return another value to keep them"
-            )
-        self.result = result
+        """Inside the with block, so that a refusal undoes the changes."""
+        self.result = self._attempt.checked(result)
 
     def __exit__(self, _: object, failure: BaseException | None, __: object) -> bool:
         """An exception counts only if what the function has read was current."""
@@ -144,8 +130,8 @@ def transact(
     place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT, *, read_only: bool = False
 ) -> Any:
     if outer := _outer(once):
-        with outer.nested(read_only=read_only):
-            return _finished(function())
+        with outer.nested(read_only=read_only) as checked:
+            return checked(_finished(function()))
     call = _Call(place, once, timeout, read_only=read_only, is_awaited=False)
     if asyncio._get_running_loop() in _busy_loops:
         warn("this transaction blocks the event loop, and may wait for others of that loop; use await node.atransact(lambda: ...)")
@@ -159,8 +145,8 @@ async def atransact(
     place: Callable[[], Steps[Home]], function: Callable[[], Any], once: str | None = None, timeout: float = USUAL_TIMEOUT, *, read_only: bool = False
 ) -> Any:
     if outer := _outer(once):
-        with outer.nested(read_only=read_only):
-            return await _awaited(function())
+        with outer.nested(read_only=read_only) as checked:
+            return checked(await _awaited(function()))
     call = _Call(place, once, timeout, read_only=read_only, is_awaited=True)
     _busy_loops.add(asyncio.get_running_loop())
     while await await_(call.must_run()):

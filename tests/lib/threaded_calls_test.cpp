@@ -378,14 +378,25 @@ TEST(a_threaded_atomic, works_offline_on_a_node_that_has_data) {
     EXPECT_EQ(alone.get<hall>("h")->guests, 4);
 }
 
-TEST(a_threaded_change, that_returns_its_new_false_warns_or_keeps_it) {
-    inbox<std::string> alarms;
-    threaded_node const db(dunlin::test::in_memory(), alarms_to(alarms));
+TEST(a_threaded_change, that_returns_false_after_a_change_fails_unless_it_keeps_that) {
+    threaded_node const db(dunlin::test::in_memory());
     db.change<hall>("h", [](hall& h) { h.guests += 1, h.is_open = true; });
-    EXPECT_FALSE(db.change<hall>("h", [](hall& h) { return h.is_open = false, h.is_open.value(); }));
-    EXPECT_NE(alarms.take().find("hall.is_open"), std::string::npos);
+    auto const close = [](hall& h) { return h.is_open = false, h.is_open.value(); };
+    EXPECT_EQ(error_from([&] { db.change<hall>("h", close); }), node_errc::bad_call);
+    EXPECT_EQ(error_from([&] { db.atomic([&] { db.change<hall>("h", close); }); }), node_errc::bad_call);
+    EXPECT_TRUE(db.get<hall>("h")->is_open);
+    EXPECT_FALSE(db.change<hall>("h", [](hall& h) { return h.guests.value() > 5; }));
     EXPECT_FALSE(db.change<hall>("h", [](hall& h) { return h.is_open = false, dunlin::keep_changes(h.is_open); }));
     EXPECT_FALSE(db.get<hall>("h")->is_open);
+
+    db.create<wallet>(1, with_coins(1));
+    db.transact([&] {
+        db.change<wallet>(1, with_coins(2));
+        EXPECT_FALSE(db.change<wallet>(1, [](wallet& w) { return w.coins.value() > 5; }));
+        EXPECT_EQ(error_from([&] { db.change<wallet>(1, [](wallet& w) { return w.coins = 3, false; }); }),
+                  node_errc::bad_call);
+    });
+    EXPECT_EQ(db.get<wallet>(1)->coins, 2);
 }
 
 // ---- queries

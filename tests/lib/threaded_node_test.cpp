@@ -111,7 +111,8 @@ TEST(threaded_node, waits_for_the_changes_of_named_spaces_too) {
 TEST(threaded_node, undoes_what_fails_and_never_waits_for_itself) {
     EXPECT_TRUE(error_from([] { threaded_node const db(dunlin::options().data(":memory:").listen("no address")); }));
     threaded_node const db(dunlin::test::in_memory());
-    EXPECT_FALSE(db.change<satchel>("a", [](satchel& s) { return s.uses += 1, false; }));
+    EXPECT_EQ(error_from([&] { db.change<satchel>("a", [](satchel& s) { return s.uses += 1, false; }); }),
+              node_errc::bad_call);
     EXPECT_EQ(error_from([&] { db.change<satchel>("a", [&](satchel& s) { s.uses += 1, db.saved(); }); }),
               node_errc::bad_call);
     EXPECT_EQ(error_from([&] { db.change<satchel>("", [](satchel&) {}); }), node_errc::bad_name);

@@ -4,6 +4,7 @@ test_equal_writes.py compares the writes of all callers, and tests/sim/rules/pla
 """
 
 import asyncio
+import contextvars
 import itertools
 import json
 import random
@@ -255,14 +256,13 @@ def after_a_conflict(at, call):
         runs.append(outcome(call, at))
         if len(runs) == 1:
             with ThreadPoolExecutor(1) as pool:
-                pool.submit(at.node.update, rival, age=1000).result()
+                contextvars.Context().run(pool.submit, at.node.update, rival, age=1000).result()
 
     at.node.transact(run)
     assert len(runs) > 1
     return runs[-1]
 
 
-@pytest.mark.filterwarnings("ignore:a transaction has given this call to a thread pool")
 @pytest.mark.parametrize("at", [one for one in KINDS if "transactional" in one], indirect=True)
 def test_the_table_of_calls_after_a_conflict(at):
     at.ready = at.new("ready", email="ready", age=1)
@@ -271,7 +271,6 @@ def test_the_table_of_calls_after_a_conflict(at):
     assert {name: after_a_conflict(at, call) for name, (call, _) in wanted.items()} == {name: result for name, (_, result) in wanted.items()}
 
 
-@pytest.mark.filterwarnings("ignore:a transaction has given this call to a thread pool")
 @pytest.mark.parametrize(("at", "has_conflict"), [(one, False) for one in KINDS] + [(one, True) for one in KINDS if "transactional" in one], indirect=["at"])
 def test_the_table_of_calls_with_iterators(at, has_conflict):
     def result(elements, call):

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import contextvars
 import csv
 import io
 import itertools
@@ -54,13 +55,10 @@ def once_elsewhere(function):
         runs.append(1)
         if len(runs) == 1:
             with ThreadPoolExecutor() as pool:
-                pool.submit(function).result()
+                contextvars.Context().run(pool.submit, function).result()
 
     meanwhile.runs = runs
     return meanwhile
-
-
-pytestmark = pytest.mark.filterwarnings("ignore:a transaction has given this call to a thread pool")
 
 
 @pytest.mark.parametrize(

@@ -5,10 +5,10 @@ import contextlib
 import contextvars
 import json
 import subprocess
+import threading
 import types
 import urllib.error
 import urllib.request
-import warnings
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 
@@ -515,31 +515,45 @@ def test_holders_need_not_have_a_new_class(pair):
     assert [node.create(Coin, str(n), value=n).value for n in range(30)] == list(range(30))
 
 
-def test_a_transaction_that_returns_false_after_a_change_commits_and_warns(node):
+def test_false_after_a_change_is_undone_and_raises_unless_the_changes_are_kept(node):
     class Seat(dunlin.Object, transactional=True):
         taken: int
 
         @dunlin.method
-        def take(self, count):
-            self.taken += count
-            return False
+        def take(self, keeps=False):
+            self.taken += 1
+            return dunlin.keep_changes(False) if keeps else False
+
+    def give_up_after(*changes):
+        for change in changes:
+            change()
+        return False
+
+    def add():
+        seat.taken += 1
 
     seat = node.create(Seat)
-    for call in lambda: seat.take(1), lambda: asyncio.run(node.atransact(lambda: seat.take(1))):
-        with pytest.warns(UserWarning, match="returns False"):
-            assert call() is False
-    for change in lambda: node.create(Seat), lambda: node.queue("mails").push("a"), lambda: node.update(seat, taken=2):
-        with pytest.warns(UserWarning, match="returns False") as warned:
-            node.transact(lambda: bool(change()) and False)  # noqa: B023
-        assert warned[0].filename == __file__
-    with warnings.catch_warnings(action="error"):
-        assert node.transact(lambda: seat.taken > 2) is False
-        with pytest.raises(UserWarning):
-            seat.take(1)
-    assert node.get(Seat, dunlin.key(seat)).taken == 2
+    for call in (
+        seat.take,
+        lambda: asyncio.run(node.atransact(seat.take)),
+        lambda: node.transact(lambda: [seat.take()]),
+        lambda: node.transact(lambda: give_up_after(lambda: node.create(Seat))),
+        lambda: node.transact(lambda: give_up_after(lambda: node.queue("mails").push("a"))),
+        lambda: node.transact(lambda: give_up_after(lambda: node.update(seat, taken=2))),
+        lambda: node.transact(lambda: give_up_after(add, lambda: seat.take(keeps=True))),
+        lambda: node.transact(lambda: give_up_after(lambda: seat.take(keeps=True), add)),
+    ):
+        with pytest.raises(dunlin.BadCall, match="keep_changes"):
+            call()
+    assert (seat.taken, node.all(Seat).count()) == (0, 1)
+    assert node.transact(lambda: seat.taken > 2) is False
+    assert node.transact(lambda: [add(), node.transact(lambda: seat.taken > 2)]) == [None, False]
+    assert seat.take(keeps=True) is False
+    assert node.transact(lambda: seat.take(keeps=True), id="once") is False
+    assert seat.taken == 3
 
 
-def test_a_call_that_a_transaction_gives_to_a_thread_pool_warns(node):
+def test_work_that_a_transaction_gives_to_a_thread_pool_is_a_part_of_it(node):
     class Seat(dunlin.Object, transactional=True):
         taken: int
 
@@ -547,14 +561,26 @@ def test_a_call_that_a_transaction_gives_to_a_thread_pool_warns(node):
         def take(self):
             self.taken += 1
 
-    seat = node.create(Seat, "a")
+    class Hall(dunlin.Object):
+        visits: dunlin.Counter
+
+    def visit():
+        node.open(Hall, "a").visits += 1
+
+    seat, has_failed, late = node.create(Seat, "a"), threading.Event(), []
     with ThreadPoolExecutor(1) as pool:
         for call in seat.take, lambda: node.update(seat, taken=5), lambda: node.create(Seat):
-            with pytest.warns(UserWarning, match="commits separately"):
-                node.transact(lambda: pool.submit(call).result())  # noqa: B023
-        with warnings.catch_warnings(action="error"):
-            assert node.transact(lambda: pool.submit(pow, 2, exp=3).result()) == 8
-            pool.submit(seat.take).result()
-            with contextlib.suppress(ZeroDivisionError):
-                node.transact(lambda: (pool.submit(contextvars.copy_context().run, seat.take).result(), 1 / 0))
-    assert node.get(Seat, "a").taken == 6
+            with pytest.raises(ZeroDivisionError):
+                node.transact(lambda: (pool.submit(call).result(), 1 / 0))  # noqa: B023
+        with pytest.raises(dunlin.BadCall, match="only objects of transactional classes"):
+            node.transact(lambda: pool.submit(visit).result())
+        with pytest.raises(ZeroDivisionError):
+            node.transact(lambda: (late.append(pool.submit(lambda: (has_failed.wait(), seat.take()))), 1 / 0))
+        has_failed.set()
+        assert isinstance(late[0].exception(), dunlin.BadCall)
+        assert (seat.taken, node.all(Seat).count(), node.all(Hall).count()) == (0, 1, 0)
+
+        assert node.transact(lambda: pool.submit(pow, 2, exp=3).result()) == 8
+        node.transact(lambda: pool.submit(seat.take).result())
+        pool.submit(seat.take).result()
+    assert node.get(Seat, "a").taken == 2

@@ -219,7 +219,7 @@ awaitable<bool> erase(query_scope in, struct_ops const& type, std::string key, w
 
 awaitable<std::pair<pinned, bool>> get_or_create(query_scope in, struct_ops const& type, getter getting,
                                                  std::string key, filler fill) {
-    if (service::may_join(in)) co_await service::join(in, type, service::use::fetch);
+    if (service::may_join(in)) co_await service::join(in, type, service::use::write);
     auto r = request_for(type, key, write_action::create, std::move(fill), {});
     try {
         auto done = co_await service::write_unless_found(in, std::move(r), std::move(getting));

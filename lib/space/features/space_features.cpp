@@ -1,5 +1,6 @@
 #include "space_features.hpp"
 #include "../../../net/system/prefetch.hpp"
+#include "../../call/transaction_mark.hpp"
 #include "cleanups.hpp"
 #include "comparison_runner.hpp"
 #include "ended_pockets.hpp"
@@ -63,6 +64,7 @@ void space_features::prefetch() const { prefetch_all(*all_); }
 
 /// Calls f for each feature, in the order of their declarations.
 template <class F> void space_features::each(F f) {
+    transaction_mark::scope const unmarked(nullptr); // their changes are not those of a transaction that causes them
     auto& all = *all_;
     f(all.waits);
     f(all.closer);

@@ -25,6 +25,12 @@ constexpr std::size_t atomic_bytes_max = 3 << 20; // limit for the delta of one 
     throw_bad_call(object_text(*o.type(), o.key) + " is transactional, so only a transaction can change it: use " +
                    "node.transact(function), node.update() or node.erase(), or in Python a method with @dunlin.method");
 }
+
+[[gnu::noinline]] void refuse_in_transaction(object const& o) {
+    if (o.type()->name.starts_with("dunlin")) return;
+    throw_bad_call(object_text(*o.type(), o.key) + " is ordinary, so a transaction could not undo its change; declare "
+                                                   "its type as transactional, change it afterwards, or push a job");
+}
 } // namespace
 
 space_turns::space_turns(space_context& context, space_types& types, space_log& log, gossip_runner& gossip,
@@ -56,7 +62,7 @@ void space_turns::touched(object& o) {
     if (!context_.state.allows(activity::change))
         refuse_change(context_.state.is(run_stage::shut_out) ? context_.ended() : context_.stop_reason.code(), o);
     if (o.type()->is_transactional) refuse_direct_change(o);
-    if (transaction_mark::now() && !o.type()->name.starts_with("dunlin")) warn_of_write_in_transaction(o.type()->name);
+    if (transaction_mark::now()) refuse_in_transaction(o);
     require_own_atomic();
     // This asks the store, which a stopped node no longer has. So it comes after the check of the state.
     // The schema is changed when a turn ends, which must not fail. That change is small.
@@ -70,23 +76,12 @@ void space_turns::touched(object& o) {
     only_erases_ = only_erases_ && (as_erase || &o == types_.schema.get());
 }
 
-void space_turns::warn_in_transaction(std::string const& text) {
-    auto const* const mark = transaction_mark::now();
-    if (mark && mark->running_on == context_.setup.executor) warn_once("the function of a transaction " + text);
-}
-
 void space_turns::warn_once(std::string const& text) {
     constexpr std::size_t warnings_max = 1000;
     if (warnings_.size() == warnings_max || !warnings_.insert(text).second) return;
     node_alarm warning(text, severity::warning, text);
     warning.kind = alarm_kind::setting;
     context_.setup.alarm(warning);
-}
-
-void space_turns::warn_of_write_in_transaction(std::string const& type) {
-    warn_in_transaction("changes the ordinary type '" + printable(type) +
-                        "'. That is done in each run, and is never undone; declare the type as transactional, or "
-                        "change it afterwards");
 }
 
 void space_turns::require_own_atomic() const {
@@ -120,6 +115,7 @@ bool space_turns::may_begin_anew(object& o) const {
 void space_turns::erase(object& o) {
     thread_check::scope inside(context_.threads());
     if (o.type()->is_transactional) refuse_direct_change(o);
+    if (transaction_mark::now()) refuse_in_transaction(o);
     if (!o.fields().may_erase(o.value())) refuse_change(node_errc::rights_elsewhere, o);
     if (!o.has_lives()) {
         if (has_cascade_in(types_.registry.kinds(), o.type()->name) && o.live()) note_ending(o); // for newer programs
@@ -171,6 +167,7 @@ void space_turns::bar_life(object& o, std::uint64_t id) {
 void space_turns::seed_texts(object& o) {
     if (o.made_by()->seeding_of(o.value()) == struct_ops::seeding::done || overloaded() || turn_.is_applying()) return;
     if ((atomic_now && atomic_now != &context_) || context_.is_forked()) return;
+    transaction_mark::scope const unmarked(nullptr);
     if (o.shows() && !o.type()->is_transactional)
         o.made_by()->seed_texts(o.value(), types_.registry.kinds(), context_.table, context_.self);
 }

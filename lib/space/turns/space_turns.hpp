@@ -116,11 +116,6 @@ public:
     void require_no_atomic() const;
     /// For a mistake of the program.
     void warn_once(std::string const& text);
-    ///@{
-    /// If the function of a transaction runs: warns once of something that it does outside of that transaction.
-    void warn_in_transaction(std::string const& text);
-    void warn_of_write_in_transaction(std::string const& type);
-    ///@}
     void begin_atomic();
     /// The objects that the running turn has changed.
     turn const& changed() const { return turn_; }

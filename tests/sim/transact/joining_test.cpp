@@ -1,4 +1,4 @@
-// Calls of the node that the function of a transaction makes: each joins it, is refused, or warns.
+// Calls of the node that the function of a transaction makes: each joins it, or is refused.
 #include "../decision_fixture.hpp"
 #include <boost/asio/co_spawn.hpp>
 #include <dunlin/lib/service/rules/places.hpp>
@@ -49,9 +49,6 @@ struct bank : voting_cluster {
         for (auto const& one : run(1, [](dunlin::node& n) { return n.all<purse>().page(); }))
             all += one.key() + std::to_string(one->coins);
         return all;
-    }
-    std::ptrdiff_t warnings(std::string const& part) {
-        return std::ranges::count_if(alarms(0), [&](auto const& text) { return text.find(part) != text.npos; });
     }
 };
 
@@ -178,7 +175,6 @@ TEST(another_coroutine, stays_outside_of_a_transaction_also_if_that_starts_it) {
     c.run(0, [&](dunlin::node&) { return beside("c"); });
     c.advance(5s);
     EXPECT_EQ(c.content(), "a100b5c5");
-    EXPECT_EQ(c.warnings("transaction"), 0);
 }
 
 TEST(a_call_that_cannot_join, is_refused) {
@@ -216,26 +212,49 @@ TEST(an_inner_transaction, that_fails_spoils_the_outer_one_only_after_a_change) 
     }
 }
 
-TEST(ordinary_objects, can_still_be_changed_through_the_node_and_each_mistake_warns_once) {
+TEST(a_call_that_could_not_be_undone_or_checked, is_refused) {
+    bank c;
+    auto& n = c.node(0);
+    auto const count = [](tally& t) { t.runs += 1; };
+    auto const outside = c.run(0, [](dunlin::node& at) { return at.get<purse>("a"); });
+    auto const live = c.run(0, [&](dunlin::node& at) { return at.create<tally>("t", count); });
+    auto const mails = n.queue("mails");
+    auto const stock = n.stock("seats");
+    std::vector<std::function<awaitable<void>()>> const calls{
+        [&]() -> awaitable<void> { co_return count(*live); },
+        [&]() -> awaitable<void> { co_return live.erase(); },
+        [&]() -> awaitable<void> { co_return void(n.atomic([] {})); },
+        [&]() -> awaitable<void> { co_await n.update(live, count); },
+        [&]() -> awaitable<void> { co_await n.erase(live); },
+        [&]() -> awaitable<void> { co_await n.create<tally>("u", count); },
+        [&]() -> awaitable<void> { co_await n.all<tally>().get_or_create("u", count); },
+        [&]() -> awaitable<void> { co_await n.all<tally>().update(count); },
+        [&]() -> awaitable<void> { co_return void(outside->coins.value()); },
+        [&]() -> awaitable<void> { co_await mails.cancel("id"); },
+        [&]() -> awaitable<void> { co_await stock.add(1, "delivery"); },
+        [&]() -> awaitable<void> { co_await n.claim("seat", "12a", "ada"); }};
+    for (int k = 0; auto const& one : calls)
+        EXPECT_EQ(c.error_of([&](transaction const&) { return one(); }), node_errc::bad_call) << k++;
+    EXPECT_EQ(live->runs, 1);
+    EXPECT_EQ(c.run(0, [](dunlin::node& at) { return at.count<tally>(boost::asio::use_awaitable); }), 1U);
+}
+
+TEST(a_job_and_a_new_ordinary_object, exist_only_if_the_transaction_commits) {
+    std::vector<std::string> sent;
     bank c;
     auto& n = c.node(0);
     auto const mails = n.queue("mails");
-    auto const outside = c.run(0, [](dunlin::node& at) { return at.get<purse>("a"); });
-    c.transact([&](transaction t) -> awaitable<void> {
-        co_await n.open<tally>("t");
-        t.push(mails, "joined");
-    });
-    EXPECT_EQ(c.warnings("transaction"), 0);
-    for (int k = 0; k < 3; ++k)
+    mails.work([&](dunlin::queued_job const& job) -> awaitable<void> { co_return sent.push_back(job.payload); });
+    auto const count = [](tally& t) { t.runs += 1; };
+    for (bool const commits : {false, true})
         c.transact([&](transaction) -> awaitable<bool> {
-            auto const live = co_await n.open<tally>("t");
-            live->runs += outside->coins.value();
-            mails.push("alone");
-            co_return false;
+            mails.push(commits ? "kept" : "undone");
+            co_await n.create<tally>(count);
+            co_return commits;
         });
-    EXPECT_EQ(n.local<tally>("t")->runs, 300);
-    for (auto const* const part : {"ordinary type 'tally'", "queue 'mails'", "reads a 'purse'"})
-        EXPECT_EQ(c.warnings(part), 1) << part;
+    c.advance(1min);
+    EXPECT_EQ(sent, std::vector<std::string>{"kept"});
+    EXPECT_EQ(c.run(0, [](dunlin::node& at) { return at.count<tally>(boost::asio::use_awaitable); }), 1U);
 }
 
 TEST(a_temporary_watch, lives_as_long_as_its_call) {
