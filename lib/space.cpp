@@ -79,6 +79,7 @@ void space::require_own(struct_ops const& type, pinned const& object) const {
         throw_bad_call("update() takes an object of its own space, and no snapshot");
 }
 pinned space::in_memory(struct_ops const& type, std::string_view key) const {
+    body()->require_key(type, key);
     if (body()->is_shut_out()) return {body_, nullptr};
     return {body_, body()->objects().local(body()->type_of(type), key)};
 }
@@ -88,13 +89,15 @@ std::vector<pinned> space::find_all(struct_ops const& type, std::span<std::strin
     thread_check::scope const inside(body_->context().threads());
     auto& known = body_->type_of(type);
     for (std::size_t k = 0; k < keys.size(); ++k) {
+        body_->require_key(type, keys[k]);
         body_->objects().look_ahead(known, keys, k);
         all[k] = {body_, body_->objects().local(known, keys[k])};
     }
     return all;
 }
 pinned space::load_now(struct_ops const& type, std::string const& key) const {
-    await_first_data(body());
+    body()->require_key(type, key);
+    await_first_data(body_);
     if (!body_->synced()) {
         if (auto const lack = body_->waits().lack_of_data()) throw boost::system::system_error(lack);
         // A refusal would end the first node of a new cluster, whose peers have not started yet.
@@ -126,7 +129,9 @@ static bool may_open_at_once(space_body& body, std::weak_ptr<node_body> const& w
 space::opening::opening(space const& in, struct_ops const& type, std::string key, std::chrono::nanoseconds deadline,
                         bool is_of_program)
     : body_(in.body()), node_(in.node_), type_(&body_->type_of(type)), key_(std::move(key)), deadline_(deadline),
-      may_join_(transaction_mark::now() && is_of_program) {}
+      may_join_(transaction_mark::now() && is_of_program) {
+    body_->require_key(type, key_);
+}
 
 std::optional<pinned> space::opening::answer_now() const {
     auto* const o =
@@ -225,6 +230,7 @@ awaitable<std::vector<pinned>> space::open_all(space in, struct_ops const& type,
 
 awaitable<std::vector<pinned>> space::open_for_program(space in, struct_ops const& type,
                                                        std::vector<std::string> keys) {
+    for (auto const& key : keys) in.body()->require_key(type, key);
     auto scope = in.scope().of_program();
     if (service::may_join(scope)) co_await service::join(scope, type, service::use::fetch);
     if (!scope.transaction()) co_return co_await open_all(in, type, std::move(keys));

@@ -344,9 +344,13 @@ void shard_keeper::prepare(shard& s) {
         watch = s.write_watch =
             std::make_shared<first_write>([note, to = node_.context.executor] { boost::asio::post(to, note); });
     }
+    auto const has_key = [number = s.number, count = options().shards()](std::string_view key) {
+        return shard_of_key(key, count) == number;
+    };
     boost::asio::post(s.body->executor(),
-                      [body = s.body, types = types_, lines = other_fields_, copies = copies_, watch] {
+                      [body = s.body, types = types_, lines = other_fields_, copies = copies_, watch, has_key] {
                           body->context().setup.is_shard = true;
+                          body->context().setup.has_key = has_key;
                           body->context().setup.copies_max = copies;
                           if (body->stopped()) return;
                           if (watch) watch->watch(*body);

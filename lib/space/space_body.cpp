@@ -67,6 +67,13 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
     return type;
 }
 
+void space_body::refuse_foreign_key(struct_ops const& type, std::string_view key) const {
+    if (key.empty() || type.name().starts_with("dunlin")) return;
+    throw_bad_call(printable(type.name()) + " '" + printable(key) + "' is in another shard than '" + printable(name()) +
+                   "'; give both keys the same part in braces, as in 'ada' and '{ada}/cart', or use a transaction. "
+                   "`dunlin shards adopt` moves objects that were stored in a wrong shard");
+}
+
 void space_body::note_sharded(std::string const& type, std::string const& sharded_space) {
     sharded_types_.emplace(type, sharded_space);
     if (auto const* const used = types_.registry.find(type); !used || !used->known) return;

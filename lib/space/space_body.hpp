@@ -99,6 +99,10 @@ public:
     /// Declares a struct of this program, and returns its type. If only the schema knew the type, this seals the turn
     /// and moves the objects to new addresses. `reserved`: the name may begin with "dunlin".
     object_type& type_of(struct_ops const& ops, bool reserved = false);
+    /// Throws bad_call if this is a shard, and the key belongs to another one.
+    void require_key(struct_ops const& type, std::string_view key) const {
+        if (context_.setup.has_key && !context_.setup.has_key(key)) refuse_foreign_key(type, key);
+    }
     /// For `main`: the program has declared this type in that sharded space too.
     void note_sharded(std::string const& type, std::string const& sharded_space);
     /// A message of a peer, for a feature or for the replication.
@@ -157,6 +161,7 @@ public:
     void show_undeclared_ephemerals(object const& o, boost::json::object& out) const override;
 
 private:
+    void refuse_foreign_key(struct_ops const& type, std::string_view key) const;
     void prefetch_for_entry() const;
     void committed();
     void file_failed();

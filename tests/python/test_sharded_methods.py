@@ -156,3 +156,34 @@ def test_a_rank_is_the_place_among_the_rows(bank):
             places = {row.key: place for place, row in enumerate(query)}
             for key in ("p0", "p3", "p5", "p11", "ada", "nobody"):
                 assert query.skip(1).limit(2).rank(key) == places.get(key)
+
+
+def test_a_shard_function_reaches_only_the_keys_of_its_shard():
+    class Pouch(dunlin.Object):
+        points: dunlin.Counter
+
+    calls = {
+        "open": lambda here, to: here.open(Pouch, to),
+        "open_many": lambda here, to: here.open_many(Pouch, [to]),
+        "create": lambda here, to: here.create(Pouch, to),
+        "get_or_create": lambda here, to: here.get_or_create(Pouch, to),
+        "load": lambda here, to: here.load(Pouch, [to]),
+    }
+    with dunlin.Node(data="state") as node:
+        pouches = node.sharded("pouches", shards=16)
+        pouches.declare(Pouch)
+
+        @pouches.function
+        def use(here: dunlin.Space, _key: str, call: str, to: str) -> None:
+            calls[call](here, to)
+
+        @pouches.function
+        def make(here: dunlin.Space, _key: str) -> str:
+            return dunlin.key(here.create(Pouch, points=3))
+
+        foreign = next(key for key in map(str, range(100)) if pouches._shard_name(key) != pouches._shard_name("ada"))
+        for call in calls:
+            use("ada", call, "{ada}/" + call)
+            with pytest.raises(dunlin.Error, match="is in another shard"):
+                use("ada", call, foreign)
+        assert [pouches.open(Pouch, make("ada")).points for _ in range(5)] == [3] * 5

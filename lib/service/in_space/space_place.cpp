@@ -45,6 +45,8 @@ awaitable<std::vector<pinned>> load_in_space(space in, struct_ops const& type, s
         auto const objects = co_await rules::insider::open_all(in, type, std::move(cold));
         for (std::size_t k = 0; k < objects.size(); ++k) found[places[k]] = snapshot_or_nothing(objects[k]);
     }
+    for (std::size_t k = 0; k < keys.size(); ++k) // a page may have objects that were stored in a wrong shard
+        if (found[k].is_empty()) in.body()->require_key(type, keys[k]);
     co_return found;
 }
 

@@ -551,7 +551,10 @@ bool makes_uuids(struct_ops const& type) { return !type.keys() || type.keys()->v
 /// A random number needs no coordination. With 53 bits, JavaScript reads it exactly.
 std::string new_key_for(struct_ops const& type, space_context const& in) {
     constexpr std::uint64_t least = least_random_key, end = std::uint64_t(1) << 53;
-    return makes_uuids(type) ? new_key(in) : std::to_string(least + in.setup.chance->below(end - least));
+    for (;;) { // in a shard, until the key is one of its own
+        auto key = makes_uuids(type) ? new_key(in) : std::to_string(least + in.setup.chance->below(end - least));
+        if (!in.setup.has_key || in.setup.has_key(key)) return key;
+    }
 }
 
 bool is_guarded(struct_ops const& type, std::string_view field) {
@@ -575,7 +578,7 @@ pinned create_now(space const& in, struct_ops const& type, std::string const& ke
     bool const has_targets = std::ranges::any_of(type.members(), &struct_ops::member::is_guarded);
     auto& known = body.type_of(type);
     auto object = key.empty() && makes_uuids(type)
-                      ? pinned(in.body(), &body.objects().create(known, new_key(body.context())))
+                      ? pinned(in.body(), &body.objects().create(known, new_key_for(type, body.context())))
                       : insider::open_now(in, type, key.empty() ? new_key_for(type, body.context()) : key);
     auto& o = *body.find(known, object.key());
     if (!body.turns().in_atomic()) body.seal();

@@ -36,6 +36,8 @@ struct space_setup {
     bool is_being_restored = false;    // from an archive, which may have entries that the cluster has lost
     bool is_shard = false;             // it moves between nodes
     std::size_t copies_max = SIZE_MAX; // no wait for more copies can end
+    /// True for the keys of this shard. Empty in other spaces.
+    std::function<bool(std::string_view)> has_key;
     /// False for the spaces that every node holds. The others may sleep, and their holders come and go.
     bool has_own_members = false;
     /// Tells the node whether this space needs the failure detector.
