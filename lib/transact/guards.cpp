@@ -109,12 +109,7 @@ awaitable<attempt::binding> attempt::find_parent(copy& child, rules::guard wante
     }
     if (wanted.needs_parent(*child->get().made_by()) && !life && !child.is_import)
         throw_not_found(type, rules::shown_target(*wanted.member, key));
-    if (life && rules::is_named(home) && place != home.name()) {
-        if (field.rules->with_target == on_erase::protect)
-            throw_bad_call("an object of the space '" + printable(home.name()) + "' cannot protect one of '" +
-                           printable(place) + "'; create it in `main`, or in a sharded space");
-        rules::warn_of_missing_cascade(main_, field);
-    }
+    if (life) rules::require_reachable(home, field, place);
     co_return binding{&field, std::move(place), std::move(life)};
 }
 

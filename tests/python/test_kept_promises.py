@@ -163,16 +163,16 @@ def test_a_named_space_cascades_although_a_shard_has_the_same_key(nodes):
 
 
 @pytest.mark.parametrize("transactional", [False, True])
-def test_a_child_that_no_cascade_can_reach_is_reported(nodes, caplog, transactional):
+def test_a_child_that_no_cascade_can_reach_is_refused(nodes, transactional):
     [node] = nodes(1)
     shards = node.sharded("threads", shards=2)
     thread = declared("Thread", {"title": str}, erase_wins=True, sharded=shards)
     reply = declared("Reply", {"to": Ref[thread]}, {"to": dunlin.field(cascade=True)}, transactional=transactional)
     target = node.create(thread, "a")
     node.create(reply, to=target)
-    assert "named space" not in caplog.text
-    node.space("tenant").create(reply, to=target)
-    eventually(lambda: "named space refers to a sharded Thread" in caplog.text)
+    with pytest.raises(dunlin.BadCall, match="would not reach the space 'tenant'"):
+        node.space("tenant").create(reply, to=target)
+    assert node.space("tenant").all(reply).count() == 0
 
 
 def test_a_watch_of_a_sharded_class_names_the_option_that_it_refuses(nodes):

@@ -208,14 +208,12 @@ awaitable<void> require_no_heritage(space in, std::string type, std::string key)
     }
 }
 
-void warn_of_missing_cascade(space const& here, struct_ops::member const& reference) {
-    auto const field = printable(reference.name), target = printable(reference.rules->cascade_from);
-    node_alarm warning("an object in a named space refers to a sharded " + target + " in its field " + field +
-                           ". Erasing that target will not erase or change the object; create such objects in `main`, "
-                           "or in a sharded space",
-                       severity::warning, "missing cascade of " + target + "." + field);
-    warning.kind = alarm_kind::setting;
-    here.body()->context().setup.alarm(warning);
+void require_reachable(space const& here, struct_ops::member const& reference, std::string const& space_of_target) {
+    if (!is_named(here) || space_of_target == here.name()) return;
+    throw_bad_call("the field " + printable(reference.name) + " refers to a sharded " +
+                   printable(reference.rules->cascade_from) + ", whose erase would not reach the space '" +
+                   printable(here.name()) +
+                   "'; create the object in `main` or in a sharded space, or use a plain reference");
 }
 
 void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,

@@ -24,9 +24,8 @@ awaitable<parent> find_parent(space in, std::string type, std::string key, bool 
 awaitable<std::string> space_of_twin(space in, std::string type, std::string key);
 /// Throws `taken` if a new object would inherit the children that such a twin keeps.
 awaitable<void> require_no_heritage(space in, std::string type, std::string key);
-/// Call it on the executor of `here`, for a child in a named space whose target is sharded. Earlier releases accepted
-/// such a child, so it is not refused.
-void warn_of_missing_cascade(space const& here, struct_ops::member const& reference);
+/// Throws bad_call for a child in a named space whose target is sharded. No erase of that target would find the child.
+void require_reachable(space const& here, struct_ops::member const& reference, std::string const& space_of_target);
 /// This is a change of the running turn. Without a target, it removes the binding.
 void bind_to_life(kind_registry& schema, object& o, struct_ops::member const& m, std::string const& space,
                   std::optional<holding> const& target);

@@ -164,7 +164,7 @@ awaitable<void> writing::find_target(guard wanted) {
     auto found = co_await find_parent(in_, type, key);
     if (wanted.needs_parent(*o_->made_by()) && !found.life && !what_.is_import)
         throw_not_found(type, shown_target(*wanted.member, key));
-    if (found.life && is_named(in_) && name_of(found.in) != in_.name()) warn_of_missing_cascade(in_, *wanted.member);
+    if (found.life) require_reachable(in_, *wanted.member, name_of(found.in));
     targets_.push_back({wanted.member, std::move(found.in), std::move(found.life)});
 }
 
