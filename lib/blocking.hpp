@@ -37,9 +37,9 @@ public:
 
 // Each of these throws bad_call if this thread has the lock of a node, because it would wait for itself.
 
-/// Calls f under the lock. An atomic in it waits for the first data of a new node.
+/// Calls f under the lock. An atomic in it waits for the cluster after a start.
 void call(node_thread& at, function_view<void(node&)> f);
-/// Calls `make` under the lock, and waits for the end of its coroutine. A new node first waits for its cluster.
+/// Calls `make` under the lock, and waits for the end of its coroutine. After a start, it first waits for the cluster.
 void wait(node_thread& at, function_view<awaitable<void>(node&)> make);
 /// The same scope in the transaction that this thread runs, if any. It needs the lock.
 query_scope in_transaction(node_thread const& at, query_scope const& in);

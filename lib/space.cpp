@@ -1,4 +1,5 @@
 #include "space.hpp"
+#include "../net/explain.hpp"
 #include "call/awaited.hpp"
 #include "call/change_token.hpp"
 #include "call/refusal.hpp"
@@ -100,11 +101,11 @@ pinned space::load_now(struct_ops const& type, std::string const& key) const {
     await_first_data(body_);
     if (!body_->synced()) {
         if (auto const lack = body_->waits().lack_of_data()) throw boost::system::system_error(lack);
-        // A refusal would end the first node of a new cluster, whose peers have not started yet.
-        if (auto const node = node_.lock(); node && body_->waits().awaits_first_contact() &&
-                                            !node->context.settings.join().empty() && !name().starts_with("dunlin"))
-            body_->turns().warn_once("open_now() is called before this new node has heard from its cluster, so an "
-                                     "object may seem empty, and be overwritten; await open() or get() first");
+        if (body_->context().state.is(start_stage::done) && body_->waits().awaits_first_contact() &&
+            !name().starts_with("dunlin"))
+            throw boost::system::system_error(reworded(
+                node_errc::timed_out, "this node has not heard from its cluster since it has started, and open_now() "
+                                      "cannot wait for that; await open() or get() of any object of the space first"));
     }
     return {body_, &body()->objects().open_now(body()->type_of(type), key)};
 }

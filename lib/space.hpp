@@ -73,8 +73,8 @@ public:
     /// The object, without waiting. A null ref if open() would have to read the file, or if this copy is not valid.
     template <class T> ref<T> local(std::string_view key) const { return ref<T>(in_memory(type_here<T>(), key)); }
     /// The object, also inside an atomic. If it is not in memory, this blocks the executor while the file is read. It
-    /// does not start the node. On a new node that lacks the data of its cluster, it fails with timed_out, but
-    /// threaded_node::run() waits for them.
+    /// does not start the node. While open() would wait for the cluster, it fails with timed_out, but a plain function
+    /// of threaded_node::run() waits.
     template <class T> ref<T> open_now(object_key const& key) const { return ref<T>(load_now(type_here<T>(), key)); }
 
     /// create() inside an atomic, for a type without unique fields. Its targets must be in this space. An empty key

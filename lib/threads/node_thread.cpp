@@ -190,7 +190,7 @@ void node_thread::call(function_view<void(node&)> f) {
     loop_.note_program_mask();
     auto const wait_for_data = [&](std::shared_ptr<space_body> const& body) {
         setting const not_again(thread_check::blocking_wait, nullptr);
-        auto const in = node_.space(body->name());
+        space const in(body, node_.body());
         std::exception_ptr failure;
         locked.reset();
         try {

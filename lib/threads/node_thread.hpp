@@ -62,7 +62,7 @@ public:
         wait([&](node&) { return store(as_coroutine(make()), made, finish); }, terms);
         return std::move(*made);
     }
-    /// A coroutine cannot give up the lock in an atomic, so a new node waits for its cluster before, once.
+    /// A coroutine cannot give up the lock in an atomic, so a node waits for its cluster before, once.
     void await_first_contact();
     void stop();
 

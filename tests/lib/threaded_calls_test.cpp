@@ -363,6 +363,19 @@ TEST(a_threaded_atomic, of_a_new_node_sees_the_data_of_its_cluster) {
     }
 }
 
+TEST(a_threaded_atomic, of_a_restarted_node_sees_what_it_has_missed) {
+    dunlin::test::temporary_folder const folder;
+    threaded_node const other(listening(folder, "a.db"));
+    auto own = listening(folder, "b.db");
+    own.join(other.address()).sync_deadline(2min);
+    threaded_node{own}.change<hall>("h", add_guest);
+    other.change<hall>("missed", add_guest);
+    threaded_node const again(own);
+    std::int64_t seen = 0;
+    again.run([&](dunlin::node& n) { n.atomic([&] { seen = n.open_now<hall>("missed")->guests; }); });
+    EXPECT_EQ(seen, 1);
+}
+
 TEST(a_threaded_atomic, works_offline_on_a_node_that_has_data) {
     dunlin::test::temporary_folder const folder;
     auto own = listening(folder, "b.db");

@@ -75,7 +75,27 @@ TEST(open_now, has_the_changes_that_are_on_their_way_to_the_row) {
     ASSERT_SETTLES(c);
     c.stop(1);
     c.restart(1);
+    ASSERT_SETTLES(c);
     EXPECT_EQ(c.node(1).open_now<runner>(key)->score.value(), 8);
+}
+
+TEST(open_now, gives_no_stale_object_after_a_restart_unless_no_peer_answers) {
+    for (bool const is_cut_off : {false, true}) {
+        cluster c(2, seed(4));
+        auto const add = [&](std::size_t i) { c.node(i).open_now<runner>("a")->score += 1; };
+        ASSERT_SETTLES(c);
+        c.advance(5s);
+        add(1);
+        ASSERT_SETTLES(c);
+        c.stop(1);
+        add(0);
+        c.partition({0}, {1});
+        c.restart(1);
+        EXPECT_EQ(code_of([&] { c.node(1).open_now<runner>("a"); }), dunlin::node_errc::timed_out);
+        if (!is_cut_off) c.heal();
+        c.advance(is_cut_off ? 4s : 1min);
+        EXPECT_EQ(c.node(1).open_now<runner>("a")->score.value(), is_cut_off ? 1 : 2);
+    }
 }
 
 TEST(open_now, fails_if_a_full_disk_holds_these_changes_up) {

@@ -194,7 +194,7 @@ TEST(warm_open, waits_for_the_cluster) {
     fill_players(c, 1);
     c.partition({0}, {1});
     c.restart(1);
-    c.node(1).open_now<player>("p0");
+    c.run(1, [](dunlin::node& n) { return n.open<player>("p0", 0s, boost::asio::use_awaitable); });
     long seen = -1;
     c.spawn(1, [&](dunlin::node& n) -> awaitable<void> {
         auto const p = co_await n.open<player>("p0", 1min);

@@ -143,6 +143,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
     setup.presence_timeout = node_.settings.presence_timeout();
     setup.release_after_crash = node_.settings.release_after_crash();
     setup.push_delay = node_.settings.push_delay();
+    setup.sync_deadline = node_.settings.sync_deadline();
     if (node_.outside) setup.thresholds = node_.outside->thresholds;
     if (node_.outside && node_.outside->closes_runs)
         setup.closing = {node_.outside->closes_runs, node_.outside->closes_every, 16 * node_.outside->closes_runs};

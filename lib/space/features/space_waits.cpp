@@ -136,6 +136,13 @@ void space_waits::look_for_data(nanoseconds pause, instant since, done_handler h
     add_with_deadline(synced_, pause, node_errc::timed_out, std::move(look));
 }
 
+bool space_waits::awaits_first_contact() const {
+    if (gossip_.synced() || has_waited_in_vain_ || context_.ended()) return false;
+    if (!started_at_ || gossip_.lacks_first_state()) return true;
+    auto const waited = context_.now() - first_wait_for_sync_.value_or(*started_at_);
+    return std::chrono::floor<std::chrono::milliseconds>(waited) < context_.setup.sync_deadline;
+}
+
 space_waits::error_code space_waits::lack_of_data() const {
     if (!gossip_.lacks_first_state()) return {};
     return reworded(node_errc::timed_out, "this node has not yet received the data of the space '" +
@@ -270,7 +277,10 @@ template <class Waits> void space_waits::fail(Waits& waits, error_code ec) {
 
 void space_waits::synced() { fail(synced_, {}); }
 
-void space_waits::started() { fail(for_start_, {}); }
+void space_waits::started() {
+    started_at_ = context_.now();
+    fail(for_start_, {});
+}
 
 void space_waits::check_room() {
     if (for_room_.empty()) return;

@@ -39,8 +39,8 @@ public:
     void for_data(nanoseconds deadline, done_handler handler);
     /// An error while the first state is missing.
     error_code lack_of_data() const;
-    /// True for a new copy until it is synced, or a call has waited for that in vain. Its peers may have data.
-    bool awaits_first_contact() const { return gossip_.has_never_synced() && !has_waited_in_vain_; }
+    /// True after a start while open() would wait for the cluster: the peers may have changes that this copy lacks.
+    bool awaits_first_contact() const;
     void begin_first_wait() { left_of_first_wait({}); }
     void for_room(done_handler handler);
     /// Waits until the space has read from the file what it needs to begin.
@@ -90,6 +90,7 @@ private:
     std::unique_ptr<timer> copies_timer_;
     instant copies_watched_until_ = instant::max();
     std::optional<nanoseconds> first_wait_for_sync_;
+    std::optional<instant> started_at_;
     bool has_waited_in_vain_ = false;
     bool is_room_asked_ = false;
 
