@@ -32,7 +32,7 @@ inline void create(dunlin::ref<job> const& j) { j->ticket.deposit(1); }
 /// fetched now.
 inline dunlin::awaitable<bool> take(dunlin::ref<job> j, std::chrono::milliseconds deadline) {
     auto [failed, mine] = co_await j.spend(j->ticket, 1, deadline, boost::asio::as_tuple(boost::asio::deferred));
-    if (failed == dunlin::node_errc::timed_out || !mine) co_return false;
+    if (failed == dunlin::node_errc::timed_out || failed == dunlin::crdt_errc::too_few_rights) co_return false;
     if (failed) throw boost::system::system_error(failed);
     co_await mine.saved();
     co_return true;

@@ -277,7 +277,8 @@ call_start<receipt> pinned::spending(bounded_counter& from, std::int64_t n, std:
         auto slot = boost::asio::get_associated_cancellation_slot(handler);
         auto spent = [space = std::weak_ptr(self.space_), h = std::move(handler)](boost::system::error_code ec,
                                                                                   dot at) mutable {
-            std::move(h)(ec, at ? receipt(space.lock(), at) : receipt::undone(space.lock()));
+            std::move(h)(ec || at ? ec : rights::too_low(),
+                         at ? receipt(space.lock(), at) : receipt::undone(space.lock()));
         };
         self.space_->features().rights.spend(*self.object_, from, n, deadline,
                                              boost::asio::bind_cancellation_slot(slot, std::move(spent)));

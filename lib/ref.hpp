@@ -45,11 +45,11 @@ public:
     using pinned::life;
     /// Spends n > 0 from a bounded counter of this object. If this node holds too few rights to spend, it asks its
     /// peers for more.
-    ///   a receipt           n was spent; co_await saved() or copies() of the receipt, as after any change
-    ///   false               the counter is lower than n, as far as this node has seen: the receipt converts to false
-    ///   timed_out, thrown   the counter is high enough, but the rights did not arrive before the deadline
-    ///   bad_amount, thrown  n is 0 or negative
-    /// Without a receipt that is true, nothing was spent, and nothing will be spent later.
+    ///   a receipt                n was spent; co_await saved() or copies() of the receipt, as after any change
+    ///   too_few_rights, thrown   the counter is lower than n, as far as this node has seen
+    ///   timed_out, thrown        the counter is high enough, but the rights did not arrive before the deadline
+    ///   bad_amount, thrown       n is 0 or negative
+    /// After an error, nothing was spent, and nothing will be spent later.
     template <class Token = default_token> auto spend(bounded_counter& from, std::int64_t n,
                                                       time_span<std::chrono::nanoseconds> deadline,
                                                       Token&& token = Token()) const {

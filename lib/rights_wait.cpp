@@ -25,17 +25,18 @@ awaitable<void> rights_wait::next() const {
 
 awaitable<receipt> spend_in_atomic(std::shared_ptr<space_body> space, std::chrono::nanoseconds deadline,
                                    std::function<receipt()> attempt) {
-    rights_wait const waiting(std::move(space), deadline);
+    rights_wait const waiting(space, deadline);
     for (;;) {
         auto next = rights_wait::advice::give_up;
         try {
             auto made = attempt();
             if (!made) next = waiting.after_attempt();
-            if (next == rights_wait::advice::give_up) co_return made;
+            if (made || !space->features().rights.has_refusal()) co_return made;
         } catch (boost::system::system_error const& e) {
             if (e.code() == crdt_errc::too_few_rights) next = waiting.after_attempt();
             if (next == rights_wait::advice::give_up) throw;
         }
+        if (next == rights_wait::advice::give_up) throw boost::system::system_error(rights::too_low());
         if (next == rights_wait::advice::too_late) throw boost::system::system_error(rights::timed_out());
         co_await waiting.next();
     }

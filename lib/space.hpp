@@ -115,9 +115,10 @@ public:
     }
     /// Runs f in an atomic. If try_spend() is refused there and f returns false, this waits for the rights and runs f
     /// again. So f may run several times, but its changes are made at most once.
-    ///   a receipt           the changes were made
-    ///   false               f has returned false for another reason, or a counter is too low
-    ///   timed_out, thrown   the counter is high enough, but the rights did not arrive before the deadline
+    ///   a receipt                the changes were made
+    ///   false                    f has returned false, although no try_spend() was refused
+    ///   too_few_rights, thrown   a counter is too low
+    ///   timed_out, thrown        the counter is high enough, but the rights did not arrive before the deadline
     /// Await it on the executor of the space. With g++ 12, a lambda that is written into the call must capture by
     /// reference.
     template <class F> awaitable<receipt> spend(time_span<std::chrono::nanoseconds> deadline, F f) const {

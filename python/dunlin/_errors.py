@@ -45,7 +45,7 @@ class Overloaded(Error):
 
 
 class TooFewRights(Error):
-    """This node cannot spend so much now."""
+    """A bounded counter is too low, or this node cannot spend so much of it now."""
 
 
 class NoMajority(Error):

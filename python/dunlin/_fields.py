@@ -99,7 +99,7 @@ class BoundedCounter(Marked, int):
     def _spend(self, amount: int, timeout: Duration = 5) -> Steps[Receipt]:
         """Subtracts an amount of 1 or more, and asks other nodes for rights if needed.
 
-        The receipt is false if the counter is too low. After `timeout` seconds it raises TimedOut, and spends nothing.
+        Raises TooFewRights if the counter is too low, and TimedOut after `timeout` seconds. It has then spent nothing.
         """
         refuse_in_transaction("spend()")
         return Receipt((yield self._field.spend(amount_of(amount), seconds(timeout))))

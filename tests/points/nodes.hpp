@@ -172,7 +172,11 @@ private:
         co_await world_.sleep(500ms);
         if (h.stopping) co_return;
         auto spending = h.node->spend(2s, [&] { return p->coins.try_spend(3); });
-        co_await std::move(spending);
+        try {
+            co_await std::move(spending);
+        } catch (boost::system::system_error const& e) {
+            if (e.code() != dunlin::crdt_errc::too_few_rights) throw; // a fault may have lost the deposit
+        }
     }
     awaitable<void> reads(host& h) {
         dunlin::page_cursor cursor;

@@ -251,7 +251,8 @@ def test_a_bounded_counter_stays_above_zero(node):
     shelf = node.open(Shelf, "nails")
     shelf.stock.deposit(3)
     assert shelf.stock.spend(2)
-    assert not shelf.stock.spend(2)
+    with pytest.raises(dunlin.TooFewRights, match="too low"):
+        shelf.stock.spend(2)
     assert not shelf.stock.try_spend(2)
     with pytest.raises(TypeError, match="deposit"):
         shelf.stock -= 1

@@ -62,7 +62,9 @@ def test_a_copy_catches_up_and_has_no_rights_of_its_source(worker, after_copy):
     second = worker()
     assert second.id != first.id
     assert [one.get(Stall, "a").sales for one in (second, second.space("other"))] == [2, 2]
-    assert [bool(one.open(Stall, "a").coins.spend(7)) for one in (second, first)] == [True, False]
+    second.open(Stall, "a").coins.spend(7)
+    with pytest.raises(dunlin.TooFewRights):
+        first.open(Stall, "a").coins.spend(7)
 
 
 def test_a_copy_catches_up_although_its_source_has_begun_new_runs(worker, after_copy):

@@ -142,7 +142,7 @@ TEST(dynamic_type, has_indexes_watches_and_spending) {
     EXPECT_EQ(same.at_most(2).rank("p1"), 0u);
     EXPECT_FAILS_WITH("not_indexed", c.all().all(c.sheet_type).order_by("best").rank("p1"));
     EXPECT_TRUE(c.await(0, c.dynamic("p1")["coins"].spend(7, 10s, use_awaitable)));
-    EXPECT_FALSE(c.await(0, c.dynamic("p1")["coins"].spend(7, 10s, use_awaitable)));
+    EXPECT_FAILS_WITH("too_few_rights", c.await(0, c.dynamic("p1")["coins"].spend(7, 10s, use_awaitable)));
 }
 
 TEST(dynamic_type, expires_as_a_whole_and_in_parts) {

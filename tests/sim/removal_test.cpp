@@ -31,7 +31,7 @@ error_code spend(cluster& c, std::size_t i, std::int64_t n, nanoseconds deadline
         auto [failed, t] = co_await node.open<till>("t", boost::asio::as_tuple(boost::asio::deferred));
         if (failed) co_return failed;
         auto [ec, r] = co_await t.spend(t->money, n, deadline, boost::asio::as_tuple(boost::asio::deferred));
-        if (!ec && !r) ec = make_error_code(boost::system::errc::argument_out_of_domain);
+        if (ec == dunlin::crdt_errc::too_few_rights) ec = make_error_code(boost::system::errc::argument_out_of_domain);
         co_return ec;
     });
 }

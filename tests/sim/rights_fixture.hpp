@@ -27,8 +27,10 @@ inline awaitable<answer> spending(dunlin::node& node, std::int64_t n, nanosecond
     dunlin::ref<purse> p = co_await node.open<purse>(key);
     auto [ec, paid] = co_await p.spend(p->balance, n, deadline, boost::asio::as_tuple(boost::asio::deferred));
     if (ec == dunlin::node_errc::timed_out) co_return answer::timed_out;
+    if (ec == dunlin::crdt_errc::too_few_rights) co_return answer::insufficient;
     if (ec) throw boost::system::system_error(ec);
-    co_return paid ? answer::spent : answer::insufficient;
+    EXPECT_TRUE(paid);
+    co_return answer::spent;
 }
 inline answer spend(cluster& c, std::size_t i, std::int64_t n, nanoseconds deadline = 10s, std::string key = "p") {
     return c.run(i, [=](dunlin::node& node) { return spending(node, n, deadline, key); });

@@ -327,8 +327,10 @@ awaitable<answer> ordering(dunlin::node& node, std::int64_t each, nanoseconds de
     };
     try {
         auto made = co_await node.spend(deadline, pay);
-        co_return made ? answer::spent : answer::insufficient;
+        EXPECT_TRUE(made);
+        co_return answer::spent;
     } catch (boost::system::system_error const& e) {
+        if (e.code() == dunlin::crdt_errc::too_few_rights) co_return answer::insufficient;
         if (e.code() != dunlin::node_errc::timed_out) throw;
         co_return answer::timed_out;
     }

@@ -83,8 +83,9 @@ awaitable<void> history::use_till(dunlin::node& n, std::size_t i) {
         promised.deposited += amount;
         co_return;
     }
-    auto spent = co_await t.spend(t->coins, amount, seconds(2));
-    if (!spent) co_return;
+    auto [failed, spent] = co_await t.spend(t->coins, amount, seconds(2), boost::asio::as_tuple(boost::asio::deferred));
+    if (failed == dunlin::crdt_errc::too_few_rights) co_return;
+    if (failed) throw boost::system::system_error(failed);
     co_await confirm(spent, i);
     if ((promised.spent += amount) > promised.deposited) fail("more was spent than deposited");
 }
@@ -205,7 +206,7 @@ void history::check_till() {
         try {
             if (left) co_await t.spend(t->coins, left, seconds(90));
         } catch (boost::system::system_error const& e) {
-            if (e.code() != dunlin::node_errc::timed_out) throw;
+            if (e.code() != dunlin::node_errc::timed_out && e.code() != dunlin::crdt_errc::too_few_rights) throw;
         }
         if (t->coins == 0) co_return;
         auto text = std::to_string(t->coins) + " coins cannot be spent, " + std::to_string(t.stranded(t->coins)) +

@@ -88,7 +88,12 @@ awaitable<void> erase_id(dunlin::node& node, request const& q, answer& a) {
 /// Spends with rights from peers. The gateway's own operation uses only the rights that this node has.
 awaitable<void> drain(dunlin::node& node, request const& q, answer& a) {
     auto p = co_await node.open<purse>(q.query_value("key"));
-    dunlin::receipt spent = co_await p.spend(p->coins, std::stol(q.query_value("amount")), std::chrono::seconds(1));
+    dunlin::receipt spent;
+    try {
+        spent = co_await p.spend(p->coins, std::stol(q.query_value("amount")), std::chrono::seconds(1));
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != dunlin::crdt_errc::too_few_rights) throw;
+    }
     if (!spent) {
         a.status = 409;
         co_return;

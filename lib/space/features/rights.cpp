@@ -23,6 +23,12 @@ boost::system::error_code rights::timed_out() {
         "look for stranded rights in `dunlin status`");
 }
 
+boost::system::error_code rights::too_low() {
+    return reworded(crdt_errc::too_few_rights,
+                    "the counter is too low, as far as this node knows, so nothing was spent; catch this error "
+                    "(TooFewRights in Python) where you tested the result of spend()");
+}
+
 std::optional<std::uint64_t> rights::place_in(object& o, bounded_counter const& c) {
     for (auto offset : o.type()->rights)
         if (static_cast<char*>(o.value()) + offset == reinterpret_cast<char const*>(&c)) return offset;

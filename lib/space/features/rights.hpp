@@ -77,6 +77,8 @@ public:
     void moved(object& o);
     void spend(object& o, bounded_counter& c, std::int64_t n, std::chrono::nanoseconds deadline, spend_handler handler);
     static boost::system::error_code timed_out();
+    /// The error of a spend that the whole counter does not cover.
+    static boost::system::error_code too_low();
     /// `now + wait`, without overflow. A negative wait counts as 0.
     static instant time_after(instant now, std::chrono::nanoseconds wait) {
         return wait > instant::max() - now ? instant::max() : now + std::max(wait, instant());
@@ -85,6 +87,7 @@ public:
     // ---- atomics that wait for rights (lib/rights_wait.hpp)
     /// Call it before the atomic.
     void forget_refusals() { refusals_.clear(); }
+    bool has_refusal() const { return !refusals_.empty(); }
     /// Call it after the atomic was undone. True if it was refused a spend that the counter's value may cover.
     bool can_meet_refusal() const { return open_refusal(); }
     /// Calls the handler, without a dot, when the rights for that spend are here, when they cannot come, or at `until`.

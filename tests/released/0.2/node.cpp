@@ -107,7 +107,12 @@ awaitable<std::string> report_all(dunlin::node& node) {
 
 awaitable<std::string> spend(dunlin::node& node, std::int64_t n) {
     dunlin::ref<account> x = co_await node.space("passing").open<account>("shared");
-    dunlin::receipt spent = co_await x.spend(x->balance, n, std::chrono::seconds(30));
+    dunlin::receipt spent;
+    try {
+        spent = co_await x.spend(x->balance, n, std::chrono::seconds(30));
+    } catch (boost::system::system_error const& e) {
+        if (e.code() != dunlin::crdt_errc::too_few_rights) throw;
+    }
     if (!spent) co_return "refused";
     co_await spent.saved();
     co_return "spent " + std::to_string(n);

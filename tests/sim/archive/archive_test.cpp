@@ -285,7 +285,7 @@ TEST(an_archive, gives_the_rights_of_bounded_counters_to_the_new_cluster) {
     for (auto const i : numbers(c.live)) c.lose(i);
     auto const fresh = c.start(3);
     EXPECT_TRUE(c.run(fresh[1], [](dunlin::node& n) { return spend(n, 25); }));
-    EXPECT_FALSE(c.run(fresh[2], [](dunlin::node& n) { return spend(n, 6); }));
+    EXPECT_THROW(c.run(fresh[2], [](dunlin::node& n) { return spend(n, 6); }), boost::system::system_error);
     EXPECT_TRUE(c.run(fresh[0], [](dunlin::node& n) { return spend(n, 5); }));
 }
 
