@@ -5,6 +5,7 @@
 //   minutes  All nodes edit one text and one list, so that they often insert at one place. Readings compare them.
 //   views    A view that is built from a watch of a type, and a query, show what a plain scan shows.
 #include "history.hpp"
+#include <boost/asio/as_tuple.hpp>
 #include <dunlin/lib/space/features/ended_pockets.hpp>
 
 namespace clusters {

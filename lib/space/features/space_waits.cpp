@@ -138,9 +138,9 @@ void space_waits::look_for_data(nanoseconds pause, instant since, done_handler h
 
 bool space_waits::awaits_first_contact() const {
     if (gossip_.synced() || has_waited_in_vain_ || context_.ended()) return false;
-    if (!started_at_ || gossip_.lacks_first_state()) return true;
-    auto const waited = context_.now() - first_wait_for_sync_.value_or(*started_at_);
-    return std::chrono::floor<std::chrono::milliseconds>(waited) < context_.setup.sync_deadline;
+    auto const since = first_wait_for_sync_ ? first_wait_for_sync_ : started_at_;
+    if (!since || gossip_.lacks_first_state()) return true;
+    return std::chrono::floor<std::chrono::milliseconds>(context_.now() - *since) < context_.setup.sync_deadline;
 }
 
 space_waits::error_code space_waits::lack_of_data() const {
