@@ -98,8 +98,11 @@ set(sim_tests_batches "archive=tests/sim/archive/" "machines=tests/sim/machines/
 add_library(source_dir OBJECT EXCLUDE_FROM_ALL tests/source_dir.cpp)
 target_compile_definitions(source_dir PRIVATE DUNLIN_SOURCE_DIR="${PROJECT_SOURCE_DIR}" DUNLIN_BUILD_DIR="${PROJECT_BINARY_DIR}")
 
+add_library(many_programs OBJECT EXCLUDE_FROM_ALL tests/many_programs.cpp)
+target_link_libraries(many_programs PRIVATE dunlin_crdt dunlin_warnings)
+
 function(dunlin_gtest_program name)
-  dunlin_program(${name} ${ARGN} $<TARGET_OBJECTS:source_dir>)
+  dunlin_program(${name} ${ARGN} $<TARGET_OBJECTS:source_dir> $<TARGET_OBJECTS:many_programs>)
   target_link_libraries(${name} PRIVATE ${sqlite} sodium::sodium GTest::gtest_main)
   set_target_properties(${name} PROPERTIES EXCLUDE_FROM_ALL ON)
 endfunction()
@@ -206,7 +209,7 @@ set_tests_properties(working_loop PROPERTIES SKIP_RETURN_CODE 77)
 dunlin_test(quick mutants_are_listed bash ${PROJECT_SOURCE_DIR}/tests/mutants.sh --check)
 
 dunlin_files(sim tests/sim/*_main.cpp)
-dunlin_program(dunlin_sim ${sim} $<TARGET_OBJECTS:sim_parts>)
+dunlin_program(dunlin_sim ${sim} $<TARGET_OBJECTS:sim_parts> $<TARGET_OBJECTS:many_programs>)
 
 dunlin_files(crash tests/crash/*.cpp)
 list(FILTER crash EXCLUDE REGEX "faults\\.cpp$")

@@ -14,6 +14,7 @@
 // the others. Read next: flag.hpp, the shortest, and counter.hpp.
 #pragma once
 #include "type/member_list.hpp"
+#include "type/program_structs.hpp"
 #include "type/struct.hpp"
 #include "type/type_words.hpp"
 #include <boost/describe/bases.hpp>
@@ -25,7 +26,8 @@
 
 #define DUNLIN_OBJECT_AS(NAME, TYPE, ...)                                                                              \
     DUNLIN_DESCRIBE(TYPE, __VA_ARGS__)                                                                                 \
-    [[maybe_unused]] constexpr char const* dunlin_public_name(TYPE const*) { return NAME; }
+    [[maybe_unused]] constexpr char const* dunlin_public_name(TYPE const*) { return NAME; }                            \
+    [[maybe_unused]] inline void dunlin_list_if_child(TYPE const*) { ::dunlin::list_if_child<TYPE>(); }
 #define DUNLIN_OBJECT(TYPE, ...) DUNLIN_OBJECT_AS(#TYPE, TYPE, __VA_ARGS__)
 
 namespace dunlin {
@@ -64,6 +66,17 @@ template <class T> inline constexpr key_form keys_of_type = has_key_type<T, std:
 template <class T> constexpr char const* key_words() {
     return keys_of_type<T> == key_form::string ? "" : keys_of_type<T> == key_form::uuid ? "uuid" : "digits";
 }
+
+/// Lets a struct name the sharded space that has its objects. The calls of a node or a transaction then go there:
+///
+///   static constexpr dunlin::sharded_in home{"orders"};
+struct sharded_in {
+    char const* name;
+};
+template <class T>
+concept names_its_home = std::same_as<decltype(T::home), sharded_in const>;
+template <class T> constexpr char const* home_of = nullptr;
+template <names_its_home T> constexpr char const* home_of<T> = T::home.name;
 
 template <class T> constexpr bool is_listed = !std::is_same_v<std::remove_cv_t<decltype(fields_of<T>)>, std::nullptr_t>;
 template <class T>
@@ -179,6 +192,26 @@ struct has_fit_elements<M> {
                                   has_fit_elements<element>::value && (field_type<element> || described<element>);
 };
 
+template <class T> struct_ops const& struct_of();
+
+/// Naming this variable anywhere in a program lists the struct before main(), see program_structs.hpp.
+template <class T> inline struct_listing listing_of{{public_name<T>(), home_of<T>, &struct_of<T>}};
+
+template <class M>
+concept follows_its_target = field_of_whole_object<M> && described<typename M::referred>;
+template <class T> constexpr bool is_child() {
+    bool any = follows_its_target<T>;
+    if constexpr (described<T>)
+        for_each_field<T>([&](char const*, auto pointer) {
+            any |= is_child<std::remove_reference_t<decltype(std::declval<T&>().*pointer)>>();
+        });
+    return any;
+}
+/// A child is listed even if no code uses it. Other structs are listed by their use, which costs no time to compile.
+template <class T> void list_if_child() {
+    if constexpr (is_child<T>()) static_cast<void>(&listing_of<T>);
+}
+
 /// All checks stand here, because g++ prints a line for each call that leads to an error.
 template <class T> struct_ops const& struct_of() {
     using boost::mp11::mp_list, boost::mp11::mp_remove_if;
@@ -194,6 +227,7 @@ template <class T> struct_ops const& struct_of() {
         static_assert(std::is_same_v<mp_remove_if<types, has_fit_elements>, mp_list<>>,
                       "a map cannot hold these elements: use a field such as latest<T> or a struct with DUNLIN_OBJECT, "
                       "and keep unique, cascade, changed_from and bounded_counter in objects of their own");
+        static_cast<void>(&listing_of<T>);
     }
     static_assert(!holds<bounded_counter, T>() || !holds<expiry, T>(),
                   "an object with a bounded_counter cannot end by an expiry: rights to spend may be at nodes that are "

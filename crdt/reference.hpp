@@ -29,6 +29,7 @@ template <class T, on_erase Then, class Key = std::string> class key_of
 
 public:
     using target = T;
+    using referred = T; // a set of references has this too
     using base::operator=;
     key_of& operator=(ref<T> const& object) {
         base::operator=(object.key());
@@ -65,6 +66,7 @@ template <class T, on_erase Then = on_erase::nothing> using optional_reference =
 
 template <class T, on_erase Then> class keys_of : public set<std::string> {
 public:
+    using referred = T;
     using set<std::string>::operator=;
     static std::string rule_words() { return key_of<T, Then>::rule_words(); }
     static field_rules const& rules() requires(Then != on_erase::nothing) {

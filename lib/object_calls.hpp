@@ -14,17 +14,6 @@ namespace dunlin {
 class query_scope;
 template <class T> class objects_of;
 
-/// Lets a struct name the sharded space that has its objects. The calls of a node or a transaction then go there:
-///
-///   static constexpr dunlin::sharded_in home{"orders"};
-struct sharded_in {
-    char const* name;
-};
-template <class T>
-concept names_its_home = std::same_as<decltype(T::home), sharded_in const>;
-template <class T> constexpr char const* home_of = nullptr;
-template <names_its_home T> constexpr char const* home_of<T> = T::home.name;
-
 /// `Handle` has scope() and executor(). rules.hpp and query.hpp have the definitions.
 template <class Handle> class object_calls {
     template <class Work, class Token> auto with(Work work, Token&& token) const {

@@ -117,7 +117,10 @@ awaitable<std::string> sharding::call_at(std::optional<node_id> holder, address 
 sharded node::sharded(std::string const& name, shard_options const& o) const {
     thread_check::scope const inside(*body()->context.threads);
     auto& all = body()->sharded_spaces();
-    all.named(name, o);
+    auto& keeper = all.named(name, o);
+    if (keeper.declared().empty())
+        for (auto const& one : program_structs())
+            if (one.home && one.home == name) keeper.declare(one.ops());
     service::offer_reads(all.own_offers());
     service::offer_writes(all.own_offers());
     rules::offer_steps(all.own_offers());

@@ -157,7 +157,8 @@ public:
     /// The nodes that take calls for the key, the best first. It is empty until this node has heard from the cluster.
     std::vector<node_id> holders(std::string_view key) const;
 
-    /// Makes these types known in all shards. Queries, the gateway and tools need that on every node.
+    /// Makes these types known in all shards. Queries, the gateway and tools need that on every node. A struct with a
+    /// `home` is known already.
     template <class... T> void declare() const { (declare(struct_of<T>()), ...); }
     void declare(struct_ops const& type) const;
     /// Watches all objects of a type. The watch reports what changes after this call has ended.

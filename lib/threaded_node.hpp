@@ -190,7 +190,7 @@ public:
             return blocking::run(*node_, f);
         }
     }
-    /// Makes these types known before their first use. Do that at the start for types with a cascade or an expiry.
+    /// Makes these types known before their first use. Then tools can import objects of them.
     template <class... T> void declare() const {
         run([](node& n) { n.declare<T...>(); });
     }

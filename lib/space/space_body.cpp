@@ -22,8 +22,10 @@ space_body::space_body(space_setup setup)
       catch_up_(context_, file_, types_, log_, gossip_, objects_, turns_, lister_),
       intake_(context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checks_, checkpoints_),
       recovery_(context_, file_, types_, log_, gossip_, objects_, turns_, applier_, checkpoints_, intake_),
-      features_({context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checkpoints_, lister_},
-                [this](struct_ops const& ops) -> object_type& { return type_of(ops, true); }) {}
+      features_(
+          {context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checkpoints_, lister_},
+          [this](struct_ops const& ops) -> object_type& { return type_of(ops, true); },
+          [this](struct_ops const& ops) { declare_if_it_has_work(ops); }) {}
 
 // ---- work for several parts
 
@@ -65,6 +67,14 @@ object_type& space_body::type_of(struct_ops const& ops, bool reserved) {
         for (auto o : type.by_hash->all()) objects_.unpin(*o);
     if (auto const it = sharded_types_.find(name); it != sharded_types_.end()) note_sharded(name, it->second);
     return type;
+}
+
+void space_body::declare_if_it_has_work(struct_ops const& ops) {
+    auto const* const used = types_.registry.find(ops.name());
+    if (context_.ended() || (used && used->known) || sharded_types_.contains(ops.name())) return;
+    auto const has_target = [](auto const& m) { return m.rules && m.rules->is_set; };
+    if (ops.has_lives() || ops.may_end() || ops.has_secrets() || std::ranges::any_of(ops.members(), has_target))
+        type_of(ops);
 }
 
 void space_body::refuse_foreign_key(struct_ops const& type, std::string_view key) const {

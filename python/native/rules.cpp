@@ -136,11 +136,6 @@ template <class T> nb::object write_one(held<T> const& of, dynamic_type type, st
 /// Declares the types that need work or hide secrets without a call, in each space that has had objects of them.
 /// The other spaces only learn which fields are secret, because objects may arrive before the next call.
 void declare_stored(held<node> const& of, std::vector<dynamic_type> const& types) {
-    auto const has_work = [](struct_ops const& type) {
-        auto const has_target = [](auto const& m) { return m.rules && m.rules->is_set; };
-        return type.has_lives() || type.may_end() || type.has_secrets() ||
-               std::ranges::any_of(type.members(), has_target);
-    };
     of.read([&](node const& running) {
         auto& spaces = running.body()->spaces;
         for (auto const& [name, space] : spaces.all()) {
@@ -149,9 +144,8 @@ void declare_stored(held<node> const& of, std::vector<dynamic_type> const& types
             for (struct_ops const& type : types) {
                 if (!kinds.knows(type.name()))
                     kinds.expect_secrets(type);
-                else if (auto const* const used = space->find_type(type.name());
-                         !(used && used->known) && has_work(type))
-                    space->type_of(type);
+                else
+                    space->declare_if_it_has_work(type);
             }
         }
     });

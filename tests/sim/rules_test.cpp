@@ -617,7 +617,6 @@ struct story {
 DUNLIN_OBJECT(story, by, life)
 
 dunlin::awaitable<void> publish(dunlin::node& node, std::string email) {
-    node.declare<writer, story>();
     dunlin::ref<writer> ada = co_await node.create<writer>([&](writer& w) { w.email = email; });
     co_await node.create<story>("first", [&](story& s) { s.by = ada; });
     co_await node.update(ada, [&](writer& w) { w.email = "ada@example.com"; });

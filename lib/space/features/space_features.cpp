@@ -15,6 +15,7 @@
 #include "seed_mender.hpp"
 #include "silent_runs.hpp"
 #include "space_waits.hpp"
+#include "struct_finder.hpp"
 #include "tombstone_collector.hpp"
 #include "watch_notifier.hpp"
 
@@ -40,18 +41,21 @@ struct space_features::all_features {
     origin_mender origins;          // keeps the initial values of one creation
     watch_notifier watches;         // tells the program of changes
     past_states past;               // keeps old states for reports
+    struct_finder finder;           // finds the program's structs for the stored types
 
-    all_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
+    all_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare,
+                 std::function<void(struct_ops const&)> const& offer)
         : waits(parts), closer(parts), leases(parts), indexes(parts), sweeper(parts, leases, indexes),
           silence(parts, leases, sweeper), ephemerals(parts), witnesses(parts), rights(parts, witnesses),
           pockets(parts, rights), tombstones(parts, closer), cleaner(parts), comparisons(parts),
           cleanups(parts, [declare]() -> object_type& { return declare(struct_of<cleanup_note>()); }),
           ahead(parts, indexes, [declare]() -> object_type& { return declare(struct_of<index_list>()); }), seeds(parts),
-          origins(parts), watches(parts, sweeper), past(parts) {}
+          origins(parts), watches(parts, sweeper), past(parts), finder(parts, offer) {}
 };
 
-space_features::space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare)
-    : all_(std::make_unique<all_features>(parts, declare)), waits(all_->waits), closer(all_->closer),
+space_features::space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare,
+                               std::function<void(struct_ops const&)> const& offer)
+    : all_(std::make_unique<all_features>(parts, declare, offer)), waits(all_->waits), closer(all_->closer),
       leases(all_->leases), indexes(all_->indexes), ephemerals(all_->ephemerals), rights(all_->rights),
       pockets(all_->pockets), tombstones(all_->tombstones), comparisons(all_->comparisons), cleanups(all_->cleanups),
       watches(all_->watches), past(all_->past) {
@@ -85,6 +89,7 @@ template <class F> void space_features::each(F f) {
     f(all.origins);
     f(all.watches);
     f(all.past);
+    f(all.finder);
     for (auto& weak : attached_)
         if (auto observer = weak.lock()) f(*observer);
 }

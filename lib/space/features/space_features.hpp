@@ -38,8 +38,9 @@ class space_features final : public space_observer {
     std::vector<std::weak_ptr<space_observer>> attached_;
 
 public:
-    /// `declare` declares a type of dunlin's own.
-    space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare);
+    /// `declare` declares a type of dunlin's own. `offer` gets the program's struct for a stored type.
+    space_features(space_parts const& parts, std::function<object_type&(struct_ops const&)> const& declare,
+                   std::function<void(struct_ops const&)> const& offer);
     ~space_features();
 
     space_waits& waits;
