@@ -31,7 +31,7 @@ public:
     transaction in(sharded const& other) const { return transaction(other.scope().within(scope_.transaction())); }
     ///@}
 
-    /// As job_queue::push(), also from a handler outside of the function. The job exists only if the transaction commits.
+    /// As job_queue::push(). The job exists only if the transaction commits.
     template <class... A> std::string push(job_queue const& to, A&&... a) const {
         return to.within(scope_.transaction()).push(std::forward<A>(a)...);
     }
