@@ -1,4 +1,5 @@
 #include "space.hpp"
+#include "../net/explain.hpp"
 #include "call/awaited.hpp"
 #include "call/change_token.hpp"
 #include "call/refusal.hpp"
@@ -34,6 +35,7 @@ static void await_first_data(std::shared_ptr<space_body> const& body) {
 space::atomic_scope::atomic_scope(std::shared_ptr<space_body> const& b)
     : body_(b), is_inner_(atomic_now == &b->context() && b->turns().in_atomic()) {
     auto& turns = body_->turns();
+    transaction_mark::refuse("atomic()");
     await_first_data(body_);
     if (!is_inner_) turns.begin_atomic();
     if (is_inner_ && !turns.nested) turns.nested = std::make_shared<outer_atomic>();
@@ -78,6 +80,7 @@ void space::require_own(struct_ops const& type, pinned const& object) const {
         throw_bad_call("update() takes an object of its own space, and no snapshot");
 }
 pinned space::in_memory(struct_ops const& type, std::string_view key) const {
+    body()->require_key(type, key);
     if (body()->is_shut_out()) return {body_, nullptr};
     return {body_, body()->objects().local(body()->type_of(type), key)};
 }
@@ -87,20 +90,22 @@ std::vector<pinned> space::find_all(struct_ops const& type, std::span<std::strin
     thread_check::scope const inside(body_->context().threads());
     auto& known = body_->type_of(type);
     for (std::size_t k = 0; k < keys.size(); ++k) {
+        body_->require_key(type, keys[k]);
         body_->objects().look_ahead(known, keys, k);
         all[k] = {body_, body_->objects().local(known, keys[k])};
     }
     return all;
 }
 pinned space::load_now(struct_ops const& type, std::string const& key) const {
-    await_first_data(body());
+    body()->require_key(type, key);
+    await_first_data(body_);
     if (!body_->synced()) {
         if (auto const lack = body_->waits().lack_of_data()) throw boost::system::system_error(lack);
-        // A refusal would end the first node of a new cluster, whose peers have not started yet.
-        if (auto const node = node_.lock(); node && body_->waits().awaits_first_contact() &&
-                                            !node->context.settings.join().empty() && !name().starts_with("dunlin"))
-            body_->turns().warn_once("open_now() is called before this new node has heard from its cluster, so an "
-                                     "object may seem empty, and be overwritten; await open() or get() first");
+        if (body_->context().state.is(start_stage::done) && body_->waits().awaits_first_contact() &&
+            !name().starts_with("dunlin"))
+            throw boost::system::system_error(reworded(
+                node_errc::timed_out, "this node has not heard from its cluster since it has started, and open_now() "
+                                      "cannot wait for that; await open() or get() of any object of the space first"));
     }
     return {body_, &body()->objects().open_now(body()->type_of(type), key)};
 }
@@ -125,7 +130,9 @@ static bool may_open_at_once(space_body& body, std::weak_ptr<node_body> const& w
 space::opening::opening(space const& in, struct_ops const& type, std::string key, std::chrono::nanoseconds deadline,
                         bool is_of_program)
     : body_(in.body()), node_(in.node_), type_(&body_->type_of(type)), key_(std::move(key)), deadline_(deadline),
-      may_join_(transaction_mark::now() && is_of_program && service::must_join(in.scope().of_program(), type)) {}
+      may_join_(transaction_mark::now() && is_of_program) {
+    body_->require_key(type, key_);
+}
 
 std::optional<pinned> space::opening::answer_now() const {
     auto* const o =
@@ -224,6 +231,7 @@ awaitable<std::vector<pinned>> space::open_all(space in, struct_ops const& type,
 
 awaitable<std::vector<pinned>> space::open_for_program(space in, struct_ops const& type,
                                                        std::vector<std::string> keys) {
+    for (auto const& key : keys) in.body()->require_key(type, key);
     auto scope = in.scope().of_program();
     if (service::may_join(scope)) co_await service::join(scope, type, service::use::fetch);
     if (!scope.transaction()) co_return co_await open_all(in, type, std::move(keys));
@@ -267,6 +275,7 @@ call_start<std::string> space::digesting() const {
 }
 
 call_start<nothing> space::ending(std::optional<drop_options> drop) const {
+    transaction_mark::refuse(drop ? "drop()" : "close()");
     if (name() == "main" || name() == "dunlin")
         throw_bad_call("the space " + name() + " cannot be closed or dropped, because every node holds it");
     return call_with_callback<nothing>(executor(), [s = *this, drop](auto done) {

@@ -190,7 +190,7 @@ void node_thread::call(function_view<void(node&)> f) {
     loop_.note_program_mask();
     auto const wait_for_data = [&](std::shared_ptr<space_body> const& body) {
         setting const not_again(thread_check::blocking_wait, nullptr);
-        auto const in = node_.space(body->name());
+        space const in(body, node_.body());
         std::exception_ptr failure;
         locked.reset();
         try {
@@ -308,9 +308,7 @@ std::shared_ptr<transacting::attempt> node_thread::transaction() const {
 }
 
 void node_thread::refuse_in_transaction(char const* call) const {
-    if (runs_plain_function() && transaction())
-        throw_bad_call(std::string(call) + " cannot be a part of a transaction, which may run several times; call it "
-                                           "before or after");
+    if (runs_plain_function() && transaction()) throw_not_in_transaction(call);
 }
 
 } // namespace dunlin::blocking
