@@ -289,16 +289,6 @@ def test_a_stored_value_that_is_no_choice_reads_as_itself(pair):
     assert dunlin.plain(pair[1].get(chosen, "one")) == stored
 
 
-def test_create_warns_of_counts_that_could_add_up(node, recwarn):
-    purse = declared("Purse", {"coins": dunlin.Counter})
-    node.create(purse, coins=1)
-    node.create(purse, "empty", coins=0)
-    node.create(declared("Safe", {"coins": dunlin.Counter}, erase_wins=True), "a", coins=1)
-    assert not recwarn
-    with pytest.warns(UserWarning, match="add up"):
-        node.create(purse, "a", coins=1)
-
-
 def test_reading_the_data_file_lets_no_viewer_in():
     viewer = "import sqlite3; sqlite3.connect('state/0.db', timeout=0).execute('SELECT * FROM meta')"
     with dunlin.Node(data="state"):

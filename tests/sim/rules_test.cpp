@@ -638,7 +638,7 @@ TEST(rules, the_examples_of_the_manual_work_on_a_node_alone) {
     c.run(0, [](dunlin::node& n) { return publish(n, "ada@example.org"); });
     c.advance(1s);
     EXPECT_EQ(listed<story>(c, 0).size() + listed<writer>(c, 0).size(), 0U);
-    EXPECT_EQ(c.node(0).create_now<product>("mug", [](product&) {}).json(),
+    EXPECT_EQ(c.node(0).get_or_create_now<product>("mug", [](product&) {}).json(),
               R"({"maker":null,"notes":"","price":null})");
     EXPECT_EQ(listed<product>(c, 0).size(), 1U);
 }

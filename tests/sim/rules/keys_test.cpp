@@ -73,11 +73,8 @@ struct three_nodes {
             co_return page.first.size();
         });
     }
-    bool has_trace(std::size_t i, std::string const& key) {
-        return with(i, key, [](ref<login> const& one) {
-            auto const& o = object_in(pinned_in(one));
-            return !o.fields().vacant(o.value());
-        });
+    bool has_hidden_rest(std::size_t i, std::string const& key) {
+        return with(i, key, [](ref<login> const& one) { return object_in(pinned_in(one)).is_hidden(); });
     }
     void heal() {
         c.heal();
@@ -164,7 +161,7 @@ TEST(chosen_key, shows_only_the_values_of_a_call_that_has_succeeded) {
     EXPECT_GT(overtaken, 0) << "no caller was cut off after its write";
 }
 
-TEST(erased_object, stays_erased_however_late_a_write_comes_and_leaves_no_trace) {
+TEST(erased_object, stays_erased_however_late_a_write_comes_and_is_then_removed) {
     for (bool const is_older : {false, true}) {
         three_nodes t(6);
         if (is_older) t.visit(0, "ada");
@@ -173,6 +170,7 @@ TEST(erased_object, stays_erased_however_late_a_write_comes_and_leaves_no_trace)
         t.c.partition({2}, {0, 1});
         t.erase(0, "ada");
         t.c.advance(10min);
+        EXPECT_TRUE(t.has_hidden_rest(1, "ada"));
         t.visit(2, "ada");
         t.heal();
         for (std::size_t i = 0; i < 3; ++i) {
@@ -180,8 +178,8 @@ TEST(erased_object, stays_erased_however_late_a_write_comes_and_leaves_no_trace)
             EXPECT_EQ(t.with(i, "ada", [](ref<login> const& one) { return one->page.value(); }), "");
             EXPECT_EQ(listed<login>(t.c, i).size(), std::size_t(is_older));
         }
-        t.c.advance(10min);
-        for (std::size_t i = 0; i < 3; ++i) EXPECT_FALSE(t.has_trace(i, "ada"));
+        t.c.advance(2min);
+        for (std::size_t i = 0; i < 3; ++i) EXPECT_FALSE(t.has_hidden_rest(i, "ada"));
     }
 }
 

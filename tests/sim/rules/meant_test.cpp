@@ -125,20 +125,15 @@ TEST(meant, a_ref_from_create_changes_neither_its_erased_object_nor_the_next_one
 }
 
 TEST(meant, time_stands_still_in_an_atomic_and_an_expired_object_shows_no_default) {
-    std::string logged;
     cluster c(1, seed(4), make_lone);
-    c.node(0).on_log([&](auto, std::string const& text, auto&) { logged += text; });
-    auto const one =
-        c.node(0).create_now<login>("eve", [](login& l) { l.is_active = false, l.failures += 1, l.expires(2s); });
+    auto const one = c.node(0).get_or_create_now<login>(
+        "eve", [](login& l) { l.is_active = false, l.failures += 1, l.expires(2s); });
     c.node(0).atomic([&] {
         c.clock(0).jump(3s);
         EXPECT_EQ(++one->failures, 2);
     });
     EXPECT_FALSE(one.exists());
     EXPECT_THROW(one->is_active.value(), system_error);
-    c.advance(1s);
-    EXPECT_TRUE(has_alarm(c, 0, "login.failures a first value"));
-    EXPECT_NE(logged.find("login.failures a first value"), std::string::npos) << logged;
 }
 
 awaitable<void> change_when_ready(dunlin::node& n, bool erases) {

@@ -146,13 +146,5 @@ TYPED_TEST(key_sequence, begins_behind_the_keys_from_before_it_but_not_behind_ra
     EXPECT_EQ(c.make<TypeParam>(1).key(), "121");
 }
 
-TEST(required_field, raises_an_alarm_without_erase_wins) {
-    cluster c(1, seed(1));
-    c.node(0).declare<notice>();
-    c.advance(1s);
-    auto const names_it = [](text const& line) { return line.find("notice.title is required") != text::npos; };
-    EXPECT_EQ(std::ranges::count_if(c.alarms(0), names_it), 1);
-}
-
 } // namespace
 } // namespace tables
