@@ -78,6 +78,7 @@ std::string const& dynamic_value::bytes_of_kind(char kind) const {
 
 void const* dynamic_field::find() const {
     if (space_ && space_->is_shut_out()) throw boost::system::system_error(space_->context().ended());
+    if (!is_object()) require_not_gone();
     auto const* v = static_cast<char const*>(fields(held().fields().may_end()));
     for (auto const& s : path_) {
         if (auto const* const key = std::get_if<std::string>(&s.element)) {
@@ -207,7 +208,7 @@ void dynamic_field::require_unguarded() const {
 bool dynamic_field::exists() const {
     if (is_frozen() && is_object()) return pinned::exists();
     auto const* const v = find();
-    return v && form_->ops->shows(v, held().now_ms());
+    return v && !is_replaced() && form_->ops->shows(v, held().now_ms());
 }
 
 void dynamic_field::erase() const {

@@ -134,7 +134,7 @@ pinned pinned::tied(std::optional<std::uint64_t> to_life) && {
         });
     };
     bool const has_values = has_some("RXN");
-    tie_ = {to_life.value_or(o.life()), true, has_values,
+    tie_ = {to_life.value_or(o.life()), o.ends(), true, has_values,
             space_ && (has_values || o.type()->has_lives || has_some("CB") ||
                        (o.undeclared() && struct_ops::find_own_field(o.value(), created_line, "F")))};
     return std::move(*this);
@@ -142,12 +142,15 @@ pinned pinned::tied(std::optional<std::uint64_t> to_life) && {
 
 std::optional<std::uint64_t> pinned::life() const {
     if (is_frozen()) return held().life();
-    return tie_.is_tied ? std::optional(tie_.life) : std::nullopt;
+    constexpr std::uint64_t of_no_object = 2; // random lives are odd, and shared ones are 0 or large
+    if (!tie_.is_tied) return std::nullopt;
+    return tie_.ends == object_->ends() ? tie_.life : of_no_object;
 }
 
 /// A life that a concurrent creation hides has not ended, so its refs go on with the life that is shown.
 bool pinned::is_replaced() const {
-    return tie_.is_tied && space_ && !object_->made_by()->find_life(object_->value(), tie_.life);
+    if (!tie_.is_tied || !space_) return false;
+    return tie_.ends != object_->ends() || !object_->made_by()->find_life(object_->value(), tie_.life);
 }
 
 bool pinned::has_ended() const {
@@ -171,7 +174,7 @@ void pinned::require_not_gone() const {
 }
 
 void pinned::keep_existing() const {
-    if (tie_.can_tell_end && !object_->has_lives() && exists()) space_->turns().mark_created(*object_);
+    if (tie_.can_tell_end && !object_->has_lives() && exists()) space_->turns().set_own_flag(*object_, created_line);
 }
 
 one_moment pinned::hold_time() const {

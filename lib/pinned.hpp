@@ -22,6 +22,7 @@ protected:
     /// See tied().
     struct tie {
         std::uint64_t life = 0;
+        std::uint32_t ends = 0; // see object::ends()
         bool is_tied = false;
         bool had_values = false;      // without any single value, it has shown its defaults all along
         bool can_tell_end = false;    // see is_gone()
@@ -72,14 +73,14 @@ public:
     /// True for the private copy of a transaction whose function runs.
     bool is_in_transaction() const;
     friend object const& object_in(pinned const& one) { return one.held(); }
-    /// For get() and create(): stands for the object that exists now, and not for its key. With erase_wins, it never
+    /// For get() and create(): stands for the object that exists now, and not for its key. It never
     /// reaches a later object of that key. Once the object is gone, using its fields throws not_found.
     pinned tied(std::optional<std::uint64_t> to_life = {}) &&;
     /// The life (crdt/erase_wins.hpp) that a tied object or a snapshot stands for. Nothing for one from open().
     std::optional<std::uint64_t> life() const;
-    /// True if it is tied, and its object was erased or has expired since. An object from open() that had only flags
-    /// and collections never counts as gone, because a program may empty these and fill them again.
-    bool is_gone() const { return tie_.can_tell_end && has_ended(); }
+    /// True if it is tied, and its object was erased or has expired since. To empty the flags and collections of an
+    /// object from open() does not end it, because a program may fill them again.
+    bool is_gone() const { return tie_.can_tell_end ? has_ended() : tie_.is_tied && is_replaced(); }
     /// Throws not_found for such an object.
     void require_not_gone() const;
     /// Lets a tied object exist although the program empties its last value. This is a change.

@@ -4,8 +4,9 @@
 // them out, and no operation can name them:
 //
 //   dunlin.life               I    the lives of the object (erase_wins.hpp)
-//   dunlin.created            F    lets a created object exist that has no single value, or was erased concurrently
+//   dunlin.created            F    lets a created object exist that has no single value
 //   dunlin.erased             F    hides what concurrent writes add to an erased object. Its line turns that rule on
+//   dunlin.anew               F    shows an object that was made again, in spite of a late erase of the earlier one
 //   dunlin.origin             Rs   one write for each creation that may have a rival (origins.hpp)
 //   dunlin.sequence           F    is never written. Its line tells an import that the keys come from a sequence
 //   dunlin.unique FIELD       F    is never written. Its line in the schema tells other programs of the rule
@@ -77,6 +78,7 @@ inline std::string protect_line(std::string const& target) { return "dunlin.prot
 inline std::string seeds_line(std::string const& field) { return "dunlin.seeds " + field; }
 inline constexpr char const *transactional_line = "dunlin.transactional", *ordered_line = "dunlin.ordered";
 inline constexpr char const *created_line = "dunlin.created", *erased_line = "dunlin.erased";
+inline constexpr char const* anew_line = "dunlin.anew";
 inline constexpr char const *origin_line = "dunlin.origin", *sequence_line = "dunlin.sequence";
 inline constexpr std::string_view cascade_targets = "dunlin.cascades";
 /// True if some program of the cluster erases objects with those of this type.

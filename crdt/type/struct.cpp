@@ -206,12 +206,12 @@ void struct_ops::attach(void* v, header& h, unsigned) const {
 
 bool struct_ops::hides(undeclared_fields const* others) {
     if (!others) return false;
-    static auto const erased = field_id(erased_line, "F"), created = field_id(created_line, "F");
+    static auto const erased = field_id(erased_line, "F"), anew = field_id(anew_line, "F");
     auto const is_set = [&](std::uint32_t id) {
         auto const* const found = others->find(id);
         return found && is_own_field(*found->name) && found->type->live(found->value);
     };
-    return is_set(erased) && !is_set(created);
+    return is_set(erased) && !is_set(anew);
 }
 
 bool struct_ops::live(void const* v) const {

@@ -133,7 +133,7 @@ public:
     /// Adds the field to the registry and to the value, where it is missing.
     void* own_field(void* v, kind_registry& kinds, std::string const& name, std::string_view kind) const;
     static void const* find_own_field(void const* v, std::string const& name, std::string_view kind);
-    /// True if dunlin.erased hides it, and dunlin.created does not show it again. It is not live then.
+    /// True if dunlin.erased hides it, and dunlin.anew does not show it again. It is not live then.
     static bool is_hidden(void const* v) { return hides(unknown(v)); }
 
     // ---- lives (erase_wins.hpp)

@@ -25,7 +25,9 @@ space_body::space_body(space_setup setup)
       features_(
           {context_, file_, types_, log_, gossip_, objects_, turns_, runs_, checkpoints_, lister_},
           [this](struct_ops const& ops) -> object_type& { return type_of(ops, true); },
-          [this](struct_ops const& ops) { declare_if_it_has_work(ops); }) {}
+          [this](struct_ops const& ops) { declare_if_it_has_work(ops); }) {
+    types_.registry.share(context_.setup.created);
+}
 
 // ---- work for several parts
 

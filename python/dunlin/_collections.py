@@ -348,8 +348,8 @@ class Map(_Collection, MutableMapping[K, T]):
         for state in self._field.take(natives):
             self._note_removals(natives)
             was = snapshot(self._field.at(natives[0]), state)
-            value = plain(self._element.read(was))
-            return value if self._element.is_value else popped(value, self._element, was)
+            value = self._element.read(was)
+            return plain(value) if self._element.is_value else popped(without_secrets(value), self._element, was)
         return _MISSING
 
     def __len__(self) -> int:

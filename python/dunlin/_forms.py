@@ -12,7 +12,7 @@ from ._fields import BoundedCounter, Expiry, Text
 from ._keys import keys_of
 from ._origins import note_removal, origin, read_from, was_removed
 from ._plain import Popped, plain
-from ._secrets import refuse_marker
+from ._secrets import is_copy_of, refuse_marker
 from ._snapshot import is_of, snapshot
 from ._values import Codec, Watched, codec_of, require
 
@@ -78,7 +78,7 @@ class Form:
         """The state (python/native/states.hpp) of a field that reads as this value."""
         if isinstance(value, Popped):
             form, was = value.origin
-            if form is self and plain(self.read(was)) == value:
+            if form is self and is_copy_of(self.read(was), value):
                 return was.state()  # it also tells which values were never written
         return self._state_of(self.plain_of(value))
 
@@ -155,7 +155,7 @@ class ObjectForm(Form):
         unchanged = {}
         if was and isinstance(form, ObjectForm) and form._members is self._members:
             for name, member in self._members.items():
-                if name in value and plain(member.read(was.member(name))) == value[name]:
+                if name in value and is_copy_of(member.read(was.member(name)), value[name]):
                     unchanged[name] = was.member(name).state()
             value = {name: part for name, part in value.items() if name not in unchanged}
         return self._state_of(self.plain_of(value)) | unchanged

@@ -16,8 +16,9 @@ _SEEN_IN_MEMORY = 50_000
 class Loop(Generic[R]):
     """Each loop over it reads anew, a page at a time. It leaves out the objects that this node creates meanwhile."""
 
-    def __init__(self, begin: Callable[[], Pages[R]]) -> None:
+    def __init__(self, begin: Callable[[], Pages[R]], is_there: Callable[[R], bool] | None = None) -> None:
         self._begin = begin
+        self._is_there = is_there  # the loop may erase what its page has
 
     def __bool__(self) -> bool:
         raise TypeError("a loop has no truth value, because it has read nothing yet; call exists() of its query")
@@ -25,12 +26,12 @@ class Loop(Generic[R]):
     def __iter__(self) -> Iterator[R]:
         read = self._begin()
         while (page := wait(read())) is not None:
-            yield from page
+            yield from filter(self._is_there, page) if self._is_there else page
 
     async def __aiter__(self) -> AsyncIterator[R]:
         read = self._begin()
         while (page := await await_(read())) is not None:
-            for one in page:
+            for one in filter(self._is_there, page) if self._is_there else page:
                 yield one
 
 

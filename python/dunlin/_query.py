@@ -499,7 +499,7 @@ class _Selection(Generic[T]):
 
             return read
 
-        return Loop(begin)
+        return Loop(begin, lambda one: one._dunlin_own_field.exists())
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
         cls = self._source.cls

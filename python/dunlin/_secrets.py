@@ -21,6 +21,11 @@ def plain(value: Any, *, secrets: bool | None = None) -> Any:
     return plain_with(Secrets.INCLUDED if secrets else Secrets.LEFT_OUT, value)
 
 
+def is_copy_of(original: object, copy: object) -> bool:
+    """For an element that pop() has returned. A marker in it stands for the secret of the original."""
+    return copy is MARKER or plain(original, secrets=True) == copy or without_secrets(original) == copy
+
+
 def refuse_marker(owner: str, name: str, value: object, *, is_secret: bool) -> None:
     """Storing it would lose the secret. A secret field also refuses an equal text, which may have come through JSON."""
     if value is MARKER or (is_secret and isinstance(value, str) and value == SECRET):

@@ -265,6 +265,12 @@ class Slot:
         is_copy = self.identity() and self.has_living_holder()
         with contextlib.suppress(OSError), open_private(self.path("home")) as file:  # the disk may be full
             text_made_once(file, json.dumps(None if is_copy else [self._lock_id(), str(self.folder.resolve())]))
+        with contextlib.suppress(OSError, ValueError, TypeError):
+            lock, folder = json.loads(_text_of(self.path("home")))
+            if not (os.path.exists(folder) or self.original()):  # it was moved, and its copies must find it here
+                with open_private(self.path("home")) as file:
+                    _replace_text(file, json.dumps([lock, str(self.folder.resolve())]))
+                    sync(file.fileno())
 
     def is_home(self) -> bool:
         """A snapshot keeps the numbers of inodes. It shows by its machine, or because the original is there too."""

@@ -332,8 +332,8 @@ TEST(a_threaded_atomic, makes_all_its_changes_and_jobs_or_none) {
             db.get<hall>("a")->guests += 1;
             db.update<hall>("a", add_guest);
             db.change<hall>("b", add_guest);
-            db.create<hall>("c", add_guest);
-            EXPECT_EQ(error_from([&] { db.create<hall>("a", add_guest); }), node_errc::taken);
+            db.get_or_create_now<hall>("c", add_guest);
+            db.get_or_create_now<hall>("a", add_guest);
             EXPECT_TRUE(db.erase<hall>("gone"));
             EXPECT_FALSE(db.find<hall>("gone"));
             EXPECT_EQ(error_from([&] { db.all<hall>().count(); }), node_errc::bad_call);

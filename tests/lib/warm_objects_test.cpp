@@ -39,7 +39,7 @@ TEST(kept_snapshots, serve_each_read_until_their_object_changes) {
     EXPECT_EQ(&*db.get<crew>("a"), &*first);
     EXPECT_EQ(&*db.all<crew>().limit(1).page().at(0), &*first);
 
-    db.change<crew>("a", [](crew& c) { return c.size = 2, false; });
+    db.update<crew>("a", [](crew& c) { return c.size = 2, false; });
     EXPECT_EQ(db.get<crew>("a")->size, 1);
     db.change<crew>("a", [](crew& c) { c.size = 3; });
     EXPECT_EQ(db.get<crew>("a")->size, 3);

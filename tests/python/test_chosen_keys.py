@@ -7,6 +7,7 @@ from pathlib import Path
 import dunlin
 import pytest
 from conftest import PROGRAMS
+from test_live import concurrently
 
 
 class Login(dunlin.Object):
@@ -62,7 +63,7 @@ def test_get_or_create_refuses_a_first_deposit_that_could_count_twice(node):
 
     with pytest.raises(dunlin.BadCall, match="could count twice"):
         node.get_or_create(Purse, "ada", defaults={"coins": 5})
-    assert node.create(Purse, "ada", coins=5).coins.value == 5
+    assert node.create(Purse, "ada", coins=5).coins == 5
 
 
 def test_a_fetched_object_that_is_erased_is_neither_read_nor_revived(node):
@@ -71,6 +72,43 @@ def test_a_fetched_object_that_is_erased_is_neither_read_nor_revived(node):
     for use in lambda: held.password, lambda: held.credit, lambda: dict(held), lambda: setattr(held, "phone", "1"):
         with pytest.raises(dunlin.NotFound):
             use()
+
+
+def test_neither_is_one_of_a_loop_nor_a_held_collection(node):
+    class Badge(dunlin.Object):
+        denied: dunlin.Set[str]
+
+    for key in "abc":
+        node.open(Badge, key).denied.add("admin")
+    seen = []
+    for one in node.all(Badge).objects():
+        seen.append((one, one.denied))
+        node.all(Badge).erase()
+    [(badge, denied)] = seen
+    for use in lambda: badge.denied, lambda: "admin" in denied, lambda: denied.add("guest"):
+        with pytest.raises(dunlin.NotFound):
+            use()
+
+
+def test_a_fetched_object_does_not_become_the_next_one_of_its_key(node):
+    old = node.create(Login, "ada", password="first")
+    node.erase(node.get(Login, "ada"))
+    new = node.create(Login, "ada", password="second")
+    assert [new.password for _ in range(10)] == ["second"] * 10
+    for use in lambda: old.password, lambda: setattr(old, "phone", "1"), lambda: node.update(old, phone="1"):
+        with pytest.raises(dunlin.NotFound):
+            use()
+    assert not dunlin.exists(old)
+
+
+def test_a_concurrent_del_does_not_bring_an_erased_object_back(sites):
+    def empty(node):
+        del node.get(Login, key).phone
+
+    key = dunlin.key(sites[0].create(Login, password="x", phone="1"))
+    level(*sites)
+    concurrently(sites, lambda node: node.erase(node.get(Login, key)), empty)
+    assert [node.load(Login, [key]) for node in sites] == [{}, {}]
 
 
 def test_a_created_object_exists_without_its_last_value(node):

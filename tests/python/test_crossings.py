@@ -435,7 +435,7 @@ class History:
     def cart(self):
         key, values = next(self.names), self.some_values()
         with self.node.atomic():
-            self.node.create(self.shop.Wish, key)
+            self.node.get_or_create(self.shop.Wish, key)
             cart = self.node.open(self.shop.Cart, key)
             cart.things.add("tea")
             for name, value in values.items():

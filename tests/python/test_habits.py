@@ -139,10 +139,10 @@ def test_an_inner_atomic_is_part_of_the_outer(club):
 def test_a_parent_and_its_children_are_one_change(club):
     node = club.node
     with pytest.raises(dunlin.NotFound), node.atomic():
-        node.create_many(club.Bout, [{"squad": node.create(club.Squad, "c")}, {"squad": "missing"}])
+        node.create_many(club.Bout, [{"squad": node.create(club.Squad)}, {"squad": "missing"}])
     assert (node.all(club.Squad).count(), node.all(club.Bout).count()) == (2, 0)
     with node.atomic():
-        squad = node.create(club.Squad, "c")
+        squad, _ = node.get_or_create(club.Squad, "c")
         node.create_many(club.Bout, [{"squad": squad}] * 200)
     assert node.all(club.Bout).where(squad=squad).count() == 200
     node.erase(squad)

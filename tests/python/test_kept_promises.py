@@ -273,10 +273,10 @@ def test_an_erased_object_shows_no_default(node):
     node.create(cls, "eve", name="Eve", active=False, blocked=True)
     eve = node.get(cls, "eve")
     node.erase(eve)
-    for read in (lambda: eve.active, lambda: eve.blocked, lambda: dunlin.plain(eve)):
+    for read in (lambda: eve.name, lambda: eve.active, lambda: eve.blocked, lambda: dunlin.plain(eve)):
         with pytest.raises(dunlin.NotFound):
             read()
-    assert (eve.name, repr(eve), node.open(cls, "eve").active) == ("", "<Login 'eve', which is gone>", True)
+    assert (repr(eve), node.open(cls, "eve").active) == ("<Login 'eve', which is gone>", True)
 
 
 def test_a_stored_value_that_is_no_choice_reads_as_itself(pair):
@@ -317,6 +317,6 @@ def test_a_first_node_that_restarts_alone_keeps_a_cascade_for_its_absent_member(
         a.receipt().saved()
     a.stop()
     b.start()
-    b.create(reply, "late", to="t")
+    b.get_or_create(reply, "late", defaults={"to": "t"})
     a.start()
     eventually(lambda: not b.load(reply, ["late"]))

@@ -158,24 +158,23 @@ def test_a_change_brings_back_no_part_of_an_erased_object(node, change):
         assert node.all(Bout).count() == 0
 
 
-def test_reading_an_erased_object_warns(node):
+def test_reading_an_erased_object_raises(node):
     node.create(Bout, "a", title="final")
     bout = node.get(Bout, "a")
     copy = dunlin.snapshot(bout)
     node.erase(copy)
     assert (dunlin.exists(bout), copy.title) == (False, "final")
     for read in (lambda: bout.title, lambda: bout.hits, lambda: bout.fans, lambda: dunlin.plain(bout)["title"]):
-        with pytest.warns(UserWarning, match="this Bout was erased") as said:
-            assert not read()
-        assert said[0].filename == __file__
+        with pytest.raises(dunlin.NotFound, match="was erased"):
+            read()
 
 
 def test_a_program_can_fill_what_it_has_emptied_itself(node):
-    for empty in (dunlin.erase, node.erase, lambda one: node.erase_many([one]), lambda one: delattr(one, "title")):
-        node.open(Bout, "a").title = "first"
-        empty(bout := node.get(Bout, "a"))
-        assert bout.title == ""
-        bout.title = "second"
+    node.open(Bout, "a").title = "first"
+    bout = node.get(Bout, "a")
+    del bout.title
+    assert bout.title == ""
+    bout.title = "second"
     opened = node.open(Bout, "a")
     node.erase(node.get(Bout, "a"))
     opened.fans.add("ada")

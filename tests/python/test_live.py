@@ -8,6 +8,8 @@ from pathlib import Path
 import dunlin
 import pytest
 from conftest import eventually
+from dunlin._rules import new_row, write
+from dunlin._waiting import wait
 from test_tool import run
 
 
@@ -212,7 +214,9 @@ def test_a_purge_names_the_hidden_one_of_two_creations(sites):
         phone: str
 
     def create(node):
-        node.create(Applicant, "bob", phone="PRIVATE")
+        """Like an import, or release 0.6, it does not claim the key."""
+        scope = node._now()
+        wait(write(Applicant, scope, "create_new", new_row(Applicant, scope, "bob", {"phone": "PRIVATE"})))
 
     a = sites[0]
     concurrently(sites, create, create)

@@ -115,7 +115,7 @@ def test_of_many_who_want_a_name_one_gets_it(pair):
 
 def test_create_and_update_may_be_part_of_an_atomic(node):
     with pytest.raises(KeyError), node.atomic():
-        node.create(Story, "undone", title="x")
+        node.create(Story, title="undone")
         raise KeyError
     with node.atomic():
         story = node.create(Story, title="kept")

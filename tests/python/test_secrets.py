@@ -58,7 +58,10 @@ def test_a_plain_copy_has_the_secrets_that_the_program_asks_for(ada):
         assert dunlin.plain(ada.drawers, secrets=False) == WITHOUT["drawers"]
         assert dunlin.plain(ada, secrets=True) == WHOLE
         assert ada == WHOLE and CODE not in repr(ada)
-        ada.drawers["b"] = ada.drawers.pop("a")
+        drawer = ada.drawers.pop("a")
+        assert CODE not in json.dumps(drawer)
+        drawer["row"] += 1
+        ada.drawers["b"] = drawer
         assert ada.drawers["b"].code == CODE
     with pytest.raises(TypeError, match="secrets='no'"):
         dunlin.plain(ada, secrets="no")

@@ -56,7 +56,7 @@ def bank(request):
                 node.get(Purse, to).coins += 1
                 node.open(Purse, to).coins += 1
                 node.update(read_before, note="paid")
-                node.create(Purse, "{ada}/new", note="new")
+                node.get_or_create(Purse, "{ada}/new", defaults={"note": "new"})
                 node.erase(node.get(Purse, "{ada}/old"))
                 if gives_up:
                     raise TooLittleError(missing=0)

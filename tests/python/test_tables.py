@@ -236,23 +236,6 @@ def test_an_import_refuses_a_key_that_the_sequence_has_given_to_another_object(k
         assert weights() == {1: 1, 2: 2, 3: 3, 4: 4}
 
 
-def test_a_required_field_warns_unless_the_class_has_chosen(node):
-    class Fragile(dunlin.Object):
-        title: str = field(required=True)
-
-    with pytest.warns(UserWarning, match="Fragile.title.*erase_wins=True") as said:
-        node.declare(Fragile)
-    assert said[0].filename == __file__
-    with warnings.catch_warnings(action="error"):
-        node.create(Fragile, title="once is enough")
-        for erase_wins in False, True:
-
-            class Chosen(dunlin.Object, erase_wins=erase_wins, name=f"Chosen{erase_wins}"):
-                title: str = field(required=True)
-
-            node.create(Chosen, title="x")
-
-
 def test_a_cascade_follows_an_expiry_although_the_program_only_defines_the_classes():
     classes = """
         class Visitor(dunlin.Object, erase_wins=True):
@@ -280,21 +263,17 @@ def test_a_cascade_follows_an_expiry_although_the_program_only_defines_the_class
     """)
 
 
-@pytest.mark.parametrize("call", ["create", "get_or_create"])
-def test_two_nodes_that_create_one_key_warn_unless_the_objects_merge(sites, caplog, call):
+def test_two_nodes_that_get_or_create_one_key_share_the_object(sites, caplog):
     class Cart(dunlin.Object, erase_wins=True):
         things: Set[str]
 
     def shop(node):
-        getattr(node, call)(Cart, "ada")
+        node.get_or_create(Cart, "ada")
         node.get(Cart, "ada").things.add(node.id)
 
     concurrently(sites, shop, shop)
-    assert [len(node.get(Cart, "ada").things) for node in sites] == [1 if call == "create" else 2] * 2
-    if call == "create":
-        eventually(lambda: "create() with the same key for 'Cart'" in caplog.text)
-    else:
-        assert "same key" not in caplog.text
+    assert [len(node.get(Cart, "ada").things) for node in sites] == [2, 2]
+    assert "created twice" not in caplog.text
 
 
 THREAD = range(1, 6)  # each answers the one before

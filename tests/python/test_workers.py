@@ -416,6 +416,16 @@ def test_a_copy_of_a_folder_joins_only_in_place_of_its_original(worker, is_copie
     assert worker("copy", join=stays.address).id == member
 
 
+def test_a_copy_of_a_moved_folder_does_not_join(worker):
+    stays = worker("a", listen="127.0.0.1:0")
+    worker(join=stays.address).stop()
+    Path("state").rename("moved")
+    worker("moved", join=stays.address).stop()
+    subprocess.run(["cp", "-a", "moved", "copy"], check=True)
+    with pytest.raises(dunlin.BadValue, match=r"copy of '.*/moved'"):
+        worker("copy", join=stays.address)
+
+
 def test_a_copy_does_not_join_beside_an_experiment_that_runs_in_it(worker):
     stays = worker("a", listen="127.0.0.1:0")
     worker(join=stays.address).stop()

@@ -75,7 +75,7 @@ TEST(open_now, has_the_changes_that_are_on_their_way_to_the_row) {
     ASSERT_SETTLES(c);
     c.stop(1);
     c.restart(1);
-    ASSERT_SETTLES(c);
+    c.advance(5s);
     EXPECT_EQ(c.node(1).open_now<runner>(key)->score.value(), 8);
 }
 
@@ -96,6 +96,28 @@ TEST(open_now, gives_no_stale_object_after_a_restart_unless_no_peer_answers) {
         c.advance(is_cut_off ? 4s : 1min);
         EXPECT_EQ(c.node(1).open_now<runner>("a")->score.value(), is_cut_off ? 1 : 2);
     }
+}
+
+TEST(open_now, and_open_give_no_stale_object_while_a_long_backlog_arrives) {
+    cluster c(2, seed(5));
+    auto const add = [](player& p) { p.score += 1; };
+    change(c, 1, "ada", add, true);
+    ASSERT_SETTLES(c);
+    c.stop(1);
+    dunlin::sim::generator chance(seed(5), "noise");
+    for (int k = 0; k < 200; ++k) {
+        std::string noise(1000, ' ');
+        for (auto& one : noise) one = char('!' + chance.below(90));
+        change(c, 0, "filler", [&](player& p) { p.name = noise; });
+    }
+    change(c, 0, "ada", add, true);
+    dunlin::sim::faults slow;
+    slow.bandwidth_bytes_per_s = 20'000;
+    c.wire().set_faults(slow);
+    c.restart(1);
+    c.advance(5s);
+    EXPECT_EQ(code_of([&] { c.node(1).open_now<player>("ada"); }), dunlin::node_errc::timed_out);
+    EXPECT_EQ(score(c, 1, "ada"), 2);
 }
 
 TEST(open_now, fails_if_a_full_disk_holds_these_changes_up) {

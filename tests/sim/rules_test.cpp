@@ -36,7 +36,13 @@ awaitable<void> act(dunlin::space in, text key, text what, text value) {
     if (what == "create") {
         co_await in.create<article>(key, [&](article& a) { a.slug = value; });
     } else if (what == "comment") {
-        co_await in.create<comment>(key, [&](comment& c) { c.on = value; });
+        // As if dunlin had chosen the key, so a node that is cut off can comment too.
+        dunlin::service::write_request r{"comment", key, dunlin::service::write_action::create};
+        r.change = dunlin::rules::filler_of<comment>([&](comment& c) { c.on = value; });
+        r.declared = &dunlin::struct_of<comment>();
+        r.has_new_key = true;
+        dunlin::query_scope const scope(in);
+        co_await dunlin::service::write(scope, std::move(r));
     } else {
         auto const found = co_await in.get<article>(key);
         if (what == "rename") co_await in.update(found, [&](article& a) { a.slug = value; });

@@ -149,6 +149,7 @@ std::shared_ptr<space_body> space_set::make_space(std::string const& name, any_i
         setup.closing = {node_.outside->closes_runs, node_.outside->closes_every, 16 * node_.outside->closes_runs};
     if (node_.outside) setup.comparing = node_.outside->comparing;
     setup.comparing_budget = comparing_budget_;
+    setup.created = created_;
     route_to_node(setup);
     auto s = make_space_body(std::move(setup));
     if (!file_.store()) s->own(writer_for(name));

@@ -156,6 +156,7 @@ private:
     std::shared_ptr<memory_pool> memory_; // null without options.node_memory
     std::unique_ptr<timer> divide_timer_;
     std::shared_ptr<comparison_budget> comparing_budget_ = std::make_shared<comparison_budget>();
+    std::shared_ptr<created_types> created_ = std::make_shared<created_types>();
     bool has_begun_ = false;
 
     /// Like ask(), but calls `f` on the node's executor.

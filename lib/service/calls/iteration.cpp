@@ -64,6 +64,8 @@ awaitable<opened_objects> next_batch(query_body query, std::shared_ptr<iteration
     if (found.next.left && !found.next.skipped) found.next.skipped = begin_loop(query.scope(), query.type());
     auto const next = query.has_index() && query.name().fields.empty() ? next_by_hash : next_by_query;
     while (found.objects.empty() && found.next.left) co_await next(query, found);
+    for (auto& one : found.objects)
+        if (!one.is_frozen()) one = std::move(one).tied();
     found.of = place;
     co_return found;
 }

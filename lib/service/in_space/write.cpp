@@ -203,7 +203,11 @@ awaitable<void> space_writer::change_by_rules() {
             if (result_.failure) std::rethrow_exception(result_.failure);
             if (kept_) kept_->count(result_);
             co_return;
-        } catch (overtaken const&) { result_.json.reset(); }
+        } catch (overtaken const&) { result_.json.reset(); } catch (rules::key_taken const&) {
+            if (r_.action != write_action::change) throw;
+            result_ = {.is = verdict::has_match, .existed = true}; // the condition has failed at another node
+            co_return;
+        }
 }
 
 awaitable<write_results> space_writer::write_together(space in, std::span<write_request> rows) {

@@ -155,7 +155,8 @@ awaitable<bool> finish(space in, std::vector<note_content> notes) {
     if (is_level && beside.name() != in.name())
         is_level = co_await run_at(in, beside.executor(), level_with_all(beside));
     if (!is_level) co_return false;
-    co_await name_claim::release(names);
+    bool const are_free = co_await name_claim::release(names);
+    if (!are_free) co_return false;
     std::vector<std::string> done;
     for (auto const& note : notes) {
         if (note.target.lives.empty() && note.names.empty()) {
@@ -178,16 +179,20 @@ awaitable<bool> finish(space in, std::vector<note_content> notes) {
 awaitable<bool> finish_old(space in) {
     auto& body = *in.body();
     if (!body.context().cluster.absent.empty()) co_return false;
-    auto const age = body.features().cleanups.is_alone() ? -24h : cleanups::old_after;
-    auto const newest_ms = body.context().now_ms() - std::chrono::milliseconds(age).count();
+    auto const now_ms = body.context().now_ms();
+    bool const is_alone = body.features().cleanups.is_alone();
+    auto const is_old = [&](note_content const& note) {
+        bool const is_claim = note.target.lives.empty() && note.names.contains(""); // its call may still confirm it
+        return (is_alone && !is_claim) || std::chrono::milliseconds(now_ms - note.made_ms) >= cleanups::old_after;
+    };
     bool is_complete = true;
     for (std::string after;;) {
         auto const page = co_await notes_after(in, after);
         std::vector<note_content> old;
         for (auto const& key : page.keys) {
             auto note = co_await read_note(in, key);
-            if (note && note->made_ms > newest_ms) is_complete = false;
-            if (note && note->made_ms <= newest_ms) old.push_back(std::move(*note));
+            if (note && !is_old(*note)) is_complete = false;
+            if (note && is_old(*note)) old.push_back(std::move(*note));
         }
         bool are_finished = true;
         if (!old.empty()) are_finished = co_await finish(in, old);

@@ -402,9 +402,9 @@ awaitable<bool> name_claim::is_left_by(std::string key, std::vector<std::uint64_
     co_return !all.empty();
 }
 
-awaitable<void> name_claim::release(group all) {
+awaitable<bool> name_claim::release(group all) {
     auto const deleting = [](name_claim const& one) { return one.replacing({}); };
-    co_await ask(std::move(all), deleting);
+    co_return co_await ask(std::move(all), deleting);
 }
 
 } // namespace dunlin::rules

@@ -95,8 +95,8 @@ public:
     /// that key need not be over, if this node has its creation.
     awaitable<bool> is_left_by(std::string key, std::vector<std::uint64_t> ended_lives);
     /// Deletes the records that have not changed since that call. Every node must have what this one had then, and this
-    /// one must have saved it.
-    static awaitable<void> release(group all);
+    /// one must have saved it. Returns false if some have changed.
+    static awaitable<bool> release(group all);
 
 private:
     space in_;

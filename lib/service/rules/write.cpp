@@ -15,7 +15,8 @@ namespace dunlin::rules {
 
 namespace {
 [[noreturn]] void throw_key_taken(object const& o) {
-    throw boost::system::system_error(node_errc::taken, printable(o.type()->name) + " '" + printable(o.key) + "'");
+    throw key_taken(reworded(node_errc::taken, "another object has this key; choose a different one"),
+                    printable(o.type()->name) + " '" + printable(o.key) + "'");
 }
 
 std::uint64_t new_life(space_body& in) { return in.context().setup.chance->next() | 1; }
@@ -49,7 +50,8 @@ void mark_as_created(space_body& in, object& o) {
     auto const has_value = [&](auto const& m) {
         return m.type->kind()[0] == 'R' && m.type->live(field_in(o.value(), m));
     };
-    if (!o.has_lives() && std::ranges::none_of(o.made_by()->members(), has_value)) in.turns().mark_created(o);
+    if (!o.has_lives() && std::ranges::none_of(o.made_by()->members(), has_value))
+        in.turns().set_own_flag(o, created_line);
 }
 
 /// Throws `taken` if the key exists. Erases an expired object first, because a life needs a blank struct.
@@ -328,7 +330,7 @@ bool writing::make(bool is_first) {
     if (!freed.empty()) body_.features().cleanups.note(o, {}, freed);
     if (needs_key_) body_.features().cleanups.note_claim(o);
     if (needs_key_ && !o.has_lives()) {
-        body_.turns().mark_created(o); // an erase of an earlier object of this key may be on its way
+        body_.turns().set_own_flag(o, anew_line); // an erase of an earlier object of this key may be on its way
         record_origin(body_, o, std::uint8_t(origins::claimed + key_->revoked_holdings()));
     }
     return true;
@@ -341,7 +343,7 @@ void writing::erase_own_life() {
 awaitable<void> writing::finish(std::string token, bool is_confirmed) {
     bool has_key = true;
     if (key_ && !is_confirmed) has_key = co_await key_->confirm(token);
-    if (rare_path<"keys: a claim was revoked">(!has_key && !o_->has_lives()))
+    if (!has_key && !o_->has_lives())
         throw boost::system::system_error(
             reworded(node_errc::timed_out, "this create() took so long that another call may have got its key; if "
                                            "none has, it has taken effect"),
@@ -585,7 +587,7 @@ bool is_guarded(struct_ops const& type, std::string_view field) {
 }
 
 void keep_if_empty(space_body& in, object& o) {
-    if (!o.shows() && !o.is_over()) in.turns().mark_created(o);
+    if (!o.shows() && !o.is_over()) in.turns().set_own_flag(o, created_line);
 }
 
 pinned create_now(space const& in, struct_ops const& type, std::string const& key, filler const& fill,

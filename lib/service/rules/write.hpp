@@ -24,6 +24,10 @@ struct change {
     bool shares_life = false, claims_key = false; // see write_request
 };
 
+struct key_taken : boost::system::system_error {
+    using system_error::system_error;
+};
+
 struct written {
     receipt made;
     std::uint64_t life;

@@ -11,6 +11,7 @@
 
 namespace dunlin {
 
+class created_types;
 struct space_setup {
     std::string name;
     any_io_executor executor;
@@ -45,6 +46,7 @@ struct space_setup {
     closing_pace closing;
     comparison_pace comparing;
     std::shared_ptr<comparison_budget> comparing_budget = std::make_shared<comparison_budget>(); // one for each node
+    std::shared_ptr<created_types> created;                                                      // the same
     /// The next run of this node must get a higher number than the first argument, for example because that run is
     /// closed. If `is_file_spoilt`, no peer accepts the file any more, so the node must not start with it again.
     std::function<void(std::uint32_t, bool is_file_spoilt)> run_has_ended;

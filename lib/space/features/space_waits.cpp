@@ -128,6 +128,7 @@ void space_waits::look_for_data(nanoseconds pause, instant since, done_handler h
     using namespace std::chrono_literals;
     auto look = [this, since, handler = std::move(handler)](error_code ec) mutable {
         if (ec != node_errc::timed_out) return std::move(handler)(ec);
+        if (is_catching_up() && context_.now() - since < 600s) return look_for_data(100ms, since, std::move(handler));
         has_waited_in_vain_ = true;
         bool const is_late = context_.now() - since >= (gossip_.contact().links() ? 600s : 10s);
         if (is_late || !gossip_.lacks_first_state()) return std::move(handler)(lack_of_data());
@@ -136,10 +137,19 @@ void space_waits::look_for_data(nanoseconds pause, instant since, done_handler h
     add_with_deadline(synced_, pause, node_errc::timed_out, std::move(look));
 }
 
+/// Once a caller has given up, later ones do not wait again, so a node that has served goes on serving.
+bool space_waits::is_catching_up() const {
+    if (has_waited_in_vain_ || !gossip_.has_machine() || !gossip_.contact().links()) return false;
+    auto const pulled = gossip_.machine().pulled_bytes();
+    if (std::exchange(pulled_, pulled) != pulled || context_.state.is(rows_stage::joining)) pulled_at_ = context_.now();
+    return pulled_at_ &&
+           std::chrono::floor<std::chrono::milliseconds>(context_.now() - *pulled_at_) < context_.setup.sync_deadline;
+}
+
 bool space_waits::awaits_first_contact() const {
     if (gossip_.synced() || has_waited_in_vain_ || context_.ended()) return false;
     auto const since = first_wait_for_sync_ ? first_wait_for_sync_ : started_at_;
-    if (!since || gossip_.lacks_first_state()) return true;
+    if (!since || gossip_.lacks_first_state() || is_catching_up()) return true;
     return std::chrono::floor<std::chrono::milliseconds>(context_.now() - *since) < context_.setup.sync_deadline;
 }
 

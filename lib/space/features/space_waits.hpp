@@ -91,9 +91,12 @@ private:
     instant copies_watched_until_ = instant::max();
     std::optional<nanoseconds> first_wait_for_sync_;
     std::optional<instant> started_at_;
+    mutable std::uint64_t pulled_ = 0; // bytes, when is_catching_up() last looked
+    mutable std::optional<instant> pulled_at_;
     bool has_waited_in_vain_ = false;
     bool is_room_asked_ = false;
 
+    bool is_catching_up() const;
     nanoseconds left_of_first_wait(nanoseconds length);
     void look_for_data(nanoseconds pause, instant since, done_handler handler);
     std::size_t needed(std::size_t copies) const;

@@ -2,6 +2,7 @@
 #include "../../../net/explain.hpp"
 #include "../context/space_texts.hpp"
 #include "../core/entries/entry_delta.hpp"
+#include "../core/object/erasures.hpp"
 
 namespace dunlin {
 
@@ -82,6 +83,7 @@ void entry_applier::join(entry const& e, entry_body const& body, std::uint64_t p
         return true;
     });
     for (auto [o, delta] : joined) {
+        if (o->pins && is_marked_as_erase(delta) && !o->shows()) o->note_end();
         observer.object_changed(*o, {change_cause::entry, true, o->type()->ops->touched_by(delta), at, delta});
         if (!codec.has_file() && !o->pins && o->fields().vacant(o->value())) cache.forget(*o);
     }

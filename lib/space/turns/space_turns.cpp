@@ -134,7 +134,7 @@ void space_turns::erase(object& o) {
         if (o.is_hidden() || is_listed) return;
         if (has_cascade_in(types_.registry.kinds(), o.type()->name) && o.live())
             as_erase([&] { before_ending(o); }); // for newer programs
-        bool const hides = o.type()->stays_erased && !o.type()->holds_rights && o.shows() &&
+        bool const hides = !o.type()->holds_rights && types_.registry.stays_erased(*o.type()) && o.shows() &&
                            as_erase([&] { return before_hiding(o); });
         erase_fields(o);
         if (hides) to_mark_.push_back(&o);
@@ -155,8 +155,6 @@ void space_turns::set_own_flag(object& o, char const* name) {
     static_cast<flag*>(o.made_by()->own_field(o.value(), types_.registry.kinds(), name, "F"))->enable();
 }
 
-void space_turns::mark_created(object& o) { set_own_flag(o, created_line); }
-
 void space_turns::let_erases_win(object_type& type) {
     if (!type.stays_erased && !type.has_lives && !type.holds_rights)
         types_.schema.add_own_field(type, erased_line, "F");
@@ -166,9 +164,7 @@ void space_turns::let_erases_win(object_type& type) {
 void space_turns::mark_erases() {
     for (auto* const o : std::exchange(to_mark_, {})) {
         if (!o->in_turn || o->was_only_looked_at() || o->is_hidden()) continue;
-        rare_path<"erase: an object is written again">(o->made_by()->has_begun(o->value()))
-            ? mark_created(*o)
-            : set_own_flag(*o, erased_line);
+        set_own_flag(*o, o->made_by()->has_begun(o->value()) ? anew_line : erased_line);
     }
 }
 
@@ -180,7 +176,6 @@ void space_turns::finish_erase(object& o, version_vector const& known_everywhere
     flag::of().collect(mark, erases);
     if (!std::ranges::all_of(erases, [&](dot d) { return known_everywhere.covers(d); })) return;
     if (!o.is_hidden()) return static_cast<flag*>(mark)->disable();
-    rare_path<"erase: a hidden object is removed">();
     o.has_lives() ? erase(o) : erase_fields(o);
 }
 
@@ -340,6 +335,7 @@ std::uint64_t space_turns::seal_turn(std::size_t entry_bytes) {
 /// Makes an entry of the objects from changed[from] on, until it has about `entry_bytes`. Advances `from` past them.
 std::uint64_t space_turns::make_entry(std::vector<object*> const& changed, std::size_t& from, std::size_t entry_bytes) {
     auto flushed = [this](object& o, bool erased) {
+        if (erased && o.pins > 1) o.note_end(); // the turn has one pin
         if (erased || !ephemerals_.empty()) context_.observer().object_flushed(o, ephemerals_, erased, turn_.stamp());
         ephemerals_.clear();
     };

@@ -9,7 +9,7 @@
 // until the next commit. If no commit can come, changes are refused while the ring still has room.
 //
 // In a type that stays erased, an erase sets the flag dunlin.erased, which hides what concurrent writes add. A write to
-// a hidden object empties it first, and sets dunlin.created, so that a late second erase does not hide it again. When
+// a hidden object empties it first, and sets dunlin.anew, so that a late second erase does not hide it again. When
 // no concurrent write can come any more, a cleanup erases the flag and the rest (lib/service/rules/cleanup.cpp). These
 // are all ordinary changes, so nodes converge in any order, and no key stays behind.
 // Threads  Used only on the executor of the space.
@@ -64,7 +64,8 @@ public:
     bool may_begin_anew(object& o) const;
     /// Throws rights_elsewhere if a bounded counter in the object has rights that are not in this run's pocket.
     void erase(object& o);
-    void mark_created(object& o);
+    /// For the flags of dunlin's own (crdt/type/field_rules.hpp).
+    void set_own_flag(object& o, char const* name);
     /// From now on, an erase in this type wins. Types with lives or bounded counters stay as they are.
     void let_erases_win(object_type& type);
     /// Removes the flag of an erase, with all that it hides, if these entries include that erase.
@@ -178,7 +179,6 @@ private:
     template <class F> void change_lives(object& o, F f);
     void erase_fields(object& o);
     template <class F> auto as_erase(F f);
-    void set_own_flag(object& o, char const* name);
     void mark_erases();
     void end_turn();
     void end_open_turn() override;

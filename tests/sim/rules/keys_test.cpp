@@ -1,7 +1,6 @@
 // With default settings, create() of a chosen key has one winner, and an object of a type that uses create() stays
 // erased. Neither leaves anything behind.
 #include "../decision_fixture.hpp"
-#include <boost/asio/detached.hpp>
 #include <dunlin/lib/any_objects.hpp>
 
 namespace chosen_keys {
@@ -35,6 +34,10 @@ awaitable<void> sign_up(node& n, std::string key, std::size_t caller, std::optio
         co_await n.create<login>(key, fill);
         *outcome = error_code();
     } catch (boost::system::system_error const& e) { *outcome = e.code(); }
+}
+
+void rethrow(std::exception_ptr const& failure) {
+    if (failure) std::rethrow_exception(failure);
 }
 
 std::string json_of(std::size_t caller) {
@@ -88,8 +91,7 @@ TEST(chosen_key, has_one_winner_whose_values_are_not_mixed) {
     for (auto const* const key : {"a", "b", "c", "d"}) {
         std::array<std::optional<error_code>, 3> outcomes;
         for (std::size_t i = 0; i < 3; ++i)
-            boost::asio::co_spawn(t.c.node(i).executor(), sign_up(t.c.node(i), key, i, &outcomes[i]),
-                                  boost::asio::detached);
+            boost::asio::co_spawn(t.c.node(i).executor(), sign_up(t.c.node(i), key, i, &outcomes[i]), rethrow);
         t.c.advance(12s);
         ASSERT_EQ(std::ranges::count(outcomes, std::optional(error_code())), 1);
         EXPECT_EQ(std::ranges::count(outcomes, std::optional(error_code(node_errc::taken))), 2);
@@ -148,7 +150,7 @@ TEST(chosen_key, shows_only_the_values_of_a_call_that_has_succeeded) {
         EXPECT_FALSE(t.create(0, "first"));
         t.c.advance(20s);
         std::optional<error_code> first;
-        boost::asio::co_spawn(t.c.node(2).executor(), sign_up(t.c.node(2), "ada", 2, &first), boost::asio::detached);
+        boost::asio::co_spawn(t.c.node(2).executor(), sign_up(t.c.node(2), "ada", 2, &first), rethrow);
         t.c.advance(delay);
         t.c.partition({2}, {0, 1});
         t.c.advance(15s);
@@ -232,7 +234,47 @@ TEST(erased_object, is_neither_read_nor_revived_through_the_result_of_get) {
     EXPECT_EQ(t.shown(0, "ada"), "");
 }
 
-/// Random writes, erases, crashes and partitions. An erase that nobody follows with a write of the missing key is final.
+TEST(erased_object, does_not_become_the_next_object_of_its_key) {
+    three_nodes t(21);
+    EXPECT_FALSE(t.create(0, "ada"));
+    t.c.advance(1s);
+    std::vector<ref<login>> held;
+    held.reserve(2);
+    for (std::size_t i = 0; i < 2; ++i) held.push_back(t.c.run(i, [](node& n) { return n.get<login>("ada"); }));
+    t.erase(0, "ada");
+    EXPECT_FALSE(t.create(0, "ada"));
+    t.c.advance(1s);
+    for (std::size_t i = 0; i < 2; ++i) {
+        EXPECT_THROW(held[i]->page = "/cart", boost::system::system_error);
+        auto const update = [&](node& n) { return n.update(held[i], [](login& l) { l.page = "/cart"; }); };
+        EXPECT_THROW(t.c.run(i, update), boost::system::system_error);
+        held[i].erase();
+        EXPECT_EQ(t.shown(i, "ada"), json_of(0));
+    }
+}
+
+TEST(erased_object, stays_erased_in_a_space_that_has_only_older_objects) {
+    three_nodes t(22);
+    auto const use = [&](std::size_t i, auto f) {
+        return t.c.run(i, [&](node& n) -> awaitable<bool> {
+            auto const tenant = n.space("tenant");
+            ref<login> const one = co_await tenant.open<login>("ada");
+            f(one);
+            co_return one.exists();
+        });
+    };
+    auto const visit = [](ref<login> const& one) { one->page = "/cart"; };
+    use(0, visit), use(2, visit);
+    EXPECT_FALSE(t.create(1, "other"));
+    t.c.advance(5s);
+    t.c.partition({2}, {0, 1});
+    use(0, [](ref<login> const& one) { one.erase(); });
+    use(2, visit);
+    t.heal();
+    EXPECT_FALSE(use(2, [](ref<login> const&) {}));
+}
+
+/// Nobody writes a key that its node shows as missing, so each erase is final.
 TEST(erased_object, stays_erased_in_random_histories) {
     for (std::uint64_t number = 11; number < 21; ++number) {
         three_nodes t(number);

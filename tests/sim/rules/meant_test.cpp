@@ -114,7 +114,7 @@ TEST(meant, a_ref_from_create_changes_neither_its_erased_object_nor_the_next_one
     EXPECT_THROW(old->uses += 1, system_error);
     auto const next = make_card(c, "one", "b");
     EXPECT_FALSE(old.exists());
-    EXPECT_EQ(old->code.value(), "");
+    EXPECT_THROW(old->code.value(), system_error);
     EXPECT_THROW(old->rows[1]->n += 1, system_error);
     EXPECT_THROW(c.run(0, [&](dunlin::node& n) { return n.update(old, [](card& k) { k.uses += 1; }); }), system_error);
     old.erase();

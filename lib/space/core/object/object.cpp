@@ -42,7 +42,7 @@ object_extras& object::make_extras() {
 }
 
 void object::tidy() {
-    if (extras_ && !has_undeclared_ && !watches() && !past() && !kept_snapshot() && !extras_->further_uses &&
+    if (extras_ && !has_undeclared_ && !watches() && !past() && !kept_snapshot() && !extras_->further_uses && !ends() &&
         saving().is(save_state::stage::clean))
         extras_.reset();
 }

@@ -152,6 +152,7 @@ struct object_extras {
     std::unique_ptr<object, snapshot_unpinner> snapshot{}; // until the object changes (snapshots.hpp)
     [[no_unique_address]] save_state saving{};
     std::uint32_t further_uses = 0; // see object::count_use()
+    std::uint32_t ends = 0;         // see object::ends()
 };
 
 class object final {
@@ -202,6 +203,11 @@ public:
     save_state const& saving() const { return extras_ ? extras_->saving : nothing_to_save; }
     bool is_among_unsaved() const { return extras_ && extras_->unsaved.is_linked(); }
     object_extras& extras() { return extras_ ? *extras_ : make_extras(); }
+    /// How often it was erased while refs had it. Without a life, only this tells it from a later object of its key.
+    std::uint32_t ends() const { return extras_ ? extras_->ends : 0; }
+    void note_end() {
+        if (!has_lives()) ++extras().ends;
+    }
     /// Frees the extras if all of them are unused.
     void tidy();
     /// Counts a use, and returns the number of uses so far.

@@ -78,8 +78,10 @@ bool type_registry::add_line(bytes_view text) {
     if (l.kind == bounded_counter::of().kind() && with_rights_.emplace(l.type).second)
         if (auto t = find(l.type)) t->holds_rights = true;
     if (auto t = l.kind == "I" ? find(l.type) : nullptr; t && !t->known) t->has_lives = true;
-    if (l.name == erased_line && staying_erased_.emplace(l.type).second)
+    if (l.name == erased_line && staying_erased_.emplace(l.type).second) {
+        if (created_) created_->add(l.type);
         if (auto t = find(l.type)) t->stays_erased = true;
+    }
     if (l.name == transactional_line && transactional_.emplace(l.type).second)
         if (auto t = find(l.type)) t->is_transactional = true;
     auto kind = kinds_.kind(l.kind);

@@ -9,6 +9,7 @@
 #pragma once
 #include "../../../../crdt/type/kind_registry.hpp"
 #include "../../../../net/system/prefetch.hpp"
+#include "created_types.hpp"
 #include "object.hpp"
 #include <map>
 #include <set>
@@ -60,6 +61,11 @@ public:
     }
     types::const_iterator begin() const { return types_.begin(); }
     types::const_iterator end() const { return types_.end(); }
+    /// Call it before the first line.
+    void share(std::shared_ptr<created_types> of_node) { created_ = std::move(of_node); }
+    bool stays_erased(object_type const& type) const {
+        return type.stays_erased || (created_ && created_->contains(type.name));
+    }
     bool has_erased_lines() const { return !staying_erased_.empty(); }
     bool has_transactional_lines() const { return !transactional_.empty(); }
     bool is_transactional(std::string_view type) const {
@@ -78,6 +84,7 @@ private:
     /// The names of the types that have bounded counters, deadlines or ephemeral fields, according to the schema.
     names with_rights_, with_deadlines_, with_ephemerals_;
     names transactional_, transactional_at_peers_, staying_erased_;
+    std::shared_ptr<created_types> created_;
     bool has_markers_ = false;
     std::map<std::string, names, std::less<>> holders_; // struct name -> the types that contain that struct
 
