@@ -134,6 +134,10 @@ rules     void_leaves_the_rename                 sim_tests   rules.*
 rules     write_ignores_its_revocation           sim_tests   rules.*
 rules     cascade_ignores_lives                  sim_tests   rules.*
 rules     cleanup_waits_for_nobody               sim_tests   rules.*
+rules     key_is_not_claimed                     sim_tests   chosen_key.has_one_winner*
+rules     key_of_a_revoked_claim_stays           sim_tests   chosen_key.shows_only*
+rules     erase_hides_nothing                    sim_tests   erased_object.stays_erased*
+rules     erase_hides_the_next_object            sim_tests   erased_object.can_be_written_again*
 rules     only_the_first_life_is_shared          sim_tests   get_or_create_at_once/1.*
 rules     get_or_create_takes_no_key             sim_tests   get_or_create.with_different*
 rules     latest_origin_stays                    sim_tests   get_or_create_offline/*
