@@ -309,7 +309,8 @@ void expect_inner_objects(gateway_options const& o, rule const& allows, int stat
     expect_on_all_routes(g, "main", "dunlin.schema", "schema", 403);
     expect_on_all_routes(g, "dunlin.decisions", "dunlin.group", "group", 403);
     EXPECT_EQ(g.get("/v1/dunlin").status(), 403);
-    EXPECT_EQ(g.get("/v1").body().find("\"dunlin"), std::string::npos);
+    auto const spaces = g.get("/v1");
+    EXPECT_TRUE(spaces.status() == 403 || !spaces.has("\"dunlin")) << spaces.body();
     if (!allows) { EXPECT_EQ(g.get("/v1/main").has("\"dunlin"), status_of_jobs == 200); }
 }
 

@@ -108,11 +108,12 @@ TEST(open_now, and_open_give_no_stale_object_while_a_long_backlog_arrives) {
     for (int k = 0; k < 200; ++k) {
         std::string noise(1000, ' ');
         for (auto& one : noise) one = char('!' + chance.below(90));
-        change(c, 0, "filler", [&](player& p) { p.name = noise; });
+        change(c, 0, "filler" + std::to_string(k), [&](player& p) { p.name = noise; });
     }
     change(c, 0, "ada", add, true);
     dunlin::sim::faults slow;
     slow.bandwidth_bytes_per_s = 20'000;
+    slow.segment_bytes = 1400;
     c.wire().set_faults(slow);
     c.restart(1);
     c.advance(5s);
