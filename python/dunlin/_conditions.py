@@ -13,7 +13,15 @@ from ._errors import Error, error
 from ._forms import TextForm
 from ._object import Object, classes, type_of
 from ._references import key_type
-from ._values import Codec, Json, Reference, as_number, codec_of, inside_optional, is_tuple
+from ._values import (
+    Codec,
+    Json,
+    Reference,
+    as_number,
+    codec_of,
+    inside_optional,
+    is_tuple,
+)
 
 BOUNDS = ("gte", "gt", "lte", "lt")
 _OF_TEXT = ("startswith", "endswith", "contains", "iexact", "istartswith", "iendswith", "icontains", "words", "search")

@@ -30,6 +30,16 @@ def tool(*words: str) -> str:
     return done.stdout
 
 
+def verdict(node: str) -> str:
+    """A shard that is still moving ends its comparison with the status 1, and the tool asks to try again."""
+    for _ in range(3):
+        command = [PROGRAMS / "dunlin", "verify", node, "--cluster"]
+        done = subprocess.run(command, stdout=subprocess.PIPE, text=True, timeout=300, check=False)
+        if done.returncode != 1:
+            break
+    return json.loads(done.stdout)["result"]
+
+
 @pytest.mark.parametrize("folder", FOLDERS, ids=lambda folder: f"{folder.parent.name}-{folder.name}")
 def test_its_folder_opens_without_loss(folder: Path) -> None:
     release, workers = folder.parent, folder.name.removeprefix("folder-")
@@ -116,7 +126,7 @@ def opens_twice_and_goes_on(folders: str, expected: dict, *words: str, **setting
         assert workers[-1]("change()") is None
         workers[0].shows(workers[-1]("report()"))
         if len(workers) > 1:
-            assert json.loads(tool("verify", "a/", "--cluster"))["result"] == "equal"
+            assert verdict("a/") == "equal"
 
 
 @pytest.mark.parametrize(

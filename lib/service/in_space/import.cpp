@@ -136,8 +136,8 @@ struct importer {
         }
     }
 
-    /// Empties an object that exists.
-    void clear(object& o) { o.has_lives() ? clear_fields(o) : body.turns().erase(o); }
+    /// Empties an object without ending it for those who have fetched it. Only an erase empties a bounded counter.
+    void clear(object& o) { type.holds_rights && !o.has_lives() ? body.turns().erase(o) : clear_fields(o); }
     static void clear_fields(object& o) {
         for (auto const& m : o.made_by()->members())
             if (auto* const field = static_cast<char*>(o.value()) + m.offset; m.id && !m.type->vacant(field))
