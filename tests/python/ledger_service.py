@@ -74,7 +74,7 @@ def write_word(key: str) -> None:
 
 
 def erase_draft(key: str) -> None:
-    draft = node.create(Draft, key, title=key)
+    draft, _ = node.get_or_create(Draft, key, defaults={"title": key})
     node.receipt().saved()
     node.erase(draft)
 
@@ -92,10 +92,10 @@ def pay(key: str) -> int:
 
 
 WRITES: dict[str, Callable[[str], object]] = {
-    "object": lambda key: node.create(Note, key, title=key),
+    "object": lambda key: node.get_or_create(Note, key, defaults={"title": key}),
     "word": write_word,
     "erasure": erase_draft,
-    "space": lambda key: tenant_of(key).create(Note, key, title=key),
+    "space": lambda key: tenant_of(key).get_or_create(Note, key, defaults={"title": key}),
     "job": lambda key: mails.push("mail " + key),
     "waiting job": lambda key: bills.push("bill " + key),
     "shard": lambda key: node.create(Device, key, title=key),
