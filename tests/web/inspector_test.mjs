@@ -215,7 +215,7 @@ as("write", "a class gets its first object", "objects/main/Essay", async (user) 
     await user.seesValue("text", "first")
     await user.go("add/main/Tallied")
     await user.press("Save")
-    await user.reads("The object is empty.")
+    await user.reads("0 (default)") // a created object exists even without a value
 })
 
 as("write", "a sharded child is added at its parent, and erased", "object/main/Editor/bob", async (user) => {
