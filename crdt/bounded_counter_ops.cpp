@@ -69,6 +69,13 @@ public:
         if (b.body_) b.body_->held = std::max<std::int64_t>(0, b.body_->held - b.body_->held_in_turn);
         b.settle_turn();
     }
+    redo_step redo(void const* v) const override {
+        auto const* const body = at(v).body_;
+        return [deposited = body ? body->turn.deposited : 0, spent = body ? body->turn.spent : 0](void* to) {
+            at(to).deposit(deposited);
+            if (!at(to).try_spend(spent)) throw boost::system::system_error(crdt_errc::too_few_rights);
+        };
+    }
     void erase(void* v) const override {
         auto& b = at(v);
         if (!b.available_) return b.report();

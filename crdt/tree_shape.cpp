@@ -208,11 +208,11 @@ void tree_shape::require(std::string_view key) const { way_of_item(key); }
 
 std::string tree_shape::parent(std::string_view key) const { return way_of_item(key).steps[0].taken.parent; }
 
-std::vector<std::string> tree_shape::below(std::string_view parent) const {
+std::vector<std::string> tree_shape::below(std::string_view parent, std::size_t at_most) const {
     std::vector<std::string> found;
     auto const range = range_of(parent);
     for (auto const [line, is_set] : order_->from(range)) {
-        if (!line.starts_with(range)) break;
+        if (!line.starts_with(range) || found.size() == at_most) break;
         auto key = line.substr(range.size());
         for (int words = 3; words--;) cut_word(key);
         auto const* const texts = edges_->find(key);

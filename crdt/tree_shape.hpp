@@ -49,6 +49,7 @@ public:
     /// `parts` points to the struct. A null one is an empty tree, which can only be read.
     explicit tree_shape(void const* parts);
 
+    bool empty() const { return below("", 1).empty(); }
     bool contains(std::string_view key) const;
     /// These two throw invalid_value for a key that the tree does not contain.
     std::string parent(std::string_view key) const;
@@ -82,7 +83,8 @@ private:
     edge winner(std::vector<edge> all) const;
     way way_up(std::string_view key) const;
     way way_of_item(std::string_view key) const;
-    std::vector<std::string> below(std::string_view parent) const;
+    /// The last `at_most` children.
+    std::vector<std::string> below(std::string_view parent, std::size_t at_most = ~std::size_t(0)) const;
     way checked_target(std::string_view key, std::string_view parent, std::string_view before) const;
     std::string position_for(std::string_view key, std::string_view parent, std::string_view before) const;
     void write(std::string_view key, edge const& e);

@@ -4,6 +4,7 @@
 #include "../crdt/ephemeral.hpp"
 #include "../crdt/flag.hpp"
 #include "../crdt/map.hpp"
+#include "../crdt/type/description.hpp"
 #include "../crdt/type/register_ops.hpp"
 #include "../crdt/type/shown_value.hpp"
 #include "../net/explain.hpp"
@@ -211,6 +212,36 @@ bool dynamic_field::exists() const {
     return v && !is_replaced() && form_->ops->shows(v, held().now_ms());
 }
 
+void dynamic_field::require_first_values() const {
+    auto const require_in = [this](struct_ops const& type, std::size_t steps, auto exists) {
+        auto const written = steps < path_.size() ? path_[steps].offset : offset_;
+        auto const needed = std::ranges::find_if(type.members(), [&](struct_ops::member const& m) {
+            return m.description && m.offset != written &&
+                   (m.description->has_factory || needs_first_value(*m.description, *m.type));
+        });
+        if (needed == type.members().end() || exists()) return;
+        throw boost::system::system_error(
+            reworded(
+                crdt_errc::invalid_value,
+                steps
+                    ? "this change would begin an element without this field; add the element with its values first"
+                    : "this change would begin an object without this field; make it with create() or get_or_create()"),
+            printable(type.name() + "." + needed->name));
+    };
+    if (is_object() || (is_frozen() && !is_in_transaction()) || form().ops->ephemerals() == ephemerals_in::all) return;
+    if (!held().type()->has_lives && !pinned::exists()) require_in(*held().made_by(), 0, [] { return false; });
+    for (std::size_t steps = 1; steps <= path_.size(); ++steps) {
+        auto const& element = *path_[steps - 1].container->child;
+        bool const is_whole = steps == path_.size() && form_ == &element;
+        if (element.members.empty() || is_whole || path_[steps - 1].element.index() != 0) continue;
+        require_in(*element.ops->nested(), steps, [&] {
+            auto above = *this;
+            above.path_.erase(above.path_.begin() + std::ptrdiff_t(steps), above.path_.end());
+            return above.find() != nullptr;
+        });
+    }
+}
+
 void dynamic_field::erase() const {
     if (is_object()) return pinned::erase();
     if (form().ops == &bounded_counter::of()) throw_bad_call("a bounded_counter is erased only with its object");
@@ -248,6 +279,13 @@ dynamic_value dynamic_field::get() const {
     auto const kind = put_single_value(form(), look(), out);
     require_own_default();
     return {kind, out.take()};
+}
+
+bool dynamic_field::has_bytes(bytes_view bytes) const {
+    require_kind("R", "compare its bytes");
+    encoder room;
+    require_own_default();
+    return static_cast<register_ops const*>(form_->ops)->shown(look(), room) == bytes;
 }
 
 char dynamic_field::put_value_of(field_form::member const& m, encoder& out) const {
@@ -294,6 +332,23 @@ std::vector<dynamic_value> dynamic_field::values() const {
         });
     }
     return all;
+}
+
+std::optional<dynamic_value> dynamic_field::any_value(std::uint32_t& row) const {
+    auto const letter = require_kind("SGWM", "give any of its values");
+    auto const search = [&](auto const& body, auto row_count, auto shown, auto bytes) -> std::optional<dynamic_value> {
+        std::uint32_t const rows = (body.*row_count)();
+        for (std::uint32_t tried = 0; tried < rows; ++tried, ++row) {
+            row %= rows;
+            if ((body.*shown)(row)) return dynamic_value(form_->value_kind, std::string((body.*bytes)(row)));
+        }
+        return std::nullopt;
+    };
+    if (letter == 'M')
+        return search(*static_cast<map_body const*>(look()), &map_door::row_count, &map_door::shown, &map_door::key);
+    return with_set(letter, look(), [&]<class Door>(auto& s, std::type_identity<Door>) {
+        return search(s, &Door::row_count, &Door::shown, &Door::bytes);
+    });
 }
 
 bool dynamic_field::contains(dynamic_value const& v) const {

@@ -69,6 +69,9 @@ public:
     bool exists() const;
     /// Removes all of it that this node has seen. That resets a counter, and empties a set or a map.
     void erase() const;
+    /// Throws invalid_value if a change of it would begin an object or an element without a field that is required, or
+    /// has a factory.
+    void require_first_values() const;
     /// False for a field or an element.
     bool is_object() const { return path_.empty() && !form().members.empty(); }
     /// Equal for two names of the same field on this node, and almost never otherwise.
@@ -102,6 +105,8 @@ public:
     dynamic_value get() const;
     /// Throws not_found if get() would show a default only because its object is gone: see pinned::tied().
     void require_own_default() const;
+    /// True if a latest has these bytes. It copies nothing.
+    bool has_bytes(bytes_view bytes) const;
     /// Like get() for a member of this struct, but faster. It adds the bytes to `out`, and returns their kind.
     char put_value_of(field_form::member const& m, encoder& out) const;
     /// Sets a flag, a latest or an ephemeral, or announces a name in a presence. A maximum or minimum takes the value
@@ -112,6 +117,8 @@ public:
     std::size_t size() const;
     /// The elements of a set or of a list of values, or the keys of a map. Only those of a list have an order.
     std::vector<dynamic_value> values() const;
+    /// An element of a set, or a key of a map. The search begins at `row`, and leaves it where the value was found.
+    std::optional<dynamic_value> any_value(std::uint32_t& row) const;
     /// For an element of a set, or a key of a map.
     bool contains(dynamic_value const& v) const;
     bool remove(dynamic_value const& v) const;

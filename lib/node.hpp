@@ -51,6 +51,7 @@ struct surroundings {
     std::string archive_key = {};                    // key text; empty: options::archive_key_file
     std::uint32_t protocol = 0;                      // the protocol number that the node names; 0: that of this release
     bool takes_any_ring = false;                     // the file is a private copy, which has a new identity
+    std::function<bool()> discards_first_runs = {};  // see sim::cluster::discard_first_runs()
 };
 
 class node : public object_calls<node> {

@@ -146,7 +146,8 @@ template <class T, class F> filler filler_of(F f) {
     }
 }
 
-/// For the update of one object. It may be called again, so each call gets a copy of what it has captured.
+/// For the update of one object. In a transactional or sharded type it may be called again, so each call
+/// gets a copy of what it has captured.
 template <class T, class F> filler updater_of(F f) {
     if constexpr (!can_fill<T, F>())
         return {};

@@ -4,7 +4,10 @@
 #include "../../crdt/expiry.hpp"
 #include "../../crdt/text.hpp"
 #include "../../crdt/type/description.hpp"
+#include "../../crdt/type/register_ops.hpp"
+#include "../../net/explain.hpp"
 #include <cmath>
+#include <set>
 
 namespace dunlin::service {
 
@@ -61,6 +64,111 @@ void check_member(std::string const& type, field_form::member const& m, field_co
     check_content(*m.form, content);
 }
 
+// ---- an update that merges
+
+field_content const no_content;
+
+/// The content of a struct that was left out has no parts.
+field_content const& part_of(field_content const& whole, std::size_t at) {
+    return at < whole.parts.size() ? whole.parts[at] : no_content;
+}
+
+/// True if a missing element stays missing with this content.
+bool writes_nothing(field_form const& form, field_content const& content) {
+    auto const letter = letter_of(form);
+    for (std::size_t at = 0; at < content.parts.size(); ++at)
+        if (letter == 'L' || !writes_nothing(form.child ? *form.child : *form.members[at].form, content.parts[at]))
+            return false;
+    if (letter == 'M' || content.values.empty()) return true;
+    auto const& value = content.values[0];
+    return (letter == 'C' && !value.as<std::int64_t>()) || (letter == 'F' && !value.as<bool>()) ||
+           (letter == 'A' && value.bytes().empty());
+}
+
+bool reads_as(dynamic_field const& field, field_content const& content) {
+    auto const& form = field.form();
+    auto const letter = letter_of(form);
+    auto const& values = content.values;
+    auto const each = [](std::size_t count, auto test) {
+        for (std::size_t at = 0; at < count; ++at)
+            if (!test(at)) return false;
+        return true;
+    };
+    if (letter == '{')
+        return each(form.members.size(),
+                    [&](auto at) { return reads_as(field[form.members[at]], part_of(content, at)); });
+    if (letter == 'L' && form.child)
+        return field.size() == content.parts.size() &&
+               each(field.size(), [&](auto at) { return reads_as(field.field_at(at), content.parts[at]); });
+    if (letter == 'L') return field.size() == values.size() && field.values() == values;
+    if (is_among(letter, "SM")) {
+        std::size_t held = 0;
+        auto const is_same = [&](auto at) {
+            if (!field.contains(values[at])) return form.child && writes_nothing(*form.child, content.parts[at]);
+            return ++held, !form.child || reads_as(field.at(values[at]), content.parts[at]);
+        };
+        return each(values.size(), is_same) && held == field.size();
+    }
+    if (!field.exists() && (values.empty() || content.is_blank)) return true;
+    if (values.empty() && letter == 'R')
+        return field.has_bytes(static_cast<register_ops const*>(form.ops)->empty_value());
+    if (values.empty()) return letter == 'C' && !field.view<counter>().value();
+    if (letter == 'A') return field.view<text>().str() == values[0].bytes();
+    if (letter != 'E') return field.get() == values[0];
+    auto const seconds = values[0].as<double>();
+    return field.view<expiry>().deadline_ms() == (std::isinf(seconds) ? never_ms : std::llround(seconds * 1000));
+}
+
+bool adds_up(field_form const& form) {
+    return is_among(letter_of(form), "CBL") || (form.child && adds_up(*form.child)) ||
+           std::ranges::any_of(form.members, [](auto const& m) { return adds_up(*m.form); });
+}
+
+/// Two nodes may both empty a counter or a list.
+void refuse_doubling(dynamic_field const& field, field_content const& content, std::string const& name) {
+    auto const& form = field.form();
+    auto const letter = letter_of(form);
+    if (!adds_up(form)) return;
+    if (is_among(letter, "{M")) {
+        for (std::size_t at = 0; at < content.parts.size(); ++at)
+            refuse_doubling(form.child ? field.at(content.values[at]) : field[form.members[at]], content.parts[at],
+                            name);
+        return;
+    }
+    if (writes_nothing(form, content) ? letter != 'B' : reads_as(field, content)) return;
+    std::string const advice = letter == 'L'   ? "a list; use extend() or clear()"
+                               : letter == 'C' ? "a counter; use += or -="
+                                               : "a bounded counter; use deposit() or spend()";
+    throw boost::system::system_error(
+        reworded(crdt_errc::bad_operation, "two nodes would each add the new value that update() gives to " + advice +
+                                               ", or declare the type as transactional"),
+        printable(name));
+}
+
+void write_difference(dynamic_field const& field, field_content const& content, bool is_element) {
+    auto const& form = field.form();
+    auto const letter = letter_of(form);
+    if (letter == '{') {
+        for (std::size_t at = 0; at < form.members.size(); ++at)
+            write_difference(field[form.members[at]], part_of(content, at), true);
+    } else if (is_among(letter, "SM")) {
+        std::set<std::string_view> kept;
+        for (auto const& key : content.values) kept.insert(key.bytes());
+        for (auto const& key : field.values())
+            if (!kept.contains(key.bytes())) field.remove(key);
+        for (std::size_t at = 0; at < content.values.size(); ++at) {
+            auto const& key = content.values[at];
+            if (form.child && field.contains(key)) write_difference(field.at(key), content.parts[at], true);
+            if (!field.contains(key))
+                form.child ? fill_content(field.at(key), content.parts[at]) : void(field.insert(key));
+        }
+    } else if (is_among(letter, "PT") || form.is_guarded || !reads_as(field, content)) {
+        // The rules compare guarded fields themselves. A presence and an ephemeral belong to their last writer.
+        if (is_element && (is_among(letter, "XN") || content.values.empty())) field.erase();
+        write_content(field, content);
+    }
+}
+
 struct draft_operations {
     std::vector<operation> all;
     std::vector<std::string> path;
@@ -115,7 +223,18 @@ void check_content(field_form const& form, field_content const& content) {
 
 void draft::write_to(pinned const& object) const {
     dynamic_ref const whole(object, type.form());
-    for (auto const& [member, content] : fields) write_content(whole[*member], content);
+    for (auto const& [member, content] : fields)
+        if (merges && adds_up(*member->form))
+            refuse_doubling(whole[*member], content, type.name() + "." + member->name);
+    for (auto const& [member, content] : fields)
+        merges ? write_difference(whole[*member], content, false) : write_content(whole[*member], content);
+}
+
+bool draft::needs_object() const {
+    return merges && std::ranges::any_of(fields, [](auto const& one) {
+               auto const& form = *one.first->form;
+               return adds_up(form) && (letter_of(form) == 'B' || !writes_nothing(form, one.second));
+           });
 }
 
 void draft::check(std::string const* new_key) const {

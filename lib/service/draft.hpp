@@ -10,6 +10,7 @@ namespace dunlin::service {
 struct field_content {
     std::vector<dynamic_value> values; // the one value, the elements, or the keys
     std::vector<field_content> parts;  // the members of a struct, or the fields in a map or a list
+    bool is_blank = false;             // the program reads a field that was never written as this value
 
     bool operator==(field_content const&) const = default;
 };
@@ -25,8 +26,13 @@ void check_content(field_form const& form, field_content const& content);
 struct draft {
     dynamic_type type;
     std::vector<std::pair<field_form::member const*, field_content>> fields;
+    /// For update() of an ordinary type, which other nodes may make at the same time. It writes only what differs, and
+    /// throws bad_operation for a new value of a counter or a list, because each node would add that.
+    bool merges = false;
 
     void write_to(pinned const& object) const;
+    /// True if operations() cannot do that, because the object decides whether it is refused.
+    bool needs_object() const;
     /// For a holder: throws what write_to() and a new object with this key would.
     void check(std::string const* new_key) const;
     /// Operations that do what write_to() does, in any program that has the type.

@@ -110,6 +110,7 @@ bool cluster::restart(std::size_t i, nanoseconds limit) {
     outside.closes_every = closes_every_;
     outside.comparing = comparing_;
     outside.protocol = protocol_;
+    outside.discards_first_runs = [this] { return discards_first_runs_; };
     if (!m.settings.archive().empty()) outside.archive = bucket_.client(m.name);
     if (m.settings.archive_key_file().empty()) outside.archive_key = key_;
     outside.new_identity = [&m](std::string const&) { m.own = identity::make(*m.chance); };

@@ -54,6 +54,7 @@ class cluster {
     std::size_t closes_runs_ = 0;
     std::chrono::milliseconds closes_every_{0};
     comparison_pace comparing_;
+    bool discards_first_runs_ = true;
 
     process& process_at(std::size_t i) const;
     std::vector<std::string> names(std::initializer_list<std::size_t> of) const;
@@ -118,6 +119,9 @@ public:
     }
     /// Sets the thresholds of the nodes that are started after this call.
     void set_thresholds(thresholds const& t) { thresholds_ = t; }
+    /// The cluster throws away the first run of each function that a conflict would repeat, so one that cannot be
+    /// repeated fails its first test. Pass false in a test that counts or times these runs. It takes effect at once.
+    void discard_first_runs(bool discards) { discards_first_runs_ = discards; }
     /// Makes restart() call f(i, node) when it has made node i, before the node starts.
     void before_start(std::function<void(std::size_t, dunlin::node&)> f) { before_start_ = std::move(f); }
     /// Adds a host for a new node that joins all others, and returns its number. The host is not started yet.

@@ -9,7 +9,6 @@
 #include "../decide/node_decisions.hpp"
 #include "../decide/reservations.hpp"
 #include "../node/node_body.hpp"
-#include "../transaction.hpp"
 #include "kept_result.hpp"
 
 namespace dunlin::transacting {
@@ -330,7 +329,28 @@ awaitable<maybe_result> with_mark(transaction_mark& mark, body const& f, transac
     auto running = f(std::move(t));
     co_return co_await std::move(running);
 }
+
+/// The discarded run is a call of its own, so it uses up none of the deadline, and counts as no conflict.
+awaitable<maybe_result> run_after_discarded(query_scope in, body f, maybe_result id, std::chrono::nanoseconds deadline,
+                                            bool is_read_only) {
+    call discarded(in, id, deadline, {is_read_only});
+    auto kept = co_await discarded.begin();
+    if (kept) co_return kept;
+    try {
+        auto first = f(transaction(discarded.scope()));
+        co_await std::move(first);
+    } catch (...) { failure_unless_cancelled(); }
+    discarded.present()->close();
+    auto running = run(std::move(in), std::move(f), std::move(id), deadline, is_read_only);
+    co_return co_await std::move(running);
+}
 } // namespace
+
+awaitable<maybe_result> run_repeatable(query_scope in, body f, maybe_result id, std::chrono::nanoseconds deadline,
+                                       bool is_read_only) {
+    bool const discards = rules::living_node(rules::space_beside(in))->context.discards_first_runs();
+    return (discards ? run_after_discarded : run)(std::move(in), std::move(f), std::move(id), deadline, is_read_only);
+}
 
 /// All attempts run on the marked executor, because a change of executor between a run and its commit would let other
 /// transactions of this node get in between.
@@ -352,7 +372,8 @@ awaitable<maybe_result> run_for_program(space in, body f, maybe_result id, std::
     }
     boost::intrusive_ptr const mark(new transaction_mark(caller, in.executor()));
     body marking = [mark, f = std::move(f)](transaction t) { return with_mark(*mark, f, std::move(t)); };
-    auto running = run_on(mark->executor(), run(in, std::move(marking), std::move(id), deadline, is_read_only));
+    auto running =
+        run_on(mark->executor(), run_repeatable(in, std::move(marking), std::move(id), deadline, is_read_only));
     co_return co_await std::move(running);
 }
 

@@ -9,6 +9,7 @@
 //
 // Folder lib/transact/: transactions at their caller. Read next: attempt.hpp.
 #pragma once
+#include "../transaction.hpp"
 #include "attempt.hpp"
 
 namespace dunlin::transacting {
@@ -59,5 +60,10 @@ private:
     awaitable<std::uint64_t> decide(deciding::request what, flight& sent);
     awaitable<void> show(std::vector<attempt::copy const*> written, std::uint64_t position);
 };
+
+/// run() for a function of the program. A simulator throws its first run away, so that a function which cannot be
+/// repeated fails its first test.
+awaitable<std::optional<std::string>> run_repeatable(query_scope in, body f, std::optional<std::string> id,
+                                                     std::chrono::nanoseconds deadline, bool is_read_only);
 
 } // namespace dunlin::transacting

@@ -59,7 +59,6 @@ public:
     /// The object as it was read.
     object const& before();
 
-    std::string const& read_state() const { return read_state_; }
     /// Another copy of the object, with that state. Its changes go nowhere.
     pinned with_state(std::string const& state) const { return make(from_, *type.ops, object_->key, state, now_ms()); }
 

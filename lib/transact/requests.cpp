@@ -7,7 +7,6 @@
 #include "../node/node_body.hpp"
 #include "../service/in_space/kept_reply.hpp"
 #include "../service/in_space/space_place.hpp"
-#include "../service/rules/first_run.hpp"
 #include "../transaction.hpp"
 #include "call.hpp"
 #include "kept_result.hpp"
@@ -98,49 +97,14 @@ struct filled_once {
     }
 };
 
-/// The function of an `update` must run again after a conflict, and then lacks what it has moved away. To find that
-/// out, it first gets the state of its first run once more.
-struct checked_when_repeated {
-    struct first_run {
-        std::string state;
-        pinned changed;
-    };
-    rules::filler change;
-    std::shared_ptr<first_run> first = std::make_shared<first_run>();
-
-    void operator()(pinned const& object) const {
-        auto const& own = private_copy::of(object);
-        if (!first->changed.is_empty()) require_same_values(own.with_state(first->state));
-        *first = {};
-        first_run made{own.read_state(), object};
-        change(object);
-        *first = std::move(made);
-    }
-    void require_same_values(pinned const& again) const {
-        auto const json_of = [](pinned const& one) {
-            boost::json::value all;
-            object_in(one).made_by()->to_json(object_in(one).value(), all);
-            return all;
-        };
-        if (again.is_empty()) return;
-        auto const before = json_of(again);
-        try {
-            change(again);
-        } catch (std::exception const&) { return; } // the present state may suit it
-        auto const earlier = json_of(first->changed), later = json_of(again);
-        for (auto const& [field, value] : later.as_object())
-            if (auto const* was = before.as_object().if_contains(field), *made = earlier.as_object().if_contains(field);
-                was && made && *made != value && rules::is_emptied(*was, *made, value))
-                rules::throw_emptied(object_in(again).type()->name, std::string(field));
-    }
-};
-
 any_io_executor executor_of_node(query_scope const& in) {
     return rules::living_node(rules::space_beside(in))->context.executor;
 }
 
-awaitable<maybe_result> run_at_node(any_io_executor const& own, query_scope const& in, body f, maybe_result id) {
-    auto running = run(in, std::move(f), std::move(id), std::chrono::seconds(10));
+awaitable<maybe_result> run_at_node(any_io_executor const& own, query_scope const& in, body f, maybe_result id,
+                                    bool repeats_program = false) {
+    auto* const start = repeats_program ? run_repeatable : run;
+    auto running = start(in, std::move(f), std::move(id), std::chrono::seconds(10), false);
     return executor_of_node(in) == own ? std::move(running) : run_on(executor_of_node(in), std::move(running));
 }
 
@@ -167,12 +131,9 @@ awaitable<write_results> transact_some(query_scope given, std::span<write_reques
     if (is_in_space && r.declared) here.body()->type_of(*r.declared);
     for (auto& one : rows) {
         auto* const fill = std::get_if<rules::filler>(&one.change);
-        if (!fill || fill->target<filled_once>() || fill->target<checked_when_repeated>()) continue;
-        if (one.creates())
-            *fill = filled_once{std::move(*fill)};
-        else if (one.is_of_program)
-            *fill = checked_when_repeated{std::move(*fill)};
+        if (fill && one.creates() && !fill->target<filled_once>()) *fill = filled_once{std::move(*fill)};
     }
+    bool const repeats_program = r.is_of_program && r.action == write_action::update;
     write_results all;
     std::shared_ptr<attempt> last;
     auto const make = [&](transaction t) {
@@ -181,7 +142,7 @@ awaitable<write_results> transact_some(query_scope given, std::span<write_reques
     };
     maybe_result id;
     if (!r.repeat.key.empty()) id = to_hex(view_of(hash128(rules::name_of(in) + '\0' + r.repeat.key)));
-    auto const kept = co_await run_at_node(given.executor(), in, make, id);
+    auto const kept = co_await run_at_node(given.executor(), in, make, id, repeats_program);
     if (kept) {
         auto const [change, existed, json] = sharding::decoded<std::string, bool, std::string>(*kept);
         all.assign(1, {change == r.repeat.change ? verdict::made : verdict::key_reused, existed,
@@ -233,7 +194,10 @@ awaitable<write_result> attempt::write(query_scope in, write_request r) {
     }
     auto* found = r.declared && !r.declared->is_transactional() ? &add_ordinary(in, r) : nullptr;
     service::parse_change(r);
-    if (auto const* const given = r.as<service::draft>()) given->check(r.creates() ? &r.key : nullptr);
+    if (auto* const given = std::get_if<service::draft>(&r.change)) {
+        given->merges = false; // a transaction has no concurrent changes
+        given->check(r.creates() ? &r.key : nullptr);
+    }
     if (!erased_.empty()) co_await cascade();
     if (!found) found = co_await copy_of(in, r.type, r.declared, r.key);
     auto& one = *found;

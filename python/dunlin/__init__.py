@@ -29,7 +29,7 @@ from ._errors import (
     TooFewRights,
     UnknownOutcome,
 )
-from ._fields import BoundedCounter, Expiry, Text
+from ._fields import BoundedCounter, Expiry, Text, splice
 from ._inspector import AsgiInspector, DjangoInspector, WsgiInspector
 from ._jobs import Job, Queue
 from ._life import fresh_nodes
@@ -140,4 +140,5 @@ __all__ = [
     "plain",
     "ref",
     "snapshot",
+    "splice",
 ]

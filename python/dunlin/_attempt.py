@@ -8,8 +8,7 @@ from contextvars import ContextVar
 from typing import Any, NoReturn, TypeAlias, TypeVar
 
 from . import _native
-from ._errors import error
-from ._reruns import Arguments
+from ._errors import Error, error
 from ._threads import not_inherited
 from ._waiting import Steps, impatience
 
@@ -18,6 +17,8 @@ Home: TypeAlias = _native.Space | _native.Sharded
 Scope: TypeAlias = Home | _native.Scope
 Wanted: TypeAlias = dict[_native.Field, Callable[[], Steps[_native.Field]]]
 """The objects that the next run fetches before it calls the function."""
+Iterators: TypeAlias = dict[int, Iterator[Any]]
+"""By their ids. The dict keeps them alive, so that no other object gets such an id."""
 
 
 class Attempt(bytearray):
@@ -26,16 +27,17 @@ class Attempt(bytearray):
     The tasks of an attempt that has failed stay in it. So they get errors, and do not commit on their own.
     """
 
-    def __init__(self, call: _native.Call, arguments: Arguments, wanted: Wanted | None) -> None:
+    def __init__(self, call: _native.Call, used_up: Iterators, wanted: Wanted | None) -> None:
         super().__init__(1)
-        self.arguments = arguments
+        self.used_up = used_up  # by earlier runs
+        self.iterators: Iterators = {}  # those that this run has handed to dunlin
         self.wanted = wanted  # None unless the transaction is awaited
         self.call: _native.Call | None = call
         self.copies: dict[_native.Field, _native.Field] = {}  # of the objects that were opened outside
         self.fetched: set[_native.Field] = set()  # some of the copies that it has fetched itself, for speed
         self.replaced: set[int] = set()  # the identities of the collections that it has assigned
-        self.spoiled_by: BaseException | None = None
-        self.open_parts = self.reads = self._changes = 0
+        self.refusal: Error | None = None  # ends the transaction, even if its function catches an exception
+        self.open_parts = self._changes = 0
         self.kept_changes = 0  # count_changes() at the last keep_changes()
         self._scopes: dict[Home, _native.Scope] = {}
 
@@ -46,7 +48,6 @@ class Attempt(bytearray):
 
     def scope(self, place: Home) -> _native.Scope:
         call = self.open_call()
-        self.reads += 1
         if not (found := self._scopes.get(place)):
             found = self._scopes[place] = call.scope(place)
             found.origin = origin_in(place)
@@ -72,7 +73,12 @@ class Attempt(bytearray):
                 raise error("bad_call", "this part of a transaction is read-only, but has changed an object")
         except BaseException as failure:
             if self.count_changes() != before:
-                self.spoiled_by = failure
+                self.refusal = error(
+                    "bad_call",
+                    f"the transaction was undone, because a method inside of it has raised {type(failure).__name__} after a change; "
+                    "let that method check before it changes, or catch the exception outside",
+                )
+                self.refusal.__cause__ = failure
             raise
         finally:
             self.open_parts -= 1
@@ -143,14 +149,18 @@ def _run_as_part(attempt: Attempt, function: Callable[..., Any], /, *arguments: 
         current.reset(before)
 
 
-def count_reads() -> int:
-    return attempt.reads if (attempt := running()) else 0
-
-
-def for_each_run(elements: Any) -> Any:
-    """For a call that uses up an iterator, which the function of a transaction may have from outside."""
-    attempt = running()
-    return attempt.arguments.for_run(elements, count_reads) if attempt and isinstance(elements, Iterator) else elements
+def read_once(value: R) -> R:
+    """Returns a value that a call is about to read. Refuses an iterator that an earlier run of the transaction has had."""
+    if (attempt := running()) and isinstance(value, Iterator):
+        if id(value) in attempt.used_up:
+            attempt.refusal = error(
+                "bad_call",
+                f"this transaction runs again, but an earlier run has used up its {type(value).__name__}; "
+                "pass a list, or make the iterator inside the function. It has changed nothing",
+            )
+            raise attempt.refusal
+        attempt.iterators[id(value)] = value
+    return value
 
 
 def note_write(*, is_made: bool) -> None:

@@ -35,19 +35,23 @@ from typing import (
 
 from . import _native
 from ._arguments import SECRET, shown
-from ._attempt import for_each_run
-from ._errors import Error
+from ._attempt import read_once
+from ._errors import BadValue, error
 from ._fields import position
 from ._keys import Keys
-from ._origins import check_new_element, note_removal, one_step, read_from
+from ._located import original_of
+from ._origins import note_removal, one_step, origin, read_from
 from ._plain import View, plain, popped, without_secrets
 from ._snapshot import is_of, snapshot, stored
-from ._values import Codec, Watched
+from ._swaps import assign_at, read_at
+from ._values import Watched
 
 T = TypeVar("T")
 K = TypeVar("K")
 _MISSING: Any = object()
+_ALL = slice(None)
 _SORT_ATTEMPTS = 8
+_SEARCH_GROWTH = 8
 _ASKS_FOR_BUILT_IN = {
     "fastapi.encoders": (set, dict, list),
     "pandas.core.frame": (dict,),
@@ -68,6 +72,7 @@ class Access(Protocol):
     def assign(self, field: _native.Field, value: Any) -> None: ...
     def replaces(self, value: Any) -> bool: ...
     def state_of(self, value: Any) -> Any: ...
+    def first_state(self) -> Any: ...
 
 
 class _Collection(View):
@@ -85,7 +90,7 @@ class _Collection(View):
         return read_from(self, form.read(field)) if form.has_origin else form.read(field)
 
     def __bool__(self) -> bool:
-        return self._field.size() > 0
+        return bool(self._field.any_value())
 
     def __repr__(self) -> str:
         return repr(self.copy())
@@ -108,15 +113,29 @@ class _Collection(View):
             return self._built_in if self._built_in in asked else type(self)
 
 
+def _are_same(one: Any, other: Any) -> bool:
+    return isinstance(other, type(one)) and is_of(one._field, other) and is_of(other._field, one)
+
+
 def _on_copy(operation: Callable[[Any, Any], Any], accepted: type, convert: Callable[[Any], Any]) -> Any:
     """An operator that reads each side once."""
+    fails_if_larger = operation in (operator.eq, operator.le, operator.lt)
 
     def method(self: Any, other: object) -> Any:
-        if not isinstance(other, accepted | type(self)):
+        if not isinstance(other, accepted):
             return NotImplemented
-        is_same = is_of(self._field, other) and isinstance(other, type(self))
-        own = convert(self)
-        return operation(own, own if is_same else convert(other))
+        theirs = convert(other)
+        if _are_same(self, other):
+            return operation(theirs, theirs)
+        return False if fails_if_larger and len(self) > len(theirs) else operation(convert(self), theirs)
+
+    return method
+
+
+def _in_place(change: Callable[[Any, Any], None]) -> Any:
+    def method(self: Any, other: object) -> Any:
+        change(self, other)
+        return self
 
     return method
 
@@ -132,14 +151,14 @@ class _SetReads(AbstractSet[T]):
         return self._keys.size(self._field)
 
     def __iter__(self) -> Iterator[T]:
-        return iter(self._keys.listed(self._field, self._field.values()).values())
+        return self._keys.each(self._field)
 
     def __contains__(self, value: object) -> bool:
         return self._keys.has(self._field, value)
 
     def _split(self, values: Iterable[Any]) -> tuple[list[Any], list[Any]]:
         """Those that the field has, and the others. It does not read the whole field."""
-        sought = [(value, self._keys.sought(self._field, value)) for value in values]
+        sought = [(value, self._keys.sought(self._field, value)) for value in read_once(values)]
         answers = iter(self._field.holds([forms[0] for _, forms in sought if forms]))
         parts: tuple[list[Any], list[Any]] = ([], [])
         for value, forms in sought:
@@ -185,14 +204,9 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
     def _sought(self, values: Iterable[object]) -> list[object]:
         return [form for value in values for form in self._keys.sought(self._field, value)]
 
-    def _stored(self, value: T) -> list[object]:
-        if isinstance(value, View):
-            check_new_element(self, value)
-        return self._keys.stored(self._field, value)
-
     def add(self, value: T) -> None:
         """Adds an element."""
-        self._field.insert(self._stored(value)[0])
+        self._field.insert(self._keys.stored(self._field, value)[0])
 
     def discard(self, value: T) -> None:
         """Removes an element, if it is there."""
@@ -205,11 +219,10 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
 
     def pop(self) -> T:
         """Removes any element, and returns it. Raises KeyError if there is none."""
-        while natives := self._field.values():
-            for native in natives:  # another thread or node may remove some first
-                value: T = self._keys.codec.from_native(native)
-                if self._field.remove_all([native, *self._keys.sought(self._field, value)]):
-                    return value
+        while natives := self._field.any_value():  # another thread or node may remove it first
+            value: T = self._keys.codec.from_native(natives[0])
+            if self._field.remove_all(natives + self._keys.sought(self._field, value)):
+                return value
         raise KeyError("pop from an empty set")
 
     def clear(self) -> None:
@@ -217,12 +230,12 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
         self._field.erase()
 
     def _others(self, others: Iterable[Iterable[K]]) -> list[Iterable[K]]:
-        return [for_each_run(other) for other in others if not (isinstance(other, Set) and is_of(self._field, other))]
+        return [read_once(other) for other in others if not (isinstance(other, Set) and is_of(self._field, other))]
 
     def update(self, *others: Iterable[T]) -> None:
         """Adds the elements of the others."""
         values = itertools.chain(*self._others(others))
-        self._field.insert_all([self._stored(value)[0] for value in values])
+        self._field.insert_all([self._keys.stored(self._field, value)[0] for value in values])
 
     def difference_update(self, *others: Iterable[object]) -> None:
         """Removes the elements of the others."""
@@ -239,27 +252,15 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
     def symmetric_difference_update(self, other: Iterable[T]) -> None:
         """Removes those elements of the other that it has, and adds the rest."""
         if others := self._others([other]):
-            self._field.toggle(list({form for value in others[0] for form in self._stored(value)}))
+            self._field.toggle(list({form for value in others[0] for form in self._keys.stored(self._field, value)}))
         else:
             self.clear()
 
     if not TYPE_CHECKING:  # these have the types of those that they replace
-
-        def __ior__(self, other: Iterable[T]) -> Self:
-            self.update(other)
-            return self
-
-        def __isub__(self, other: Iterable[object]) -> Self:
-            self.difference_update(other)
-            return self
-
-        def __iand__(self, other: Iterable[object]) -> Self:
-            self.intersection_update(other)
-            return self
-
-        def __ixor__(self, other: Iterable[T]) -> Self:
-            self.symmetric_difference_update(other)
-            return self
+        __ior__ = _in_place(update)
+        __isub__ = _in_place(difference_update)
+        __iand__ = _in_place(intersection_update)
+        __ixor__ = _in_place(symmetric_difference_update)
 
     def copy(self) -> set[T]:
         """A plain set with its present elements."""
@@ -267,23 +268,23 @@ class Set(_Collection, _SetReads[T], MutableSet[T]):
 
     def union(self, *others: Iterable[T]) -> set[T]:
         """A plain set with its elements and those of the others."""
-        return set(self).union(*others)
+        return set(self).union(*map(read_once, others))
 
     def intersection(self, *others: Iterable[object]) -> set[T]:
         """A plain set with those of its elements that all the others have."""
-        return set(self).intersection(*others)
+        return set(self._split(others[0])[0]).intersection(*map(read_once, others[1:])) if others else set(self)
 
     def difference(self, *others: Iterable[object]) -> set[T]:
         """A plain set with those of its elements that none of the others has."""
-        return set(self).difference(*others)
+        return set(self).difference(*map(read_once, others))
 
     def symmetric_difference(self, other: Iterable[T]) -> set[T]:
         """A plain set with the elements that exactly one of the two has."""
-        return set(self).symmetric_difference(other)
+        return set(self).symmetric_difference(read_once(other))
 
     def issubset(self, other: Iterable[object]) -> bool:
         """True if the other has all its elements."""
-        return set(self).issubset(other)
+        return self <= (other if isinstance(other, AbstractSet) else set(other))
 
     def issuperset(self, other: Iterable[object]) -> bool:
         """True if it has all elements of the other."""
@@ -323,6 +324,9 @@ class Map(_Collection, MutableMapping[K, T]):
     def _at(self, key: object) -> _native.Field:
         return self._field.at(self._keys.stored(self._field, key)[0])
 
+    def _dunlin_part(self, key: object) -> tuple[str, _native.Field]:
+        return self._element.name, self._at(key)
+
     def _read(self, native: object, state: object) -> Any:
         if self._element.is_view:
             return self._part(self._element, self._field.at(native))
@@ -348,8 +352,8 @@ class Map(_Collection, MutableMapping[K, T]):
         for state in self._field.take(natives):
             self._note_removals(natives)
             was = snapshot(self._field.at(natives[0]), state)
-            value = self._element.read(was)
-            return plain(value) if self._element.is_value else popped(without_secrets(value), self._element, was)
+            value = self._part(self._element, was)
+            return plain(value) if self._element.is_value else popped(without_secrets(value), original_of(self._element), was)
         return _MISSING
 
     def __len__(self) -> int:
@@ -408,10 +412,12 @@ class Map(_Collection, MutableMapping[K, T]):
         value = self.get(key, _MISSING)
         if value is not _MISSING:
             return value
-        if default is None and not self._element.is_value:
+        if default is not None or self._element.is_value:
+            state = self._element.state_of(default)
+        elif (state := self._element.first_state()) is None:
             return self[key]
         native = self._keys.stored(self._field, key)[0]
-        return self._read(native, self._field.put_if_missing(native, self._element.state_of(default)))
+        return self._read(native, self._field.put_if_missing(native, state))
 
     def update(self, other: Any = (), /, **named: T) -> None:
         """Sets the keys of a mapping, of pairs, or of named arguments."""
@@ -420,7 +426,7 @@ class Map(_Collection, MutableMapping[K, T]):
         elif hasattr(other, "keys"):
             other = dict(other).items()
         states, sums = [], []
-        for key, value in itertools.chain(for_each_run(other), named.items()):
+        for key, value in itertools.chain(read_once(other), named.items()):
             if self._element.replaces(value):
                 states.append((self._keys.stored(self._field, key)[0], self._element.state_of(value)))
             else:
@@ -442,11 +448,10 @@ class Map(_Collection, MutableMapping[K, T]):
 
     def popitem(self) -> tuple[K, Any]:
         """Removes any key, and returns it with a plain copy of its element. Raises KeyError if there is none."""
-        while natives := self._field.values():
-            for native in natives:  # another thread or node may remove some first
-                key = self._keys.codec.from_native(native)
-                if (value := self._take([*self._keys.sought(self._field, key), native])) is not _MISSING:
-                    return key, value
+        while natives := self._field.any_value():  # another thread or node may remove it first
+            key = self._keys.codec.from_native(natives[0])
+            if (value := self._take(self._keys.sought(self._field, key) + natives)) is not _MISSING:
+                return key, value
         raise KeyError("the map is empty")
 
     def clear(self) -> None:
@@ -493,7 +498,18 @@ class Presence(Map[str, T]):
         return self._take(self._keys.sought(self._field, name)) is not _MISSING
 
 
-_as_list = operator.methodcaller("copy")
+def _list_comparison(operation: Callable[[Any, Any], Any]) -> Any:
+    """The result depends on at most one element more than the other list has."""
+
+    def method(self: "List[Any]", other: object) -> Any:
+        if not isinstance(other, list | List):
+            return NotImplemented
+        theirs = other.copy()
+        if _are_same(self, other):
+            return operation(theirs, theirs)
+        return operation(list(self._copies(self._field.part(_ALL, len(theirs) + 1, True)[1])), theirs)
+
+    return method
 
 
 class List(_Collection, MutableSequence[T]):
@@ -501,7 +517,7 @@ class List(_Collection, MutableSequence[T]):
     objects.
     """
 
-    __slots__ = ("_element", "_field")
+    __slots__ = ("_element", "_field", "_has_views")
     _built_in = list
 
     if not TYPE_CHECKING:
@@ -513,54 +529,85 @@ class List(_Collection, MutableSequence[T]):
     def __init__(self, field: _native.Field, element: Watched | Access) -> None:
         self._field = field
         self._element = element
+        self._has_views = not isinstance(element, Watched) and element.is_view
 
-    def _codec(self) -> Codec:
+    def _codec(self) -> Watched:
         if not isinstance(self._element, Watched):
-            raise TypeError("this list holds fields; add one with new(), and remove one with del")
+            raise TypeError("this list holds fields; add one with new(), reorder with move(), and remove one with del")
         return self._element
 
+    def _dunlin_part(self, index: int) -> tuple[str, _native.Field]:
+        is_value = isinstance(self._element, Watched)
+        return self._element.name, self._field if is_value else self._field.field_at(_index(index))
+
     def _has(self, field: _native.Field) -> bool:
-        return field.exists() or field.identity() in (other.identity() for other in self._field.fields())
+        if not self._has_views or field.exists():
+            return True
+        return field.identity() in map(self._name, self._field.part(_ALL, sys.maxsize, False)[1])
 
-    def _copied(self, state: list[Any]) -> list[T]:
+    # An entry is a native, or in a list of fields a pair of a field and its state.
+
+    def _copies(self, entries: Iterable[Any]) -> Iterator[T]:
         if isinstance(self._element, Watched):
-            return list(map(self._element.from_native, state))
-        copies = (snapshot(field, part, functools.partial(self._has, field)) for field, part in state)
-        return [self._part(self._element, field) for field in copies]
+            return map(self._element.from_native, entries)
+        copies = (snapshot(field, state, functools.partial(self._has, field)) for field, state in entries)
+        return iter([self._part(self._element, field) for field in copies])
 
-    def _names(self, state: list[Any]) -> list[object]:
-        """The C++ half finds elements by these, wherever they are by then."""
-        return state if isinstance(self._element, Watched) else [field.identity() for field, _ in state]
+    def _views(self, entries: Iterable[Any]) -> Iterator[T]:
+        element: Any = self._element
+        return (self._part(element, field) for field, _ in entries)
+
+    def _name(self, entry: Any) -> object:
+        """The C++ half finds an element by this, wherever it is by then."""
+        return entry if isinstance(self._element, Watched) else entry[0].identity()
+
+    def _elements(self, part: slice) -> Iterator[T]:
+        entries = self._field.part(part, sys.maxsize, not self._has_views)[1]
+        return self._views(entries) if self._has_views else self._copies(entries)
+
+    def _matches(self, value: Any, part: slice, limit: int) -> tuple[Iterator[tuple[int, Any]], bool]:
+        """The position and entry of each equal element among the first of a part, and whether more may follow."""
+        by_identity = self._has_views and hasattr(type(value), "_forms")  # an Object
+        if by_identity and isinstance(self._field, _native.Field):  # its copy finds it, also if it has changed since
+            value = value._of(stored(value._field))
+        first, entries = self._field.part(part, limit, not by_identity)
+        elements = enumerate(self._views(entries) if by_identity else self._copies(entries))
+        return ((first + at, entries[at]) for at, one in elements if one is value or one == value), len(entries) == limit
+
+    def _first_match(self, value: object, part: slice = _ALL) -> tuple[int, Any] | None:
+        """Each round begins at the start, so that all elements before the match are of the same moment."""
+        limit = _SEARCH_GROWTH
+        while True:
+            matches, has_more = self._matches(value, part, limit)
+            if (match := next(matches, None)) or not has_more:
+                return match
+            limit = limit * _SEARCH_GROWTH if limit * _SEARCH_GROWTH**2 < len(self) else sys.maxsize
+
+    def _required_match(self, value: object, part: slice = _ALL) -> tuple[int, Any]:
+        if match := self._first_match(value, part):
+            return match
+        raise ValueError(f"{shown(value)} is not in list")
 
     def __len__(self) -> int:
         return self._field.size()
 
+    def __bool__(self) -> bool:
+        return self._field.size() > 0
+
     def __iter__(self) -> Iterator[T]:
-        if isinstance(self._element, Watched):
-            return map(self._element.from_native, self._field.values())
-        return iter(self[:])
+        return self._elements(_ALL)
 
     def __reversed__(self) -> Iterator[T]:
-        return reversed(self[:])
+        return self._elements(slice(None, None, -1))
 
     def __contains__(self, value: object) -> bool:
-        return self._sought(value) in self._compared()
+        return self._first_match(value) is not None
 
-    def _sought(self, value: Any) -> Any:
-        """A stored list finds an object by its copy, also if it has changed since."""
-        is_object = hasattr(type(value), "_forms")
-        return value._of(stored(value._field)) if is_object and isinstance(self._field, _native.Field) else value
-
-    def _compared(self) -> Iterable[Any]:
-        """The elements at one moment. Objects are compared by identity, so they need no copy."""
-        is_collection = self._element.name.startswith(("set<", "map<", "list<", "tree<"))
-        return self.copy() if is_collection else iter(self)
-
-    __eq__ = _on_copy(operator.eq, list, _as_list)
-    __lt__ = _on_copy(operator.lt, list, _as_list)
-    __le__ = _on_copy(operator.le, list, _as_list)
-    __gt__ = _on_copy(operator.gt, list, _as_list)
-    __ge__ = _on_copy(operator.ge, list, _as_list)
+    __eq__ = _list_comparison(operator.eq)
+    __lt__ = _list_comparison(operator.lt)
+    __le__ = _list_comparison(operator.le)
+    __gt__ = _list_comparison(operator.gt)
+    __ge__ = _list_comparison(operator.ge)
 
     def __add__(self, other: "list[T] | List[T]") -> list[T]:
         return self.copy() + (other.copy() if isinstance(other, List) else other)
@@ -583,60 +630,46 @@ class List(_Collection, MutableSequence[T]):
     @overload
     def __getitem__(self, index: slice) -> list[T]: ...
     def __getitem__(self, index: int | slice) -> Any:
-        element = self._element
-        if not isinstance(element, Watched) and element.is_view:
-            if isinstance(index, slice):
-                return [self._part(element, field) for field in self._field.fields()[index]]
-            return self._part(element, self._field.field_at(_index(index)))
         if isinstance(index, slice):
-            return self._copied((self._field.state() or [])[index])
-        if isinstance(element, Watched):
-            return element.from_native(self._field.value_at(_index(index)))
-        return self._copied([self._field.state_at(_index(index))])[0]
+            return list(self._elements(index))
+        if isinstance(self._element, Watched):
+            return self._element.from_native(read_at(self._field, _index(index)))
+        if self._has_views:
+            return self._part(self._element, self._field.field_at(_index(index)))
+        return next(self._copies([self._field.state_at(_index(index))]))
 
     def __setitem__(self, index: int | slice, value: Any) -> None:
         if isinstance(index, slice):
-            self._splice(index, tuple(map(self._codec().to_native, for_each_run(value))))
+            self._field.change_slice(index, tuple(map(self._codec().to_native, read_once(value))))
         elif isinstance(self._element, Watched):
-            self._field.set_at(_index(index), self._element.assigned(value))
+            assign_at(self._field, _index(index), self._element.assigned(value))
         else:
-            self._element.assign(self._field.field_at(_index(index)), value)
+            field, home = self._field.field_at(_index(index)), origin(value)[0]
+            if isinstance(home, List) and is_of(self._field, home) and value._field.identity() != field.identity():
+                raise TypeError(
+                    f"this {self._element.name} is another element of the same list; reorder the list with move(), "
+                    "sort() or reverse(), or assign a copy made with dunlin.plain()"
+                )
+            self._element.assign(field, value)
 
     def __delitem__(self, index: int | slice) -> None:
         if isinstance(index, slice):
-            self._splice(index, None)
+            self._field.change_slice(index, None)
         else:
             self._field.erase_at(_index(index))
 
-    def _splice(self, part: slice, natives: tuple[object, ...] | None) -> None:
-        start, stop, step = (None if end is None else position(end) for end in (part.start, part.stop, part.step))
-        if step in (None, 1):
-            self._field.splice(start or 0, sys.maxsize if stop is None else stop, natives or ())
-        else:
-            self._field.change_slice(slice(start, stop, step), natives)
-
     def index(self, value: Any, start: int = 0, stop: int | None = None) -> int:
         """The position of the first equal element from `start` to before `stop`. Raises ValueError if there is none."""
-        if not isinstance(self._element, Watched):
-            return list(self._compared()).index(self._sought(value), start, sys.maxsize if stop is None else stop)
-        with contextlib.suppress(IndexError):  # only a hit at the head needs no other element of the same moment
-            if start == 0 and stop is None and self[0] == value:
-                return 0
-        natives = self._field.values()
-        for at in range(len(natives))[start:stop]:
-            element = self._element.from_native(natives[at])
-            if element is value or element == value:
-                return at
-        raise ValueError(f"{shown(value)} is not in list")
+        return self._required_match(value, slice(start, stop))[0]
 
     def count(self, value: Any) -> int:
         """How many elements equal this value."""
-        return list(self._compared()).count(self._sought(value))
+        return sum(1 for _ in self._matches(value, _ALL, sys.maxsize)[0])
 
     def insert(self, index: int, value: T) -> None:
         """Inserts a value before `index`. A list of fields has `new` instead."""
         at = position(index)
-        self._field.splice(at, at, (self._codec().to_native(value),))
+        self._field.change_slice(slice(at, at), (self._codec().to_native(value),))
 
     def append(self, value: T) -> None:
         """Adds a value at the end. A list of fields has `new` instead."""
@@ -656,20 +689,10 @@ class List(_Collection, MutableSequence[T]):
 
     def remove(self, value: T) -> None:
         """Removes the first equal element. Raises ValueError if there is none."""
-        while not self._field.remove_named(*self._find(value)):
-            pass  # another thread or node has removed or changed that element first
-
-    def _find(self, value: object) -> tuple[object, object]:
-        """The name of the first equal element, and the state that made it equal."""
-        if isinstance(self._element, Watched):
-            natives = self._field.values()
-            return natives[operator.indexOf(map(self._element.from_native, natives), value)], None
-        if hasattr(type(value), "_forms"):  # an Object
-            fields = self._field.fields()
-            return fields[operator.indexOf(map(self._element.read, fields), self._sought(value))].identity(), None
-        state = self._field.state() or []
-        field, part = state[self._copied(state).index(value)]  # type: ignore[arg-type]
-        return field.identity(), part
+        while True:  # another thread or node may remove or change that element first
+            entry = self._required_match(value)[1]
+            if self._field.remove_named(self._name(entry), None if isinstance(self._element, Watched) else entry[1]):
+                return
 
     def clear(self) -> None:
         """Removes all elements that this node has seen."""
@@ -677,13 +700,17 @@ class List(_Collection, MutableSequence[T]):
 
     def copy(self) -> list[T]:
         """Its elements keep what they hold now. As in a list's copy, a change inside one changes the stored one."""
-        return self._copied(self._field.state() or [])
+        return list(self._copies(self._field.state() or []))
 
-    def new(self, index: int = sys.maxsize) -> T:
-        """Inserts an empty element into a list of fields, and returns it."""
+    def new(self, index: int = sys.maxsize, value: Any = _MISSING) -> T:
+        """Inserts an element into a list of fields, and returns it.
+
+        For an Object, `value` is a dict with some of its fields, and with all that are required.
+        """
         if isinstance(self._element, Watched):
             raise TypeError("this list holds values; use append() or insert()")
-        element: T = self._part(self._element, self._field.insert_field(position(index)))
+        state = self._element.first_state() if value is _MISSING else self._element.state_of(value)
+        element: T = self._part(self._element, self._field.insert_field(position(index), state))
         return element
 
     def move(self, old: int, new: int) -> None:
@@ -701,8 +728,8 @@ class List(_Collection, MutableSequence[T]):
         """
         for attempts_left in reversed(range(_SORT_ATTEMPTS)):
             state = self._field.state() or []
-            names = self._names(state)
-            keys: list[Any] = [key(value) if key else value for value in self._copied(state)]
+            names = list(map(self._name, state))
+            keys: list[Any] = [key(value) if key else value for value in self._copies(state)]
             order = sorted(range(len(keys)), key=keys.__getitem__, reverse=reverse)
             if self._field.arrange([names[at] for at in order], names if attempts_left else None):
                 return
@@ -713,13 +740,16 @@ def _discreet(method: Callable[..., Any]) -> Callable[..., Any]:
     def call(*arguments: Any, **named: Any) -> Any:
         try:
             return method(*arguments, **named)
-        except Error:
-            raise
         except KeyError:
             problem: Exception = KeyError(SECRET)
         except (ValueError, ArithmeticError) as refusal:
-            kind = OverflowError if isinstance(refusal, OverflowError) else ValueError
-            problem = kind(f"{method.__name__}({SECRET}): the field lacks this value, or does not take it")
+            text = f"{method.__name__}({SECRET}): the field lacks this value, or does not take it"
+            if not isinstance(refusal, BadValue):
+                problem = OverflowError(text) if isinstance(refusal, OverflowError) else ValueError(text)
+            elif SECRET in str(refusal):  # it hides the value itself
+                raise
+            else:
+                problem = error(refusal.code, text, type(refusal))
         raise problem  # here it has no context, which would show the value
 
     return call
@@ -733,7 +763,7 @@ def _with_discreet_errors(base: type, methods: str) -> Any:
 
 SecretSet = _with_discreet_errors(Set, "add remove update symmetric_difference_update")
 SecretMap = _with_discreet_errors(Map, "__getitem__ __setitem__ __delitem__ pop setdefault update")
-SecretList = _with_discreet_errors(List, "__setitem__ append extend index insert remove")
+SecretList = _with_discreet_errors(List, "__setitem__ append extend index insert new remove")
 
 
 def _index(index: SupportsIndex) -> int:

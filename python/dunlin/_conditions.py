@@ -7,12 +7,13 @@ from typing import Any
 
 from . import _native
 from ._arguments import SECRET, shown, text
-from ._attempt import for_each_run
+from ._attempt import read_once
 from ._declarations import target_of
-from ._errors import Error, error
+from ._errors import Error, UnfitValue, as_bad_value, error
 from ._forms import TextForm
+from ._located import checked
 from ._object import Object, classes, type_of
-from ._references import key_type
+from ._references import home_for, key_for, key_type, keys_for
 from ._values import (
     Codec,
     Json,
@@ -40,7 +41,7 @@ class Q:
                 raise TypeError(f'{shown(one)} is no condition; write one as in Q(country="NO")')
         self._how = "all"
         self._parts = [one for one in others if one]
-        self._conditions = {name: list(for_each_run(v)) if hasattr(v, "__next__") and isinstance(v, Iterable) else v for name, v in conditions.items()}
+        self._conditions = {name: list(read_once(v)) if hasattr(v, "__next__") and isinstance(v, Iterable) else v for name, v in conditions.items()}
 
     def __bool__(self) -> bool:
         return bool(self._parts or self._conditions)
@@ -69,11 +70,11 @@ class Q:
         self._parts = [part for one in self._parts for part in (one._parts if one._how == how != "none" and not one._conditions else [one])]
         return self
 
-    def _lookup(self, cls: type[Object], depth: int = 0) -> _native.Lookup:
+    def _lookup(self, cls: type[Object], space: str, depth: int = 0) -> _native.Lookup:
         if depth > 32:
             raise error("bad_call", "the condition of a query has at most 32 levels; test many values with one list")
-        own = [_condition(cls, path, value) for path, value in self._conditions.items()]
-        return _combined(self._how, [*(one._lookup(cls, depth + 1) for one in self._parts), *own])
+        own = [condition(cls, path, value, space) for path, value in self._conditions.items()]
+        return _combined(self._how, [*(one._lookup(cls, space, depth + 1) for one in self._parts), *own])
 
 
 def field_of(cls: type[Object], name: str) -> tuple[str, Codec]:
@@ -134,21 +135,27 @@ def is_test(cls: type[Object], name: str, rest: str) -> bool:
     return (name in cls._forms or _is_key(cls, name)) and (rest in _LOOKUPS or not _target_of(cls, name))
 
 
-def test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
-    """Its errors do not repeat a value for a secret field."""
+def condition(cls: type[Object], path: str, value: Any, space: str) -> _native.Lookup:
+    """Converts `path=value` for a query at `space`. Its errors do not repeat a value for a secret field."""
+    name, how = split(cls, path)
+    if not is_test(cls, name, how):
+        return _join(cls, name, how, value, space)
     try:
-        return _test(cls, name, how, for_each_run(value))
+        return _test(cls, name, how, read_once(value), space)
     except (TypeError, ValueError, ArithmeticError) as problem:
-        if isinstance(problem, Error) or how.partition("__")[0] not in (*_LOOKUPS, "date") or not (name in cls._forms and cls._forms[name].has_secret):
+        is_about_value = isinstance(problem, UnfitValue) or not isinstance(problem, Error)
+        if not is_about_value or how.partition("__")[0] not in (*_LOOKUPS, "date") or not (name in cls._forms and cls._forms[name].has_secret):
             raise
         kind = next((one for one in (TypeError, OverflowError) if isinstance(problem, one)), ValueError)
     path, needs = name if how == "exact" else f"{name}__{how}", "; it takes a list of values" * (how in ("in", "range"))
-    raise kind(f"where({path}={SECRET}): this {type(value).__name__} does not fit the field or the lookup{needs}")
+    raise as_bad_value(kind(f"where({path}={SECRET}): this {type(value).__name__} does not fit the field or the lookup{needs}"))
 
 
-def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
+def _test(cls: type[Object], name: str, how: str, value: Any, space: str) -> _native.Lookup:
     field, codec = field_of(cls, name)
     path, kind = name if how == "exact" else f"{name}__{how}", type_of(cls)
+    if how == "date__isnull" and (inside_optional(codec) or codec).name == "time":
+        how = "isnull"
     if how.partition("__")[0] == "date":
         return _test_of_days(cls, name, how.partition("__")[2] or "exact", value, path)
     if how not in _LOOKUPS:
@@ -166,15 +173,16 @@ def _test(cls: type[Object], name: str, how: str, value: Any) -> _native.Lookup:
         return _native.Lookup.test(kind, field, how, "s", [text(value, path)], False)
     if value is None and how in BOUNDS:
         raise TypeError(f"{path} is None, which cannot be compared; use where({name}=None), or leave it out")
-    values = _values_for(how, path, value)
+    target = cls if field != name else _target_of(cls, name)
+    values = keys_for(target, value, space) if target and how == "in" and hasattr(value, "_dunlin_source") else _values_for(how, path, value)
     if how == "range":
-        return _combined("all", [test(cls, name, "gte", values[0]), test(cls, name, "lte", values[1])])
+        return _combined("all", [_test(cls, name, "gte", values[0], space), _test(cls, name, "lte", values[1], space)])
     if how in BOUNDS and (number := as_number(codec, value)):
         return _native.Lookup.number(kind, field, how, *number)
-    if how == "in" and (field != name or _target_of(cls, name)):  # the rows of another query
-        values = [getattr(one, "key", one) if isinstance(one, tuple) else one for one in values]
-    if field != name:  # the key may also come as text, or as its object
-        values = [cls._dunlin_key_type(Reference(cls).to_native(one)) for one in values]
+    if field != name or name in cls._dunlin_referring:
+        values = checked([key_for(target, one, space) if target and hasattr(one, "_dunlin_of") else one for one in values], space)
+    if field != name:
+        values = [cls._dunlin_key_type(key) for key in map(Reference(cls).to_native, values)]
     natives = [_native_of(codec, path, one) for one in values]
     field = compared_as(cls, field) if how in BOUNDS else field
     return _native.Lookup.test(kind, field, how, codec.kind, natives, how == "exact" and value is None)
@@ -195,8 +203,6 @@ def _test_of_days(cls: type[Object], name: str, how: str, value: Any, path: str)
     field, codec = field_of(cls, name)
     if (inside_optional(codec) or codec).name != "time":
         raise TypeError(f"{path} needs a field with a datetime; for a date, leave out __date")
-    if how == "isnull":
-        return test(cls, name, how, value)
     return _native.Lookup.days(type_of(cls), field, how, [_day_of(path, one) for one in _values_for(how, path, value)])
 
 
@@ -228,13 +234,11 @@ def _require_utc_in_django(path: str, day: date) -> None:
 
 def _native_of(codec: Codec, path: str, value: object) -> object:
     try:
-        native = codec.to_native(value)
-        return native if type(native) is not int or 0 <= native < 2**63 else _native.decode(codec.kind, _native.encode(codec.kind, native))
-    except OverflowError:
-        raise OverflowError(f"where({path}=...): {shown(value)} is out of the range of this field") from None
-    except TypeError as e:
+        return codec.to_native(value)
+    except UnfitValue as problem:
+        why = f"{shown(value)} is out of the range of this field" if isinstance(problem, OverflowError) else problem
         advice = f"; for one of several values, use {path}__in" if isinstance(value, list | set) else ""
-        raise TypeError(f"where({path}=...): {e}{advice}") from None
+        raise error(problem.code, f"where({path}=...): {why}{advice}", type(problem)) from None
 
 
 def _child_of(cls: type[Object], name: str) -> tuple[type[Object], str]:
@@ -255,12 +259,9 @@ def _child_of(cls: type[Object], name: str) -> tuple[type[Object], str]:
     return found.popitem()[1]
 
 
-def _condition(cls: type[Object], path: str, value: object) -> _native.Lookup:
-    name, rest = split(cls, path)
-    if is_test(cls, name, rest):
-        return test(cls, name, rest, value)
+def _join(cls: type[Object], name: str, rest: str, value: object, space: str) -> _native.Lookup:
     target = _target_of(cls, name)
     other, field = (target, name) if target else _child_of(cls, name)
     rest, value = ("isnull", True) if rest == "exact" and value is None else (rest, value)
-    inner = _condition(other, f"pk__{rest}" if rest in _LOOKUPS and rest not in other._forms else rest, value)
+    inner = condition(other, f"pk__{rest}" if rest in _LOOKUPS and rest not in other._forms else rest, value, home_for(other, space))
     return _native.Lookup.join(type_of(cls if target else other), field, type_of(other), bool(target), inner)

@@ -62,7 +62,7 @@ def field(
 ) -> Any:
     """Says more of a field, as in `created: datetime = field(default_factory=now)`.
 
-    `default_factory` is called by `create`. With `cascade`, the object is erased with the target of this Ref. With
+    `default_factory` is called for each new object or element. With `cascade`, the object is erased with the target of this Ref. With
     `set_none`, the field becomes None then, and a Set of them loses that element. With `protect`, the target cannot be
     erased; both classes must be transactional.
 

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Mapping
 from types import MappingProxyType
+from typing import NoReturn
 
 from ._wording import in_python
 
@@ -22,7 +23,7 @@ class BadCall(Error, RuntimeError):
 
 
 class BadType(Error, TypeError):
-    """A class cannot be used as it is declared."""
+    """A class cannot be used as it is declared, or a field does not offer this change."""
 
     objects: Mapping[str, list[str]] = MappingProxyType({})
     """From `check_classes` for a folder or a backup: for each "Class.field", the keys of all objects that do not fit."""
@@ -30,6 +31,18 @@ class BadType(Error, TypeError):
 
 class BadValue(Error, ValueError):
     """A key, an option, an amount or another value is not valid."""
+
+
+class UnfitValue(BadValue):
+    """A type of values does not take this one. Its text does not name the field yet."""
+
+
+class WrongType(UnfitValue, TypeError):
+    pass
+
+
+class TooLarge(UnfitValue, OverflowError):
+    pass
 
 
 class TimedOut(Error, TimeoutError):
@@ -93,7 +106,7 @@ class Protected(_AboutObject):
 
 _CODES: dict[type[Error], tuple[str, ...]] = {
     BadCall: ("bad_call", "forked", "read_only", "not_indexed"),
-    BadType: ("bad_struct",),
+    BadType: ("bad_struct", "bad_operation"),
     BadValue: (
         "bad_name", "bad_option", "bad_token", "bad_amount", "bad_address", "out_of_bound", "not_utf8", "invalid_value",
     ),
@@ -121,6 +134,17 @@ def error(code: str, text: str, kind: type[Error] | None = None) -> Error:
         made.type = named[1]
         made.field = FIELD_NAMES.get((named[1], named[2]), named[2])
     return made
+
+
+def as_bad_value(problem: BaseException) -> BaseException:
+    """For an exception from the conversion of a value. The C++ half calls it too."""
+    kinds = {TypeError: WrongType, OverflowError: TooLarge, ValueError: UnfitValue, ArithmeticError: UnfitValue, RecursionError: UnfitValue}
+    kind = next((ours for usual, ours in kinds.items() if isinstance(problem, usual)), None)
+    return error("invalid_value", str(problem), kind) if kind and not isinstance(problem, Error) else problem
+
+
+def refuse_overflow(text: str) -> NoReturn:
+    raise as_bad_value(OverflowError(text))
 
 
 def error_for(message: bytes, subject: bytes) -> Error:

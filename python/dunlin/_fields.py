@@ -2,21 +2,41 @@
 
 import sys
 from datetime import UTC, datetime
-from typing import TYPE_CHECKING, Self, SupportsIndex
+from typing import TYPE_CHECKING, Any, Self, SupportsIndex
 
 from . import _native
-from ._arguments import Duration, amount_of, count_of, seconds, text, whole
+from ._arguments import Duration, amount_of, count_of, seconds, shown, whole
 from ._attempt import refuse_in_transaction
 from ._caller import is_adding
 from ._origins import origin, was_removed
 from ._plain import Marked, View
 from ._receipt import Receipt
 from ._snapshot import are_equal, snapshot
+from ._values import codec_of
 from ._waiting import Steps, twins
+
+_STRINGS = codec_of(str)
 
 
 def position(index: SupportsIndex, name: str = "index") -> int:
     return max(-sys.maxsize, min(index if type(index) is int else whole(index, name), sys.maxsize))
+
+
+def _edit(field: _native.Field, index: int, count: int, inserted: str) -> None:
+    field.edit_text(position(index), count_of(count, "count"), _STRINGS.encode(inserted).decode())
+
+
+def splice(of: Any, name: Any, index: int, count: int, inserted: str = "") -> None:
+    """Replaces `count` characters at `index` of a Text, without reading it. So a long text costs no more.
+
+    `of` is an object and `name` its field, or `of` is a Map, a List or a Tree of texts and `name` a key or a position.
+    """
+    if not hasattr(type(of), "_dunlin_part"):
+        raise TypeError(f'splice() takes the owner of a Text, as in splice(note, "body", ...), and got {shown(of)}')
+    kind, field = of._dunlin_part(name)
+    if kind not in ("text", "indexed<text>"):
+        raise TypeError(f"splice() edits a Text, and {shown(name)} has the type {kind}")
+    _edit(field, index, count, inserted)
 
 
 class Text(Marked, str):
@@ -54,7 +74,7 @@ class Text(Marked, str):
 
     def splice(self, index: int, count: int, inserted: str) -> None:
         """Replaces `count` characters at `index`."""
-        self._field.edit_text(position(index), count_of(count, "count"), text(inserted, "inserted"))
+        _edit(self._field, index, count, inserted)
 
     def insert(self, index: int, inserted: str) -> None:
         """Inserts a string before the character at `index`."""

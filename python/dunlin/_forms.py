@@ -1,26 +1,38 @@
 """Forms: for each type of field, its name in C++, and what reading and assigning do."""
 
+import functools
 import operator
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
 from . import _native
-from ._attempt import running
+from ._attempt import read_once, running
 from ._collections import List, Map, Presence, SecretList, SecretMap, SecretSet, Set
+from ._errors import as_bad_value
 from ._fields import BoundedCounter, Expiry, Text
 from ._keys import keys_of
 from ._origins import note_removal, origin, read_from, was_removed
-from ._plain import Popped, plain
+from ._plain import ExactTime, Popped, plain
+from ._references import Ref
 from ._secrets import is_copy_of, refuse_marker
 from ._snapshot import is_of, snapshot
-from ._values import Codec, Watched, codec_of, require
+from ._values import Codec, JsonCodec, Watched, codec_of, require
+
+_PARSED_MAX = 32  # Json fields whose last value is kept
 
 
-def _plain_but_objects(value: Any) -> Any:
-    if type(value) is list:
-        return list(map(_plain_but_objects, value))
-    return value if hasattr(type(value), "_forms") else plain(value)
+def _as_given(value: Any) -> Any:
+    """Like plain(), but objects, references and exact times stay, because their codec needs more than their value."""
+    if isinstance(value, Set | List):
+        return list(value)
+    return value if hasattr(type(value), "_forms") or isinstance(value, Ref | ExactTime | list | set) else plain(value)
+
+
+def _several(value: Any, kind: str) -> Any:
+    if isinstance(value, str | bytes) or not isinstance(value, Iterable):
+        raise as_bad_value(TypeError(f"a {kind} takes several values; put this one in a list"))
+    return read_once(value)
 
 
 class Form:
@@ -82,9 +94,13 @@ class Form:
                 return was.state()  # it also tells which values were never written
         return self._state_of(self.plain_of(value))
 
+    def first_state(self) -> Any:
+        """That of an element that is made without a value. None if it begins empty."""
+        return None
+
     def plain_of(self, value: Any) -> Any:
-        """Like plain(), but an object that is given for a reference stays an object."""
-        return _plain_but_objects(value) if self.codec and ' target "' in self.codec.name else plain(value)
+        """A copy without live views."""
+        return _as_given(value) if self.codec and not isinstance(self.codec, JsonCodec) else plain(value)
 
     def _state_of(self, value: Any) -> Any:
         return value
@@ -97,9 +113,7 @@ class SetForm(Form):
         super().__init__(f"set<{codec.name}>", lambda field: (SecretSet if self.has_secret else Set)(field, keys), "use add(), discard() or clear()")
 
     def _state_of(self, value: Any) -> Any:
-        if isinstance(value, str | bytes):
-            raise TypeError("a Set takes several values; put this one in a list")
-        return dict.fromkeys(map(self._keys.codec.to_native, value))
+        return dict.fromkeys(map(self._keys.codec.to_native, _several(value, "Set")))
 
 
 class MapForm(Form):
@@ -131,18 +145,21 @@ class ListForm(Form):
         super().__init__(f"list<{child.name}>", lambda field: (SecretList if self.has_secret else List)(field, element), "use extend() or clear()")
 
     def plain_of(self, value: Any) -> Any:
-        return list(map(self._child.plain_of, value)) if issubclass(type(value), list) else plain(value)
+        is_of_values = isinstance(value, List) and isinstance(self._element, Watched)
+        return list(map(self._child.plain_of, value)) if is_of_values or issubclass(type(value), list) else plain(value)
 
     def _state_of(self, value: Any) -> Any:
+        value = _several(value, "List")
         if isinstance(self._element, Watched):
             return list(map(self._element.to_native, value))
         return [(None, self._element.state_of(part)) for part in value]
 
 
 class ObjectForm(Form):
-    def __init__(self, name: str, read: Callable[[_native.Field], Any], members: dict[str, Form]) -> None:
+    def __init__(self, name: str, read: Callable[[_native.Field], Any], members: dict[str, Form], complete: Callable[[Iterable[str]], dict[str, object]] = lambda _: {}) -> None:
+        """`complete` takes the names of the given fields, and returns values for some others."""
         super().__init__(name, read, "assign to its fields")
-        self._members = members
+        self._members, self._complete = members, complete
         self.has_secret = any(one.has_secret for one in members.values())
 
     def plain_of(self, value: Any) -> Any:
@@ -158,15 +175,18 @@ class ObjectForm(Form):
                 if name in value and is_copy_of(member.read(was.member(name)), value[name]):
                     unchanged[name] = was.member(name).state()
             value = {name: part for name, part in value.items() if name not in unchanged}
-        return self._state_of(self.plain_of(value)) | unchanged
-
-    def _state_of(self, value: Any) -> Any:
+        value = self.plain_of(value)
         require(value, Mapping)
         for name in value.keys() - self._members.keys():
-            raise TypeError(f"a {self.name} has no field {name!r}")
+            raise as_bad_value(TypeError(f"a {self.name} has no field {name!r}"))
+        value = {**value, **self._complete(value.keys() | unchanged.keys())}
         for name, part in value.items():
             refuse_marker(self.name, name, part, is_secret=self._members[name].has_secret)
-        return {name: form.state_of(value[name]) if name in value else None for name, form in self._members.items()}
+        return {name: form.state_of(value[name]) if name in value else unchanged.get(name) for name, form in self._members.items()}
+
+    def first_state(self) -> Any:
+        state = self.state_of({})
+        return state if any(part is not None for part in state.values()) else None
 
 
 class ExpiryForm(Form):
@@ -192,10 +212,6 @@ class CounterForm(Form):
         return field().count_of(state or 0)
 
     def assign(self, field: _native.Field, value: Any) -> None:
-        if running():  # a transaction has no concurrent additions
-            count = field.count()
-            count += self._state_of(value) - count
-            value = count
         field.store_count(value)
 
     def _state_of(self, value: Any) -> Any:
@@ -234,8 +250,16 @@ class TextForm(Form):
 
     def _state_of(self, value: Any) -> Any:
         require(value, str)
-        value.encode()  # names a lone surrogate
+        try:
+            value.encode()
+        except UnicodeError as problem:  # a lone surrogate
+            raise as_bad_value(problem) from None
         return value
+
+
+@functools.lru_cache(_PARSED_MAX)
+def _last_parsed(_identity: int) -> list[tuple[str | None, object]]:
+    return [(None, None)]
 
 
 class ValueForm(Form):
@@ -253,6 +277,18 @@ class ValueForm(Form):
         # The C++ half knows no default for an element, so only the state tells an empty one from a stored zero.
         needs_state = default is None and codec.needs_default and codec.empty is not None
         super().__init__(name, lambda field: watched.from_native(field.state() if needs_state else field.get()))
+        if type(codec) is JsonCodec:
+            self.read = self._read_json
+
+    def _read_json(self, field: _native.Field) -> Any:
+        """Comparing the text takes a thousandth of the time that parsing it would."""
+        last = _last_parsed(field.identity())
+        text, value = last[0]
+        if text is None or type(field) is not _native.Field or not field.has_text(text):
+            text = field.get()
+            value = self.watched.from_native(text)
+            last[0] = text, value
+        return value
 
     def declaration(self) -> str:
         return super().declaration() + ("" if self._default is None else f" = {self._default}")
@@ -267,7 +303,8 @@ class ValueForm(Form):
         return True
 
     def state_of(self, value: Any) -> Any:
-        return self.watched.assigned(value)
+        native, codec = self.watched.assigned(value), self.watched.codec
+        return (native,) if isinstance(codec, JsonCodec) and self._default is None and value == codec.blank() else native
 
 
 class EphemeralForm(Form):

@@ -117,7 +117,7 @@ def _is_from_own_page(request: _Request) -> bool:
 def _codec_of(form: Form) -> Codec | None:
     """Of the value of a field, or of the elements of a set or a list."""
     codec = form._element if isinstance(form, ListForm) else form.codec
-    codec = codec._of if isinstance(codec, Watched) else codec
+    codec = codec.codec if isinstance(codec, Watched) else codec
     return (inside_optional(codec) or codec) if isinstance(codec, Codec) else None
 
 
@@ -173,7 +173,7 @@ def _filling(form: Form, path: str, value: Any) -> Iterator[tuple[str, str, obje
     elif isinstance(form, ListForm):
         for position, part in enumerate(value):
             if isinstance(form._element, Watched):
-                yield "push_back", path, _json_of(form._element._of, part)
+                yield "push_back", path, _json_of(form._element.codec, part)
             else:
                 yield "push_back", path, None
                 yield from _filling(form._element, f"{path}/{position}", part)
@@ -223,7 +223,7 @@ def _values_in(cls: type[Object], body: bytes) -> Iterator[tuple[str, Codec, obj
             first, *rest = one["path"].removeprefix("/").split("/")
             name = names.get(first.partition(":")[0], "")
             form, value = _form_at(cls._forms.get(name), rest), one.get("value")
-            codec = form.codec if isinstance(form, Form) else form
+            codec = form and form.codec
             if isinstance(form, Watched) and one["op"] == "insert":
                 value = value["value"]
             if codec and one["op"] in ("set", "insert", "push_back"):

@@ -8,12 +8,13 @@ import contextlib
 import dataclasses
 import functools
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from . import _native
 from ._caller import warn
 from ._errors import BadValue
+from ._plain import plain
 from ._references import key_of
 from ._snapshot import Snapshot
 from ._values import SURELY_FITS, Codec, Reference
@@ -49,6 +50,9 @@ class Keys:
 
     def size(self, field: _native.Field) -> int:
         return field.size()
+
+    def each(self, field: _native.Field) -> Iterator[Any]:
+        return iter(field.values()) if self._is_plain else iter([self.codec.from_native(one) for one in field.values()])
 
     def listed(self, field: _native.Field, natives: Iterable[object]) -> dict[object, Any]:
         """The value for each of all the natives of a field, and each value only once."""
@@ -94,12 +98,14 @@ class _AliasedKeys(Keys):
     def __init__(self, codec: Codec, is_map: bool) -> None:
         super().__init__(codec)
         self._is_map = is_map
-        self._layout = codec.layout("") if codec.structs else None
         self._aliases = functools.lru_cache(_FIELDS_MAX)(_Aliases)
 
     def size(self, field: _native.Field) -> int:
         usual_of = self._searched(field).tables[0]
         return len({usual_of.get(native, native) for native in field.values()}) if usual_of else field.size()
+
+    def each(self, field: _native.Field) -> Iterator[Any]:
+        return iter(self.listed(field, field.values()).values())
 
     def listed(self, field: _native.Field, natives: Iterable[object]) -> dict[object, Any]:
         values = super().listed(field, natives)
@@ -121,9 +127,9 @@ class _AliasedKeys(Keys):
 
     def _searched(self, field: _native.Field) -> _Aliases:
         known = self._aliases(field.identity())
-        if self._layout and time.monotonic() >= known.next_search:
+        if self.codec.structs and time.monotonic() >= known.next_search:
             size, usual_of = field.size(), known.tables[0]
-            new = [native for native in field.strays(self._layout) if native not in usual_of]
+            new = [native for native in field.strays(self.codec) if native not in usual_of]
             self._learn(field, known, super().listed(field, new))
             if size > _ALWAYS_SEARCHED:
                 known.next_search = time.monotonic() + size * _PAUSE_PER_ELEMENT
@@ -133,7 +139,7 @@ class _AliasedKeys(Keys):
         new = {}
         for native, value in values.items():
             with contextlib.suppress(*_NO_SUCH_VALUE):
-                if native not in known.tables[0] and (usual := self.codec.sought(value)) != native:
+                if native not in known.tables[0] and (usual := self.codec.sought(plain(value))) != native:
                     new[native] = usual
         if not new:
             return

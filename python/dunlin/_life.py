@@ -43,6 +43,11 @@ _described: weakref.WeakSet["Life"] = weakref.WeakSet()
 _is_testing = False
 
 
+def is_testing() -> bool:
+    """True inside of `fresh_nodes`."""
+    return _is_testing
+
+
 def _running_here() -> list["Life"]:
     return _running.setdefault(os.getpid(), [])
 
@@ -436,10 +441,10 @@ def _stop_before_death() -> None:
         _native.note_last_stop(True)
 
 
-def _begin_anew(*, is_testing: bool) -> None:
+def _begin_anew(*, for_tests: bool) -> None:
     global _is_testing
     _stop_all()
-    _is_testing = is_testing
+    _is_testing = for_tests
     for life in list(_described):
         life.allow_start()
 
@@ -448,16 +453,17 @@ def _begin_anew(*, is_testing: bool) -> None:
 def fresh_nodes() -> Iterator[None]:
     """For a test. Inside, each node of this process begins empty, and has neither a folder nor peers.
 
-    It stops the nodes that run, before and afterwards. They start again at their next use.
+    It stops the nodes that run, before and afterwards. They start again at their next use. The first run of each
+    transaction is thrown away, so that a function which cannot be repeated fails its test.
     """
     was_testing = _is_testing
-    _begin_anew(is_testing=True)
+    _begin_anew(for_tests=True)
     variables = {name: os.environ.pop(name) for name in list(os.environ) if name.startswith("DUNLIN_")}
     try:
         yield
     finally:
         os.environ.update(variables)
-        _begin_anew(is_testing=was_testing)
+        _begin_anew(for_tests=was_testing)
 
 
 @atexit.register

@@ -13,7 +13,7 @@ from uuid import UUID
 
 from . import _native
 from ._arguments import SECRET, shown, text
-from ._attempt import for_each_run, running
+from ._attempt import running
 from ._caller import warn
 from ._collections import List, Map, Presence, Set
 from ._declarations import (
@@ -26,7 +26,7 @@ from ._declarations import (
     take_limits,
     target_of,
 )
-from ._errors import FIELD_NAMES, Error, NotFound, error
+from ._errors import FIELD_NAMES, NotFound, error
 from ._fields import BoundedCounter, Expiry, Text
 from ._forms import (
     BoundedCounterForm,
@@ -42,9 +42,9 @@ from ._forms import (
     TextForm,
     ValueForm,
 )
+from ._located import has_references, in_space
 from ._origins import (
-    MAY_HAVE_TARGETS,
-    check_target_spaces,
+    home_of,
     keep_frozen,
     name_of_space,
     note_removal,
@@ -52,11 +52,12 @@ from ._origins import (
     read_from,
 )
 from ._places import Place
-from ._plain import Secrets, View, plain, secrets_wanted, without_secrets
+from ._plain import Secrets, View, secrets_wanted, without_secrets
 from ._pydantic import schema_of
-from ._references import Later, Ref, refs_to, typed_key
+from ._references import Later, Ref, ref_to, typed_key
 from ._secrets import MARKER, refuse_marker
 from ._snapshot import are_equal
+from ._table import Table, unreadable
 from ._transactional import InTransactions, redirect_fields, stands_for_itself
 from ._tree import Tree, TreeForm
 from ._values import (
@@ -65,7 +66,6 @@ from ._values import (
     SEARCHABLE,
     UNIQUE,
     codec_of,
-    is_strict,
     warn_of_marks,
 )
 
@@ -101,30 +101,6 @@ class ShardedSpace(Protocol):
     def _adopt(self, cls: "type[Object]") -> None: ...
 
 
-def refusal_of(cls: "type[Object]", name: str, value: object, problem: Exception) -> Exception:
-    """The error for a value that a field does not take, with the name of that field."""
-    is_secret = cls._forms[name].has_secret
-    is_usual = type(problem) in (TypeError, OverflowError, ValueError)
-    if isinstance(problem, Error) or not (is_usual or is_secret):
-        return problem
-    why = f"this {type(value).__name__} does not fit the field" if is_secret else problem
-    return (type(problem) if is_usual else ValueError)(f"{cls.__name__}.{name} = {SECRET if is_secret else shown(value)}: {why}")
-
-
-def _unreadable(of: "Object", name: str, problem: Exception) -> Exception:
-    """For a stored value that a validator or a `convert` of the program refuses. The error keeps its class."""
-    if isinstance(problem, Error) or is_strict():
-        return problem
-    where = f"{type(of).__name__}.{name} of the key {key(of)!r} has a stored value that the program refuses"
-    if of._forms[name].has_secret:
-        return error("invalid_value", where)
-    if type(problem) in (ValueError, TypeError, AssertionError):
-        problem.args = (f"{where}: {problem}",)
-    else:
-        problem.add_note(where)
-    return problem
-
-
 class _Member:
     __slots__ = ("form", "name")
 
@@ -132,28 +108,30 @@ class _Member:
         self.name = name
         self.form = form
 
+    def _form_in(self, instance: "Object") -> Form:
+        return in_space(self.form, home_of(instance)) if self.name in instance._dunlin_referring else self.form
+
     def __get__(self, instance: "Object | None", owner: type | None = None) -> Any:
         if instance is None:
             return self
         try:
-            value = self.form.read(instance._field.member(self.name))
+            value = self._form_in(instance).read(instance._field.member(self.name))
         except Exception as problem:  # noqa: BLE001
-            raise _unreadable(instance, self.name, problem) from None
+            raise unreadable(instance, self.name, problem) from None
         _native.require_not_gone(instance)
         return read_from(instance, value) if self.form.has_origin else value
 
     def __set__(self, instance: "Object", value: object) -> None:
         if value is MARKER or self.form.has_secret:
             refuse_marker(type(instance).__name__, self.name, value, is_secret=self.form.has_secret)
-        if isinstance(value, MAY_HAVE_TARGETS) and isinstance(space := origin(instance)[0], _native.Space):
-            check_target_spaces(type(instance), self.name, space, value)
         try:
-            self.form.assign(instance._field.member(self.name), value)
+            self._form_in(instance).assign(instance._field.member(self.name), value)
         except (TypeError, OverflowError, ValueError) as problem:
-            raise refusal_of(type(instance), self.name, value, problem) from None
+            raise instance._dunlin_table.refusal(self.name, value, problem) from None
 
     def __delete__(self, instance: "Object") -> None:
-        _native.keep_existing(instance)
+        if not instance._dunlin_transactional:  # its life keeps it
+            _native.keep_existing(instance)
         field = instance._field.member(self.name)
         field.erase()
         note_removal(field)
@@ -181,16 +159,16 @@ class _TransactionalMember(_Member):
                 f"'{type(instance).__name__}' is transactional; assign to '{self.name}' in a method with @dunlin.method or in "
                 f"node.transact(function), or call node.update(object, {self.name}=...)",
             )
-        _Member.__set__(self, instance, for_each_run(value))
+        _Member.__set__(self, instance, value)
 
 
 class _ValueMember(_native.ValueMember):
-    """Its base reads it, with `from_native`. It calls `read` for a copy of an object."""
+    """Its base reads it, with `from_native`. It calls `read` for a copy of an object, and for a Ref outside of `main`."""
 
     __slots__ = ("_general", "from_native", "read")
 
-    def __init__(self, of: _native.Type, name: str, form: ValueForm) -> None:
-        super().__init__(of, name, form.watched.is_constant)
+    def __init__(self, of: "type[Object]", name: str, form: ValueForm) -> None:
+        super().__init__(type_of(of), name, form.watched.codec.is_constant, name in of._dunlin_referring)
         self._general = _Member(name, form)
         self.from_native = form.watched.shortest_from_native()
         self.read = self._general.__get__
@@ -228,7 +206,7 @@ class _ConvertedMember(_Member):
             return self._convert(self._was.from_native(old))
         except Exception as problem:  # noqa: BLE001
             assert instance is not None
-            raise _unreadable(instance, self.name, problem) from None
+            raise unreadable(instance, self.name, problem) from None
 
 
 # The class keywords that must not get lost on their way to Object, and where it notes each.
@@ -275,12 +253,14 @@ class Object(View, metaclass=_ObjectClass):
     _forms: ClassVar[dict[str, Form]] = {}
     # Any other name may belong to the subclass, so each further one begins with `_dunlin_`.
     _dunlin_declared: ClassVar[dict[str, Declared]] = {}
+    _dunlin_table: ClassVar[Table]
     _dunlin_erase_wins: ClassVar[bool] = False
     _dunlin_transactional: ClassVar[bool] = False
     _dunlin_own_field: _native.Field  # the same as `_field`, unless a transaction shows its private copy there
     _dunlin_place: ClassVar[Place] = Place()
     _dunlin_validates: ClassVar[bool] = False
     _dunlin_has_secret: ClassVar[bool] = False
+    _dunlin_referring: ClassVar[frozenset[str]] = frozenset()  # the fields that can have a Ref, at any depth
     _dunlin_key: ClassVar[str] = ""  # the name of its Key
     _dunlin_key_type: ClassVar[type] = str
     _dunlin_key_sequence: ClassVar[bool] = False
@@ -312,6 +292,7 @@ class Object(View, metaclass=_ObjectClass):
         has_lives = bool(erase_wins) or cls._dunlin_transactional or any(base._dunlin_erase_wins for base in bases)
         cls._dunlin_erase_wins = has_lives or any(one.on_erase() and not _is_set(hints[field]) for field, one in cls._dunlin_declared.items())
         cls._forms = _forms_of(cls, hints, structs)
+        cls._dunlin_referring = frozenset(field for field, hint in hints.items() if has_references(hint))
         has_unique = any(form.rules.startswith(" unique") for form in cls._forms.values())
         cls._dunlin_erase_wins = cls._dunlin_erase_wins or has_unique
         cls._dunlin_has_secret = any(form.has_secret for form in cls._forms.values())
@@ -327,17 +308,19 @@ class Object(View, metaclass=_ObjectClass):
             redirect_fields(cls)
         whole = [("", word) for word in words]
         cls._type = _native.Type(cls._name, declared + whole, list(map(type_of, structs.values()))) if declared else None
+        if cls._type:
+            cls._dunlin_table = Table(cls)
         for field, form in cls._forms.items():
             is_value = isinstance(form, ValueForm) and not (form.codec and form.codec.has_validator)
             if cls._dunlin_transactional and not cls._dunlin_declared[field].convert:
-                direct = _ValueMember(type_of(cls), field, form) if isinstance(form, ValueForm) and is_value else None
+                direct = _ValueMember(cls, field, form) if isinstance(form, ValueForm) and is_value else None
                 setattr(cls, field, _TransactionalMember(field, form, direct))
             elif isinstance(form, CounterForm):
                 setattr(cls, field, _CounterMember(type_of(cls), field))
             elif cls._dunlin_declared[field].convert:
                 setattr(cls, field, _ConvertedMember(field, form, cls._dunlin_declared[field]))
             elif isinstance(form, ValueForm) and is_value:
-                setattr(cls, field, _ValueMember(type_of(cls), field, form))
+                setattr(cls, field, _ValueMember(cls, field, form))
             else:
                 setattr(cls, field, _Member(field, form))
             _native.share_between_threads(vars(cls)[field])
@@ -368,6 +351,11 @@ class Object(View, metaclass=_ObjectClass):
             return are_equal(self._field, other._field)
         return (self._name, key(self)) == (other._name, key(other)) and name_of_space(origin(self)[0]) == name_of_space(origin(other)[0])
 
+    def _dunlin_part(self, name: str) -> tuple[str, _native.Field]:
+        if name not in self._forms:
+            raise TypeError(f"'{type(self).__name__}' has no field {shown(name)}")
+        return self._forms[name].name, self._field.member(name)
+
     def __hash__(self) -> int:
         return hash(_own_key(self)) if _is_whole(self) else self._field.identity()
 
@@ -378,23 +366,10 @@ class Object(View, metaclass=_ObjectClass):
 
     def _dunlin_plain_copy(self) -> dict[str, Any]:
         state = self._field.state() or {}
-        wanted = secrets_wanted.get()
-
-        def read(name: str, form: Form) -> Any:
-            if wanted is Secrets.MARKED and self._dunlin_declared[name].secret:
-                return MARKER
-            if self._dunlin_declared[name].convert:
-                return plain(getattr(self, name))
-            try:
-                return plain(form.read_state(functools.partial(self._field.member, name), state.get(name)))
-            except Exception as problem:  # noqa: BLE001
-                raise _unreadable(self, name, problem) from None
-
         _native.require_not_gone(self)
-        copy = {self._dunlin_key: _own_key(self)} if self._dunlin_key else {}
-        for name, form in self._forms.items():
-            if not (wanted is Secrets.LEFT_OUT and self._dunlin_declared[name].secret):
-                copy[name] = read(name, form)
+        copy = self._dunlin_table.add_copies(self, state, {self._dunlin_key: _own_key(self)} if self._dunlin_key else {})
+        if self._dunlin_has_secret and secrets_wanted.get() is Secrets.LEFT_OUT:
+            return {name: value for name, value in copy.items() if value is not MARKER}
         return copy
 
     def __repr__(self) -> str:
@@ -609,7 +584,7 @@ def _forms_of(cls: type[Object], hints: dict[str, Any], structs: dict[str, type[
         has_default = declared.default is not NO_DEFAULT or declared.default_factory or declared.required
         if not has_default and form.is_value and form.codec and form.codec.needs_default:
             warn(
-                f"'{cls.__name__}.{name}' reads as {form.codec.decode(b'', '')!r} until it is written; "
+                f"'{cls.__name__}.{name}' reads as {form.codec.blank()!r} until it is written; "
                 "give it a default with '=', or add '| None'"
             )
     return forms
@@ -712,7 +687,7 @@ def _element_form(cls: type[Object], structs: dict[str, type[Object]]) -> Form:
                 f"'{cls.__name__}.{name}' is not indexed in the elements of a Map or a List; queries find only objects"
             )
     structs[cls._name] = cls
-    return ObjectForm(cls._name, cls._of, cls._forms)
+    return ObjectForm(cls._name, cls._of, cls._forms, cls._dunlin_table.first_values_of_element)
 
 
 def require_object(given: object, call: str) -> None:
@@ -742,7 +717,7 @@ def key(of: Object) -> str:
 def ref(to: Stored) -> Ref[Stored]:
     """Its key, as a field of the type Ref has it."""
     require_object(to, "ref")
-    return refs_to(type(to))(key(to))
+    return ref_to(type(to), key(to), home_of(to))
 
 
 def snapshot(of: Stored) -> Stored:

@@ -16,9 +16,8 @@ from typing import Any
 
 from . import _native
 from ._attempt import running
-from ._errors import error
-from ._plain import View
 
+MAIN = "main"
 _REMEMBERED_MAX = 1024
 _UNKNOWN = (None, 0)
 _FROZEN = -1  # in place of the time of reading
@@ -48,25 +47,11 @@ def name_of_space(space: _native.Space | None) -> str:
     return "" if not space or "#" in space.name() else space.name()
 
 
-MAY_HAVE_TARGETS = View, set, frozenset, list, tuple
-
-
-def check_target_spaces(cls: Any, name: str, space: _native.Space | None, value: Any) -> None:
-    """Refuses objects of other spaces for a field with an erase rule, which would follow the same key in this space."""
-    if name in cls._dunlin_declared and cls._dunlin_declared[name].on_erase():
-        here = name_of_space(space) or "main"
-        for one in [value] if isinstance(value, View) else value:
-            if isinstance(home := origin(one)[0], _native.Space) and here != (name_of_space(home) or "main"):
-                raise error("bad_call", f"{cls.__name__}.{name}: this {type(one).__name__} is not an object of the space '{here}'")
-
-
-def check_new_element(view: Any, value: View) -> None:
-    """The same for a value that is added to a set."""
-    owner = origin(view)[0]
-    if isinstance(space := origin(owner)[0], _native.Space):
-        for name, declared in owner._dunlin_declared.items():
-            if declared.on_erase() and owner._field.member(name).identity() == view._field.identity():
-                check_target_spaces(type(owner), name, space, value)
+def home_of(value: object) -> str:
+    """The name of the space of an object, of a part of one, or of a native space. All shards count as `main`."""
+    while value is not None and not isinstance(value, _native.Space):
+        value = origin(value)[0]
+    return name_of_space(value) or MAIN
 
 
 def keep_frozen(parent: object, value: Any) -> Any:

@@ -4,7 +4,8 @@ import enum
 import functools
 import importlib
 from contextvars import ContextVar
-from typing import Any, NoReturn
+from datetime import datetime, time, timedelta
+from typing import Any
 
 from . import _native
 
@@ -18,9 +19,12 @@ class Secrets(enum.Enum):
 
 
 secrets_wanted: ContextVar[Secrets] = ContextVar("dunlin.secrets", default=Secrets.INCLUDED)
+_OWN_TYPES = frozenset((str, int, float, bool, type(None)))
 
 
 def plain_with(wanted: Secrets, value: Any) -> Any:
+    if getattr(type(value), "_dunlin_has_secret", None) is False:  # an object
+        return value._dunlin_plain_copy()
     before = secrets_wanted.set(wanted)
     try:
         return plain(value)
@@ -36,15 +40,19 @@ def without_secrets(value: Any) -> Any:
 def plain(value: Any) -> Any:
     """The copy for this package itself. It has the secret fields, unless it is a part of a copy without them."""
     kind = type(value)
+    if kind in _OWN_TYPES:
+        return value
     if issubclass(kind, View):
         return value._dunlin_plain_copy()
-    if kind in (dict, _PoppedDict, _FrozenDict):
+    if kind is dict or (issubclass(kind, Marked) and issubclass(kind, dict)):
         return {key: plain(element) for key, element in value.items()}
-    if kind in (list, _PoppedList, _FrozenList):
+    if kind is list or (issubclass(kind, Marked) and issubclass(kind, list)):
         return [plain(element) for element in value]
+    if issubclass(kind, ExactTime):
+        return value._dunlin_rounded()
     if issubclass(kind, set):
-        return {plain(element) if isinstance(element, Marked) else element for element in value}
-    if issubclass(kind, bool | enum.Enum):
+        return {plain(element) if isinstance(element, Marked | ExactTime) else element for element in value}
+    if issubclass(kind, enum.Enum):
         return value
     if issubclass(kind, Marked) and hasattr(kind, "_dunlin_key"):  # a Ref
         return value._dunlin_key()
@@ -119,34 +127,35 @@ def popped(value: object, form: object, field: _native.Field) -> Any:
     return marked
 
 
-def _refuse_change(*_: object, **__: object) -> NoReturn:
-    raise TypeError(
-        "a change inside a Json would be lost; change a copy made with dunlin.plain(), and assign the copy to the field"
-    )
+class ExactTime:
+    """A time that was stored with nanoseconds. It gives them back to dunlin, but its copies and its sums lack them."""
+
+    _dunlin_exact: object = None  # for python/native/codec.cpp
+
+    def _dunlin_rounded(self) -> Any:
+        base: Any = type(self).__bases__[1]
+        return base(*base.__reduce__(self)[1])
+
+    def __reduce_ex__(self, how: Any) -> Any:
+        return self._dunlin_rounded().__reduce_ex__(how)
+
+    def __repr__(self) -> str:
+        return repr(self._dunlin_rounded())
 
 
-class _FrozenDict(Marked, dict[str, Any]):
-    __slots__ = ()
-    __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = update = _refuse_change
+_EXACT = {base: type(base.__name__, (ExactTime, base), {}) for base in (datetime, time, timedelta)}
 
 
-class _FrozenList(Marked, list[Any]):
-    __slots__ = ()
-    __setitem__ = __delitem__ = __iadd__ = __imul__ = _refuse_change
-    append = clear = extend = insert = pop = remove = reverse = sort = _refuse_change
-
-
-def frozen(value: object) -> object:
-    """For what `json.loads` gives."""
-    if isinstance(value, dict):
-        return _FrozenDict({key: frozen(part) for key, part in value.items()})
-    return _FrozenList(map(frozen, value)) if isinstance(value, list) else value
+def exact_time(value: Any, exact: object) -> object:
+    made = _EXACT[type(value)](*value.__reduce__()[1])
+    made._dunlin_exact = exact
+    return made
 
 
 def _teach_yaml(representer: Any) -> None:
     """PyYAML knows only the classes that are registered. Its subclasses may have tables of their own."""
     if "yaml_multi_representers" in vars(representer):
-        for kind in (View, Marked, _native.Counter):
+        for kind in (View, Marked, ExactTime, _native.Counter):
             representer.add_multi_representer(kind, lambda dumper, value: dumper.represent_data(without_secrets(value)))
     for subclass in representer.__subclasses__():
         _teach_yaml(subclass)

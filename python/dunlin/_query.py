@@ -1,6 +1,7 @@
 """Queries: lists, counts, selects and orders the objects of a type."""
 
 import dataclasses
+import functools
 import inspect
 import itertools
 import json
@@ -25,13 +26,14 @@ from ._arguments import count_of, require_argument, shown, text
 from ._attempt import Scope, in_transaction, origin_in, running
 from ._caller import warn
 from ._collections import Set
-from ._conditions import BOUNDS, Q, compared_as, field_of
-from ._errors import error
+from ._conditions import BOUNDS, Q, compared_as, condition, field_of
+from ._errors import BadValue, error
 from ._fields import BoundedCounter
+from ._located import checked, located
 from ._loops import Loop, Pages, Seen
 from ._object import Object, declare_followers, type_of
 from ._origins import name_of_space
-from ._references import AnyKey, Ref, key_of, key_text, typed_key
+from ._references import AnyKey, home_for, key_for, key_of, typed_key
 from ._totals import LaterTotal, count_all
 from ._values import Codec, as_number, stored_native
 from ._waiting import Steps, await_, twins, wait
@@ -43,7 +45,6 @@ V = TypeVar("V")
 _PAGE = 1000  # of an iteration
 _RANDOM_KEYS = range(10**15, 2**53)  # as in new_key_for(), lib/service/rules/write.cpp
 _HALVES = {"range": ("gte", "lte"), "date__range": ("date__gte", "date__lte")}
-_DAY_BOUNDS = tuple(f"date__{how}" for how in BOUNDS)
 
 _Native = _native.Query
 _Make: TypeAlias = Callable[[], Steps[_native.Query]]
@@ -164,9 +165,10 @@ class Source(Generic[T]):
     has_subquery: bool = False  # so each read needs a new native query
     expects_sequence: bool = False  # the program orders by integer keys, probably to get the newest or the oldest
 
-    def __init__(self, cls: type[T], scope: Callable[[], Steps[Scope]]) -> None:
+    def __init__(self, cls: type[T], scope: Callable[[], Steps[Scope]], space: str) -> None:
         self.cls = cls
         self.scope = scope
+        self.space = home_for(cls, space)  # of its keys and references
 
     def check_keys(self, keys: Iterable[str]) -> None:
         """Keys that the program has chosen, such as years, may well have a meaningful order."""
@@ -192,6 +194,11 @@ class _Selection(Generic[T]):
     def __init__(self, source: Source[T], changes: tuple[_Change, ...] = ()) -> None:
         self._source = source
         self._changes = changes
+
+    @property
+    def _dunlin_source(self) -> Source[T]:
+        """`keys_for` knows a query by this."""
+        return self._source
 
     @overload
     def where(self, /, **conditions: object) -> "Query[T]": ...
@@ -232,7 +239,7 @@ class _Selection(Generic[T]):
         if not (others or joins):
             return narrowed
         rest = Q(*others, **joins)
-        return query._with_subquery(lambda: rest._lookup(cls)) if rest._has_value(_Selection) else query._with_expression(rest._lookup(cls))
+        return query._with_expression(rest)
 
     def exclude(self, /, *others: Q, **conditions: object) -> "Query[T]":
         """Selects the objects that `where` would leave out. As in Django, `exclude(year=2020)` keeps those with None."""
@@ -292,13 +299,15 @@ class _Selection(Generic[T]):
         loop: Any = self
         if isinstance(sought, tuple):
             return any(row == sought for row in loop)
-        name = key_of(sought) if isinstance(sought, Object) else key_text(cls, sought)
-        if not (name and isinstance(name, str)) or (isinstance(sought, Ref) and not issubclass(cls, sought.target())):
+        try:
+            name = key_for(cls, sought, source.space)
+        except (TypeError, BadValue):
             return False
         if source.skip or source.after or source.limit is not None:
-            found = next((one for one in self.objects() if key_of(one) == str(name)), None)
+            found = next((one for one in self.objects() if key_of(one) == name), None)
         else:
-            found = self._with_expression(_native.Lookup.test(type_of(cls), "$key", "exact", "s", [str(name)], False)).first()
+            test = _native.Lookup.test(type_of(cls), "$key", "exact", "s", [name], False)
+            found = self._joining((_Native.where, (test,))).first() if name else None
         return found == sought if isinstance(sought, Object) else found is not None
 
     def _part(self, at: slice) -> "Query[T]":
@@ -315,7 +324,7 @@ class _Selection(Generic[T]):
 
     def _converted(self, page: _Page, total: LaterTotal | None = None) -> Rows:
         source = self._source
-        rows = _rows(source.codecs, page[0])
+        rows = _rows(source, page[0])
         if source.expects_sequence:
             source.check_keys(row.key for row in rows)
         rows.has_more = page[1] + len(rows) < page[2]
@@ -394,7 +403,7 @@ class _Selection(Generic[T]):
         read = _reader_of(tuple(of for _, of in groups))
         rows = yield (yield from self._make()).aggregate(compared_as(cls, name), [one for one, _ in groups])
         found = {(read(group),) if is_tuple and len(groups) == 1 else read(group): aggregate_of(codec, sums) for group, *sums in rows}
-        return found if groups else found[None]
+        return located(found if groups else found[None], self._source.space)
 
     def _part_of_aggregate(self, part: str, field: object, by: object) -> Steps[Any]:
         name = self._name_of(field)
@@ -409,7 +418,7 @@ class _Selection(Generic[T]):
         cls = self._source.cls
         name, codec = field_of(cls, self._name_of(field))
         found = yield (yield from self._make()).extreme(compared_as(cls, name), part == "max")
-        return codec.from_native(found[0]) if found else None
+        return located(codec.from_native(found[0]), self._source.space) if found else None
 
     def _sum(self, field: object, *, by: object = None) -> Steps[Any]:
         """That part of `aggregate`. It is 0 without values."""
@@ -434,24 +443,24 @@ class _Selection(Generic[T]):
         callers may both find an object, and both change it. So there it raises BadCall if the query names one object, by
         its key or a Unique value, and tests one of these fields.
         """
-        return self._write_each("update", _rules.states_for_update(self._source.cls, fields), fields)
+        return self._write_each("update", fields)
 
     def _erase(self) -> Steps[int]:
         """Erases each selected object, and returns their number. It tests them as `update` does."""
-        return self._write_each("erase", {}, {})
+        return self._write_each("erase", {})
 
-    def _write_each(self, how: str, states: dict[str, Any], values: dict[str, object]) -> Steps[int]:
+    def _write_each(self, how: str, values: dict[str, object]) -> Steps[int]:
         query, scope, count = (yield from self._make()), (yield from self._source.scope()), 0
-        _rules.check_targets(self._source.cls, scope, values)
+        states = _rules.values_for(self._source.cls, scope, values)
         selection = query.selection(f"{how}()")
-        if states:
-            _native.refuse_checked_update(type_of(self._source.cls), states, query)
+        if values:
+            _native.refuse_checked_update(states, query)
         if not _native.is_in_atomic():  # a view may show a page, and then change all objects that it selects
             yield from count_all(of=self._source.cls)
         if self._source.may_join and not (running() or _native.is_in_atomic()):
             if how == "erase" and (space := origin_in(scope)):
                 declare_followers(self._source.cls, space)
-            if (at_once := (yield _native.write_selected(scope, type_of(self._source.cls), how, states, query))) is not None:
+            if (at_once := (yield _native.write_selected(scope, how, states, query))) is not None:
                 return int(at_once)
         while fields := (yield query.next_selected(selection)):
             rows = [(one.key(), states, _native.life(one)) for one in fields]
@@ -476,7 +485,7 @@ class _Selection(Generic[T]):
         field, codec = field_of(self._source.cls, self._name_of(field))
         query = self if limit is None else self.limit(limit)
         found, *_ = yield (yield from query._make()).count_by(field)
-        return [Counted(codec.from_native(value), count) for value, count in found]
+        return [Counted(located(codec.from_native(value), self._source.space), count) for value, count in found]
 
     count_by, acount_by = twins(_count_by)
 
@@ -502,31 +511,27 @@ class _Selection(Generic[T]):
         return Loop(begin, lambda one: one._dunlin_own_field.exists())
 
     def _with_condition(self, field: str, how: str, value: Any) -> "Query[T]":
-        cls = self._source.cls
-        if how == "in" and isinstance(value, _Selection):
-            return self._with_subquery(lambda: _conditions.test(cls, field, how, value))
+        """An equality or a bound also gives the rows their values and their order."""
+        cls, space, path = self._source.cls, self._source.space, f"{field}__{how}"
         if how in ("date", "date__exact") and isinstance(value, date):
             how, value = "date__range", (value, value)
         if how in _HALVES and isinstance(value, tuple | list) and len(value) == 2:  # two bounds can be watched
             return self._with_condition(field, _HALVES[how][0], value[0])._with_condition(field, _HALVES[how][1], value[1])
-        if how in _DAY_BOUNDS:
-            bound = _conditions.test(cls, field, how, value)
-            return self._narrowed((_Native.where, (bound,)), (field_of(cls, field)[1],), True)
-        if how != "exact" and how not in BOUNDS:
-            return self._with_expression(_conditions.test(cls, field, how, value))
-        codec = field_of(cls, field)[1]
-        if value is None and how != "exact":
-            _conditions.test(cls, field, how, value)  # it raises
-        # The value is converted only when the query is read, because the class of a Ref may not have been defined before.
-        return self._narrowed((_where, (cls, field, how, value)), (codec,), how != "exact")
+        if how != "exact" and how.removeprefix("date__") not in BOUNDS:
+            return self._with_expression(Q(**{path: value}))
+        change: _Change = (lambda query: query.where(condition(cls, path, value, space)), ())  # the class of a Ref may be defined later
+        if how != "exact" and (value is None or how not in BOUNDS):
+            change = _Native.where, (condition(cls, path, value, space),)
+        return self._narrowed(change, (field_of(cls, field)[1],), how != "exact")
 
-    def _with_expression(self, condition: _native.Lookup) -> "Query[T]":
-        joining = self if self._source.may_join else Query(self._source.changed({"may_join": True}), self._changes)
-        return joining._narrowed((_Native.where, (condition,)), (), False)
+    def _with_expression(self, expression: Q) -> "Query[T]":
+        cls, space = self._source.cls, self._source.space
+        if expression._has_value(_Selection):
+            return self._joining((lambda query: query.where(expression._lookup(cls, space)), ()), has_subquery=True)
+        return self._joining((_Native.where, (expression._lookup(cls, space),)))
 
-    def _with_subquery(self, condition: Callable[[], _native.Lookup]) -> "Query[T]":
-        joining = Query(self._source.changed({"may_join": True, "has_subquery": True}), self._changes)
-        return joining._narrowed((lambda query: query.where(condition()), ()), (), False)
+    def _joining(self, change: _Change, **news: bool) -> "Query[T]":
+        return Query(self._source.changed({"may_join": True, **news}), self._changes)._narrowed(change, (), False)
 
     def _narrowed(self, change: _Change, codecs: tuple[Codec, ...], has_order: bool) -> "Query[T]":
         source = self._source
@@ -576,16 +581,12 @@ class _Selection(Generic[T]):
             for change, arguments in self._changes:
                 change(query, *arguments)
             if after := source.after:
-                query.after(after[0], _natives_of_row(source.codecs, after[1]))
+                query.after(after[0], _natives_of_row(source.codecs, checked(after[1], source.space)))
             made = self._made = scope, query
         return made[1]
 
     def _then(self, change: _Change, news: dict[str, Any]) -> "Query[T]":
         return Query(self._source.changed(news), (*self._changes, change))
-
-
-def _where(query: _native.Query, cls: type[Object], field: str, how: str, value: object) -> None:
-    query.where(_conditions.test(cls, field, how, value))
 
 
 def _order_of(cls: type[Object], names: tuple[str, ...], descending: bool) -> tuple[_Change, dict[str, Any]]:
@@ -690,7 +691,8 @@ class Objects(_Selection[T]):
         Without a limit it has all, and raises BadCall above 100,000.
         """
         limit = None if limit is None else count_of(limit, "limit")
-        keys: list[str] = yield (yield from self._make()).keys(prefix, text(key_text(self._source.cls, after), "after"), limit)
+        last = text(after, "after") if type(after) is str else key_for(self._source.cls, after, self._source.space)  # any text is a position
+        keys: list[str] = yield (yield from self._make()).keys(prefix, last, limit)
         return keys[:limit]  # the C++ half takes 0 as 1
 
     def _count(self, *, prefix: str = "") -> Steps[int]:
@@ -718,7 +720,7 @@ class _Cursor:
 
     def rows(self) -> Steps[list[Row] | None]:
         found = yield from self._read()
-        return None if found is None else _rows(self._source.codecs, [row[:2] for row in found])
+        return None if found is None else _rows(self._source, [row[:2] for row in found])
 
     def objects(self) -> Steps[list[tuple[str, dict[str, Any]]] | None]:
         found = yield from self._read()
@@ -764,12 +766,18 @@ def _natives_of_row(codecs: tuple[Codec, ...], value: Any) -> list[object]:
     return list(map(stored_native, codecs, value if len(codecs) > 1 else [value]))
 
 
-def _rows(codecs: tuple[Codec, ...], found: list[tuple[str, object]]) -> Rows:
-    new = tuple.__new__  # Row() takes twice as long
+@functools.lru_cache(1024)
+def _row_class(name: str, space: str) -> type[Row]:
+    """Its rows know the class and the space of their keys."""
+    return type("Row", (Row,), {"__slots__": (), "_dunlin_of": (name, space), "__reduce__": lambda row: (Row, tuple(row))})
+
+
+def _rows(source: Source[Any], found: list[tuple[str, object]]) -> Rows:
+    codecs, row, new = source.codecs, _row_class(source.cls._name, source.space), tuple.__new__  # Row() takes twice as long
     if not codecs or (len(codecs) == 1 and type(codecs[0]) is Codec):
-        return Rows(map(new, itertools.repeat(Row), found))
+        return Rows(map(new, itertools.repeat(row), found))
     read = _reader_of(codecs)
-    return Rows([new(Row, (key, read(value))) for key, value in found])
+    return Rows([new(row, (key, located(read(value), source.space))) for key, value in found])
 
 
 class Query(_Selection[T]):
@@ -809,7 +817,7 @@ class Query(_Selection[T]):
                 raise error("bad_call", "the rows of this query have no values; call order_by() first")
             codec = self._source.codecs[0]
             try:
-                (query.at_least if how == "gte" else query.at_most)(codec.to_native(value))
+                (query.at_least if how == "gte" else query.at_most)(codec.to_native(checked(value, self._source.space)))
             except (TypeError, ValueError, OverflowError):
                 if not (number := as_number(codec, value)):
                     raise
@@ -824,7 +832,7 @@ class Query(_Selection[T]):
 
     def _rank(self, key: AnyKey) -> Steps[int | None]:
         """The place of an object, from 0. None if it is not among the rows."""
-        rank: int | None = yield (yield from self._make()).rank(text(key_text(self._source.cls, key), "key"))
+        rank: int | None = yield (yield from self._make()).rank(key_for(self._source.cls, key, self._source.space))
         return rank
 
     count, acount = twins(_count)

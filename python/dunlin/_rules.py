@@ -1,23 +1,19 @@
 """Rules: create, get, update and erase, for one object or for many. lib/service/ does the work."""
 
-from collections.abc import Iterable
 from typing import Any, NamedTuple, TypeAlias, TypeVar, cast
 
 from . import _native
-from ._arguments import shown, text
-from ._attempt import Scope, for_each_run, note_write, origin_in, running
-from ._declarations import NO_DEFAULT
+from ._arguments import shown
+from ._attempt import Scope, note_write, origin_in
 from ._errors import Error, error
-from ._forms import BoundedCounterForm
-from ._object import Object, declare_followers, key, refusal_of, type_of
-from ._origins import MAY_HAVE_TARGETS, check_target_spaces, note_removal, read_from
-from ._references import Ref, key_text, typed_key
-from ._secrets import MARKER, refuse_marker
-from ._values import require
+from ._located import checked
+from ._object import Object, declare_followers, key, type_of
+from ._origins import MAIN, home_of, note_removal, read_from
+from ._references import Ref, key_for, typed_key
 from ._waiting import Steps
 
 T = TypeVar("T", bound=Object)
-Row: TypeAlias = tuple[str, dict[str, Any], int | None]  # the key, the states of fields, and the life
+Row: TypeAlias = tuple[str, _native.Values, int | None]  # the key, the values of fields, and the life
 
 
 def object_of(cls: type[T], scope: Scope, field: _native.Field) -> T:
@@ -29,30 +25,8 @@ def objects_of(cls: type[T], scope: Scope, fields: list[_native.Field]) -> list[
     return _native.instances(cls, fields, (origin_in(scope), 0))
 
 
-def _no_field(cls: type[Object], name: str) -> TypeError:
-    if name == cls._dunlin_key:
-        return TypeError(f"'{cls.__name__}.{name}' is the key of the object, which is given once, and cannot change")
-    return TypeError(f"'{cls.__name__}' has no field {shown(name)}; it has {', '.join(cls._forms)}")
-
-
-def states_of(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
-    states, may_rerun = {}, running() is not None
-    for name, value in values.items():
-        if name not in cls._forms:
-            raise _no_field(cls, name)
-        if value is MARKER or cls._dunlin_has_secret:
-            refuse_marker(cls.__name__, name, value, is_secret=cls._forms[name].has_secret)
-        try:
-            states[name] = cls._forms[name].state_of(for_each_run(value) if may_rerun else value)
-        except (TypeError, OverflowError, ValueError) as problem:
-            raise refusal_of(cls, name, value, problem) from None
-    return states
-
-
-def check_targets(cls: type[Object], scope: Scope, values: dict[str, object]) -> None:
-    for name, value in values.items():
-        if isinstance(value, MAY_HAVE_TARGETS):
-            check_target_spaces(cls, name, origin_in(scope), value)
+def values_for(cls: type[Object], scope: Scope, values: dict[str, object]) -> _native.Values:
+    return cls._dunlin_table.row(values, home_of(origin_in(scope)) if cls._dunlin_referring else MAIN)
 
 
 def life_of(of: Object) -> int | None:
@@ -104,7 +78,7 @@ def _note_changes(scope: Scope, of_holders: list[tuple[str, str, bool]]) -> None
 
 def write(cls: type[T], scope: Scope, how: str, row: Row, sought: object = None) -> Steps[tuple[Any, bool]]:
     """Returns the object, if it has one, and False if `sought` has found it."""
-    request = _native.write(scope, type_of(cls), how, *row, sought)
+    request = _native.write(scope, how, *row, sought)
     field, _, _, is_made, _ = request if isinstance(request, tuple) else (yield from written(scope, row[0], request))
     return field and object_of(cls, scope, field), is_made
 
@@ -116,7 +90,7 @@ def write_rows(cls: type[Object], scope: Scope, how: str, rows: list[Row], first
     at = made = 0
     while at < len(rows):
         try:
-            request = _native.write_many(scope, type_of(cls), how, rows[at:], selection)
+            request = _native.write_many(scope, how, rows[at:], selection)
             ended, count, of_holders, failure = (yield from _outcome(request)) if isinstance(request, _native.Operation) else request
             note_write(is_made=count > 0)
             _note_changes(scope, of_holders)
@@ -137,29 +111,18 @@ def name_row(problem: Exception, row: str) -> None:
 
 
 def new_row(cls: type[Object], scope: Scope, name: str | None, values: dict[str, object]) -> Row:
-    if name is None and "key" not in cls._forms:
-        name = key_text(cls, values.pop("key", None))
-    if name is not None:
-        require(name, str)
-        if not name.encode():
-            raise error("bad_name", "the key is empty; leave it out to get a UUID")
-    for field, declared in cls._dunlin_declared.items():
-        if field not in values and (declared.default_factory or declared.default is not NO_DEFAULT):
-            values[field] = declared.default_factory() if declared.default_factory else declared.default
-    check_targets(cls, scope, values)
-    return name or "", states_of(cls, values), None
-
-
-def states_for_update(cls: type[Object], values: dict[str, object]) -> dict[str, Any]:
-    for name in values:
-        if isinstance(cls._forms.get(name), BoundedCounterForm):
-            raise TypeError(f"update() cannot set the BoundedCounter '{name}'; use deposit() and spend()")
-    return states_of(cls, values)
+    """`name` is from `key_for`."""
+    if name == "":
+        raise error("bad_name", "the key is empty; leave it out to get a UUID")
+    return name or "", cls._dunlin_table.new_row(values, home_of(origin_in(scope)) if cls._dunlin_referring else MAIN), None
 
 
 def row_of(of: Object, scope: Scope, values: dict[str, object]) -> Row:
-    check_targets(type(of), scope, values)
-    return key(of), states_for_update(type(of), values), life_of(of)
+    """The values may have the key, as those from plain() do."""
+    cls, own = type(of), key(of)
+    if cls._dunlin_key in values and key_for(cls, values[cls._dunlin_key], None) == own:
+        values = {name: value for name, value in values.items() if name != cls._dunlin_key}
+    return own, values_for(cls, scope, values), life_of(of)
 
 
 def erase(of: Object, scope: Scope) -> Steps[None]:
@@ -190,24 +153,16 @@ def require_one_winner(cls: type[Object], conditions: dict[str, object]) -> None
         )
 
 
-def sought_by(cls: type[Object], name: str | None, values: dict[str, object]) -> object:
-    """A key, or a unique field and its value."""
-    if name is None and list(values) == ["key"] and "key" not in cls._forms:
-        name = key_text(cls, values.pop("key"))
-    if len(values) != (name is None):
-        raise TypeError(f"get() takes a key or one Unique field, as in get({cls.__name__}, key) or get({cls.__name__}, field=value)")
-    if name is not None:
-        require(name, str)
-        return name.encode(errors="backslashreplace").decode()
-    [(by, value)] = values.items()
+def sought_by(cls: type[Object], by: str, value: object, space: str) -> tuple[str, object]:
+    """A unique field, and the native of its value."""
     form = cls._forms.get(by)
     if not form:
-        raise _no_field(cls, by)
+        cls._dunlin_table.refuse_name(by)
     if partners := cls._dunlin_declared[by].unique_with:
         raise error("bad_call", f"'{cls.__name__}.{by}' is unique only with {', '.join(partners)}; pass all their values")
     if not (form.codec and is_unique_alone(cls, by)):
         raise error("bad_call", f"'{cls.__name__}.{by}' is not a Unique field; use all({cls.__name__}).where({by}=...)")
-    return by, form.codec.sought(value)
+    return by, form.codec.sought(checked(value, space) if by in cls._dunlin_referring else value)
 
 
 def get(cls: type[T], scope: Scope, sought: object, *, may_miss: bool = False) -> Steps[Any]:
@@ -231,17 +186,10 @@ def get_same(cls: type[T], scope: Scope, name: str, life: int | None) -> Steps[T
     return object_of(cls, scope, field)
 
 
-def load(cls: type[T], scope: Scope, keys: Iterable[Any]) -> Steps[dict[Any, T]]:
-    is_typed, keys = cls._dunlin_key_type is not str, for_each_run(keys)
-    names = list(dict.fromkeys([key_text(cls, one) for one in keys] if is_typed else keys))
-    try:
-        loading = _native.load(scope, type_of(cls), names)
-    except (TypeError, UnicodeError):
-        for name in names:  # only now, because that takes time
-            text(name, "key")
-        raise
-    found = _native.instances_by_key(cls, (yield loading), (origin_in(scope), 0))
-    return {typed_key(cls, name): one for name, one in found.items()} if is_typed else found
+def load(cls: type[T], scope: Scope, keys: list[str]) -> Steps[dict[Any, T]]:
+    fields = yield _native.load(scope, type_of(cls), list(dict.fromkeys(keys)))
+    found = _native.instances_by_key(cls, fields, (origin_in(scope), 0))
+    return found if cls._dunlin_key_type is str else {typed_key(cls, name): one for name, one in found.items()}
 
 
 def class_of(refs: list[Ref[T]]) -> type[T]:

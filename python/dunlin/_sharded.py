@@ -14,14 +14,16 @@ from ._attempt import Home, Scope, refuse_in_transaction
 from ._dispatcher import Dispatcher, Handler, lending_place, log
 from ._errors import CallFailed, Error, error
 from ._life import Life, Part, running_loop
+from ._located import checked
 from ._object import Object, hints_of, is_snapshot, key, place_of, type_of
-from ._origins import is_kept_frozen, origin
+from ._origins import MAIN, is_kept_frozen, origin
 from ._places import Handle, Place
 from ._query import Objects, Source
+from ._references import AnyKey, key_for
 from ._rules import get_same, life_of, object_of, written
 from ._space import Space, running_method
 from ._transactional import MethodCall
-from ._values import Codec, Reader, codec_of
+from ._values import Codec, codec_of
 from ._waiting import Steps, await_, twins, wait
 from ._watch import Change, Watch
 
@@ -34,21 +36,19 @@ used_in_shards: weakref.WeakSet[type[Object]] = weakref.WeakSet()  # the inspect
 
 
 def _encoded(codecs: Sequence[Codec], values: Sequence[object]) -> bytes:
-    """As sharding::encoded() in lib/sharded.hpp."""
-    return b"".join(c.kind.encode() + _native.frame("y", c.encode(v)) for c, v in zip(codecs, values, strict=True))
+    values = [checked(v, MAIN) if ' target "' in c.name else v for c, v in zip(codecs, values, strict=True)]
+    return _native.join([(codec.kind, codec.to_native(value)) for codec, value in zip(codecs, values, strict=True)])
 
 
 def _decoded(codecs: Sequence[Codec], data: bytes) -> list[Any]:
-    reader, found = Reader(data), []
-    while reader.has_more():
-        found.append((reader.letter(), reader.cut("y")))
+    found = _native.split(data)
     if [kind for kind, _ in found] != [codec.kind for codec in codecs]:
         raise error(
             "bad_call",
             "the function has other types at another node; declare it the same everywhere. "
             "If only the type of the result differs, the function has run",
         )
-    return [codec.decode(value, kind) for codec, (kind, value) in zip(codecs, found, strict=True)]
+    return [codec.from_native(native) for codec, (_, native) in zip(codecs, found, strict=True)]
 
 
 def _unless_late(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -245,7 +245,8 @@ def method(code: F) -> F:
     If the class names a sharded space, it runs at a holder. Its parameters and its result must then be values, and the
     snapshot on which it was called shows the object as it is afterwards.
 
-    If the class is transactional, the method is a transaction, and runs at its caller. It may run several times.
+    If the class is transactional, the method is a transaction, and runs at its caller. It may run several times,
+    and each run gets its own copy of the containers and iterators among its arguments.
     """
     require_function(code)
     remotes: dict[type, _RemoteMethod] = {}
@@ -378,6 +379,10 @@ class Sharded:
         """For a class whose objects are erased with those of this space."""
         self._part.life.set_up_shards(lambda node, _: node.space("main").declare(type_of(cls)))
 
+    def _key_for(self, cls: type[Object], key: AnyKey) -> str:
+        type_of(cls)  # refuses what is no class of objects
+        return key_for(cls, key, MAIN)
+
     def _shard_name(self, key: str) -> str:
         return "{}#{}".format(*self._part.now().place_of(key))
 
@@ -391,7 +396,7 @@ class Sharded:
         def scope() -> Steps[Scope]:
             return place.scope_in((yield from self._part.get()))
 
-        return Objects(Source(cls, scope))
+        return Objects(Source(cls, scope, MAIN))
 
     def _shard_of(self, key: str) -> Steps[Space]:
         """The shard that has this key. A node that does not hold the shard fetches it first."""
@@ -404,14 +409,14 @@ class Sharded:
     shard_of, ashard_of = twins(_shard_of)
     watch, awatch = twins(_watch)
 
-    def open(self, cls: type[T], key: str) -> T:
+    def open(self, cls: type[T], key: AnyKey) -> T:
         """The object with this key. A node that does not hold its shard fetches the whole shard first."""
-        found = self.shard_of(key).open(cls, key)
+        found = self.shard_of(name := self._key_for(cls, key)).open(cls, name)
         used_in_shards.add(cls)
         return found
 
-    async def aopen(self, cls: type[T], key: str) -> T:
+    async def aopen(self, cls: type[T], key: AnyKey) -> T:
         """`open` for asyncio."""
-        found = await (await self.ashard_of(key)).aopen(cls, key)
+        found = await (await self.ashard_of(name := self._key_for(cls, key))).aopen(cls, name)
         used_in_shards.add(cls)
         return found

@@ -1,5 +1,7 @@
 """Snapshots: what a field held at one moment. python/native/states.hpp describes the states."""
 
+import functools
+import itertools
 from collections.abc import Callable
 from typing import Any, cast
 
@@ -15,6 +17,23 @@ class _Moment:
     def __init__(self, is_stored: Callable[[], bool]) -> None:
         self.is_stored = is_stored
         self.is_over = False
+
+
+_FROM_STATE: dict[str, Callable[..., Any]] = {
+    "state": lambda state: state,
+    "get": lambda state: state,
+    "deadline": lambda state: state,
+    "text": lambda state: state or "",
+    "size": lambda state: len(state or ()),
+    "values": lambda state: list(state or ()),
+    "strays": lambda state, layout: list(state or ()),
+    "any_value": lambda state: list(itertools.islice(state or (), 1)),
+    "contains": lambda state, key: key in (state or ()),
+    "holds": lambda state, keys: [key in (state or ()) for key in keys],
+    "find": lambda state, keys: [state[key] for key in keys if key in (state or ())][:1],
+    "state_at": lambda state, index: (state or [])[index],
+}
+"""The reads of a Field that need only its state."""
 
 
 def _reads(from_state: Callable[..., Any]) -> Callable[..., Any]:
@@ -42,7 +61,9 @@ class Snapshot:
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_"):
             raise AttributeError(name)
-        return getattr(self._field if name in ("identity", "key", "count_of") else self.follow(), name)
+        if name in _FROM_STATE and not self._moment.is_over:
+            return functools.partial(_FROM_STATE[name], self._state)
+        return getattr(self._field if name in ("identity", "key", "count_of", "exists") else self.follow(), name)
 
     def follow(self) -> _native.Field:
         if not (self._moment.is_over or self._moment.is_stored()):
@@ -58,26 +79,6 @@ class Snapshot:
         return self._moment.is_over or bool(_content(self._state) == _content(self._field.state()))
 
     @_reads
-    def state(self) -> Any:
-        return self._state
-
-    @_reads
-    def get(self) -> Any:
-        return self._state
-
-    @_reads
-    def exists(self) -> bool:
-        return self._field.exists()
-
-    @_reads
-    def text(self) -> str:
-        return self._state or ""
-
-    @_reads
-    def deadline(self) -> Any:
-        return self._state
-
-    @_reads
     def count(self) -> int:
         return self._field.count_of(self._state or 0)
 
@@ -90,45 +91,14 @@ class Snapshot:
         return Snapshot(self._field.at(key), (self._state or {}).get(key), self._moment)
 
     @_reads
-    def size(self) -> int:
-        return len(self._state or ())
-
-    @_reads
-    def values(self) -> list[Any]:
-        return list(self._state or ())
-
-    @_reads
-    def strays(self, _: _native.Layout) -> list[Any]:
-        return list(self._state or ())
-
-    @_reads
-    def contains(self, key: object) -> bool:
-        return key in (self._state or ())
-
-    @_reads
-    def holds(self, keys: list[object]) -> list[bool]:
-        return [self.contains(key) for key in keys]
-
-    @_reads
-    def find(self, keys: list[object]) -> list[Any]:
-        return [self._state[key] for key in keys if self.contains(key)][:1]
-
-    @_reads
-    def value_at(self, index: int) -> Any:
-        return (self._state or [])[index]
-
-    @_reads
-    def state_at(self, index: int) -> Any:
-        return self.value_at(index)
-
-    @_reads
     def field_at(self, index: int) -> "Snapshot":
-        field, state = self.value_at(index)
+        field, state = self.state_at(index)
         return Snapshot(field, state, self._moment)
 
     @_reads
-    def fields(self) -> list["Snapshot"]:
-        return [Snapshot(field, state, self._moment) for field, state in self._state or ()]
+    def part(self, part: slice, limit: int, with_states: bool) -> tuple[int, list[Any]]:
+        places = range(self.size())[part][:limit]
+        return places.start, [self._state[at] if with_states else (self.field_at(at), None) for at in places]
 
 
 def _content(state: object) -> object:

@@ -12,14 +12,15 @@ from . import _native, _rules
 from ._arguments import Duration, seconds, shown, typed, whole
 from ._attempt import (
     Scope,
-    for_each_run,
     in_transaction,
     origin_in,
+    read_once,
     refuse_in_transaction,
     running,
 )
 from ._errors import Error, error
 from ._life import Life, Part
+from ._located import checked
 from ._object import (
     Object,
     is_snapshot,
@@ -28,14 +29,13 @@ from ._object import (
     type_of,
 )
 from ._object import key as key_of
-from ._origins import name_of_space, origin, read_from
+from ._origins import MAIN, name_of_space, origin, read_from
 from ._places import space_of
 from ._query import Objects, Query, Source
 from ._receipt import Atomic, Receipt, ReceiptWithShards
-from ._references import AnyKey, Ref, key_text, typed_key
+from ._references import AnyKey, Ref, key_for, keys_for, take_key, typed_key
 from ._threads import not_inherited
 from ._totals import count_all
-from ._values import require
 from ._waiting import (
     Lasting,
     Steps,
@@ -49,7 +49,6 @@ from ._watch import Change, Watch
 
 T = TypeVar("T", bound=Object)
 _RowAt: TypeAlias = tuple[type[Object], Scope, _rules.Row]
-_NO_KEYS = (str, type(Object))  # slips in place of the keys of open_many
 _LOADS_MAX = 256  # at a time, so that the limit of the memory is checked in between
 _ROWS_MAX = 256  # at a time
 _FILLS_MAX = 128  # between two saves
@@ -72,11 +71,6 @@ _method: ContextVar[_Method | None] = not_inherited(ContextVar("dunlin.method", 
 running_method = _method.get
 
 
-def _given_key(cls: type[Object], key: AnyKey | None, values: dict[str, object]) -> Any:
-    """It may be among the values, under the name of the Key."""
-    return key_text(cls, values.pop(getattr(cls, "_dunlin_key", ""), None) if key is None else key)
-
-
 def _refuse_query(objects: object, call: str) -> None:
     if isinstance(objects, Objects | Query):
         raise TypeError(f"{call}_many() takes objects; for a query, call its own {call}()")
@@ -84,7 +78,7 @@ def _refuse_query(objects: object, call: str) -> None:
 
 def _write_each(how: str, elements: Iterable[Any], row_of: Callable[[Any], Steps[_RowAt]]) -> Steps[int]:
     """Gathers the rows that follow each other in one place. If Python refuses one, those before it are still written."""
-    rest, count, at = iter(for_each_run(elements)), 0, 0
+    rest, count, at = iter(read_once(elements)), 0, 0
     size = 1 if running() or _native.is_in_atomic() else _ROWS_MAX  # there, a generator sees the earlier rows for free
     while True:
         some, refusal = [], None
@@ -109,6 +103,7 @@ class Space:
 
     def __init__(self, of: Part[_native.Space] | _native.Space) -> None:
         self._of = of
+        self._home = (of.space if isinstance(of, Part) else name_of_space(of)) or MAIN  # of the keys that it takes
 
     @property
     def name(self) -> str:
@@ -184,7 +179,8 @@ class Space:
     def update(self, of: T, /, **fields: object) -> T:
         """Sets these fields in one atomic, also Unique ones, and returns the object. `of` may be a snapshot.
 
-        Raises Taken if a Unique value is in use, and NotFound if the object does not exist.
+        Raises Taken if a Unique value is in use, and NotFound if the object does not exist. Unless the class is
+        transactional, it raises TypeError for a new value of a counter or a list.
         """
         return wait(self._update(of, fields))
 
@@ -223,7 +219,7 @@ class Space:
 
     def all(self, cls: type[T]) -> Objects[T]:
         """All objects of a class, to list, count or query them. It reads nothing yet."""
-        return Objects(Source(cls, functools.partial(place_of(cls).scope, self._of)))
+        return Objects(Source(cls, functools.partial(place_of(cls).scope, self._of), self._home))
 
     def atomic(self) -> Atomic:
         """For a with statement. Inside, you may open objects, but not wait for anything else. An inner one joins the outer."""
@@ -367,7 +363,7 @@ class Space:
 
         def new_row(given: Mapping[str, object]) -> Steps[_RowAt]:
             values = {**given}
-            name = _given_key(cls, None, values)
+            name = self._take_key(cls, None, values)
             scope = yield from self._scope_to_create(cls, name)
             return cls, scope, _rules.new_row(cls, scope, name, values)
 
@@ -375,7 +371,7 @@ class Space:
 
     def _update_many(self, objects: Iterable[Object | tuple[Object, Mapping[str, object]]], /, **fields: object) -> Steps[int]:
         """Calls `update` for each object, or for each pair of an object and its own values. Returns how many still existed."""
-        fields = {name: list(for_each_run(value)) if isinstance(value, Iterator) else value for name, value in fields.items()}  # each object reads them
+        fields = {name: list(read_once(value)) if isinstance(value, Iterator) else value for name, value in fields.items()}  # each object reads them
 
         def row_of(given: Any) -> Steps[_RowAt]:
             one, own = given if isinstance(given, tuple) else (given, {})
@@ -417,12 +413,22 @@ class Space:
             method.has_ended = True
             _method.reset(before)
 
+    def _take_key(self, cls: type[Object], key: object, values: dict[str, object]) -> str | None:
+        type_of(cls)  # refuses what is no class of objects
+        return take_key(cls, key, values, self._home)
+
     def _scope(self, cls: type[Object], key: object = None) -> Steps[Scope]:
         return place_of(cls).scope(self._of, key)
 
     def _scope_to_create(self, cls: type[Object], key: object) -> Steps[Scope]:
         scope = yield from self._scope(cls, key)
         return scope if key is not None else in_transaction(scope)
+
+    def _space_with(self, of: Object) -> _native.Space | None:
+        """The scope of an object that this handle has given, outside of a transaction. `_scope_of` has the other cases."""
+        part, space = self._of, origin(of)[0] if isinstance(of, Object) else None
+        is_here = isinstance(part, Part) and part.life.node and space is part.native
+        return space if is_here and not running() else None
 
     def _scope_of(self, of: Object, call: str) -> Steps[Scope]:
         require_object(of, call)
@@ -438,7 +444,7 @@ class Space:
         return scope
 
     def _create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object]) -> Steps[T]:
-        name = _given_key(cls, key, fields)
+        name = self._take_key(cls, key, fields)
         scope = yield from self._scope_to_create(cls, name)
         made: T = (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, name, fields)))[0]
         return made
@@ -446,21 +452,20 @@ class Space:
     def _find(self, what: type[T] | Ref[T], key: AnyKey | None, unique: dict[str, object]) -> Steps[T]:
         if what is None:
             raise TypeError("get() got None; test an optional Ref before you follow it")
-        if isinstance(key, Ref) and not issubclass(key.target(), what):  # type: ignore[arg-type]
-            raise TypeError(f"get() of {what!r} got a Ref[{key.target().__name__}]")
+        if isinstance(what, Ref) and key is not None:
+            raise TypeError("get() got a Ref and a key; leave out one")
         cls: type[T] = what.target() if isinstance(what, Ref) else what
-        name = str(what) if isinstance(what, Ref) else _given_key(cls, key, unique)
+        if type(key) is str:  # a key from a request may have a lone surrogate, and is then not found
+            key = key.encode(errors="backslashreplace").decode()
+        name = self._take_key(cls, what if isinstance(what, Ref) else key, unique)
         scope = yield from self._scope(cls, name)
-        if name is None:
-            name = next((key_text(cls, unique.pop(one)) for one in ("key", "pk") if one in unique and one not in cls._forms), None)
+        if name is None and not unique:
+            raise TypeError(f"get() takes a key or one Unique field, as in get({cls.__name__}, key) or get({cls.__name__}, field=value)")
         if name is not None and unique:
-            require(name, str)
             if not isinstance(typed_key(cls, name), cls._dunlin_key_type):  # a condition would refuse it
                 raise error("not_found", f"{cls._name} {name!r:.80}: there is no such object")
-            if {"key", "pk", cls._dunlin_key} & (unique.keys() - cls._forms.keys()):
-                raise TypeError("get() got the key twice; leave out one")
             unique[cls._dunlin_key or ("key" if "pk" in cls._forms else "pk")] = name
-        sought = (yield from self._query_for(cls, unique)) if len(unique) > 1 else _rules.sought_by(cls, name, unique)
+        sought = yield from self._sought(cls, name, unique, is_direct=len(unique) < 2)
         if (own := in_transaction(scope)) is not scope and isinstance(sought, str):  # it may have created the object
             if (stored := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:
                 return cast("T", stored)
@@ -468,29 +473,32 @@ class Space:
         found: T = yield from _rules.get(cls, scope, sought)
         return found
 
-    def _query_for(self, cls: type[T], fields: dict[str, object]) -> Steps[tuple[str, _native.Query]]:
+    def _sought(self, cls: type[T], name: str | None, fields: dict[str, object], *, is_direct: bool) -> Steps[object]:
+        """For the C++ half: a key, a unique field with its value, or the names of some fields with a query for them."""
+        if is_direct:
+            return _rules.sought_by(cls, *next(iter(fields.items())), self._home) if fields else name
         folded = [name for name, one in cls._dunlin_declared.items() if one.ignore_case]
         conditions = {name + "__iexact" * (name in folded and v is not None): v for name, v in fields.items()}
         return ", ".join(fields), (yield from self.all(cls).where(**dict(sorted(conditions.items())))._make())
 
     def _get_or_create(self, cls: type[T], key: AnyKey | None, fields: dict[str, object], defaults: Mapping[str, object]) -> Steps[tuple[T, bool]]:
         fields = dict(fields)
-        given: Any = next((fields.pop(one) for one in ("key", "pk") if key is None and one in fields and one not in cls._forms), key)
-        name = _given_key(cls, given, fields)
+        name = self._take_key(cls, key, fields)
         if (name is None) == (not fields):
             raise TypeError("get_or_create() takes either a key or fields to look for; pass other values as defaults={...}")
         scope = yield from self._scope(cls, name)
         is_direct = len(fields) < 2 and all(v is not None and _rules.is_unique_alone(cls, field) for field, v in fields.items())
-        sought = _rules.sought_by(cls, name, fields) if is_direct else (yield from self._query_for(cls, fields))
+        sought = yield from self._sought(cls, name, fields, is_direct=is_direct)
         if not is_direct:
             _rules.require_one_winner(cls, fields)
         if (found := (yield from _rules.get(cls, scope, sought, may_miss=True))) is not None:  # so no factory runs in vain
             return found, False
         values = {field: value for field, value in fields.items() if field in cls._forms} | dict(defaults)  # without lookups
-        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, _given_key(cls, name, values), values), sought))
+        name = self._take_key(cls, None, values) if name is None else name
+        return (yield from _rules.write(cls, scope, "create", _rules.new_row(cls, scope, name, values), sought))
 
     def _update(self, of: T, fields: dict[str, object]) -> Steps[T]:
-        scope = in_transaction((yield from self._scope_of(of, "update")))
+        scope = self._space_with(of) or in_transaction((yield from self._scope_of(of, "update")))
         changed: T = (yield from _rules.write(type(of), scope, "update", _rules.row_of(of, scope, fields)))[0]
         return changed
 
@@ -499,13 +507,12 @@ class Space:
 
     def _load(self, what: Any, keys: Iterable[AnyKey] | None) -> Steps[dict[Any, Any]]:
         if keys is None:
-            keys = refs = [] if isinstance(what, type) else [one for one in for_each_run(what) if one is not None]
+            keys = refs = [] if isinstance(what, type) else [one for one in read_once(what) if one is not None]
             if not refs and not isinstance(what, type):
                 return {}
             what = _rules.class_of(refs)
-        if isinstance(keys, str):
-            raise TypeError("load() takes several keys; for one, use get()")
-        return (yield from _rules.load(what, (yield from self._scope(what)), keys))
+        scope = yield from self._scope(what)
+        return (yield from _rules.load(what, scope, keys_for(what, keys, self._home)))
 
     def _now(self) -> _native.Space:
         return self._of.now() if isinstance(self._of, Part) else self._of
@@ -518,25 +525,26 @@ class Space:
                 if not of.life.node or cls._dunlin_sharded:
                     return None
                 of = of.native
+            if type(key) is not str or cls._dunlin_key_type is not str:
+                key = key_for(cls, key, self._home)
             return of.instance(cls, cls._type, key)  # type: ignore[arg-type]
         except (TypeError, AttributeError):
-            name = key_text(cls, key)
-            return None if name is key else self._local(cls, name)
+            return None
 
     def _existing(self, what: type[T] | Ref[T], key: object, unique: dict[str, object]) -> T | None:
         """`get` for an object in memory. `_find` has the other cases, and reports what is wrong with the arguments."""
         of, field = self._of, ""
         cls: Any = what
         try:
-            if isinstance(what, Ref):
-                cls, key = what.target(), str(what)
+            if isinstance(what, Ref) and key is None:
+                cls, key = what.target(), what
             if unique:
                 [(field, value)] = unique.items()
                 if key is not None:
                     return None
-                key = cls._forms[field].codec.sought(value)
-            elif type(key) is not str:
-                return None
+                key = cls._forms[field].codec.sought(checked(value, self._home) if field in cls._dunlin_referring else value)
+            elif type(key) is not str or cls._dunlin_key_type is not str:
+                key = key_for(cls, key, self._home)
             if isinstance(of, Part) and of.life.node and not (cls._dunlin_sharded or (cls._dunlin_transactional and running())):
                 found: T | None = of.native.existing(cls, cls._type, field, key)
                 return found
@@ -546,18 +554,11 @@ class Space:
 
     def _local_many(self, cls: type[T], keys: Iterable[AnyKey]) -> tuple[list[Any], list[Any]]:
         """The keys, and what `_local` gives for each."""
-        if isinstance(keys, _NO_KEYS):
-            raise TypeError("open_many() takes a class, and then several keys; for one key, use open()")
-        of, keys = self._of, list(keys)
-        try:
-            if not isinstance(of, Part):
-                return keys, of.instances(cls, cls._type, keys)  # type: ignore[arg-type]
-            if of.life.node and not cls._dunlin_sharded:
-                return keys, of.native.instances(cls, cls._type, keys)  # type: ignore[arg-type]
-        except (TypeError, AttributeError):
-            pass
-        type_of(cls)  # refuses a wrong class, also without keys
-        return keys, [None] * len(keys)
+        of, kind = self._of, type_of(cls)
+        names = keys_for(cls, keys, self._home)
+        if not isinstance(of, Part):
+            return names, of.instances(cls, kind, names)
+        return names, of.native.instances(cls, kind, names) if of.life.node and not cls._dunlin_sharded else [None] * len(names)
 
     def _open_missing(self, cls: type[T], keys: list[Any], found: list[Any]) -> Steps[list[T]]:
         cold = [at for at, one in enumerate(found) if one is None]
@@ -568,13 +569,11 @@ class Space:
         return found
 
     def _open(self, cls: type[T], key: AnyKey) -> Steps[T]:
-        return (yield from self._open_together(cls, [key]))[0]
+        type_of(cls)  # refuses what is no class of objects
+        return (yield from self._open_together(cls, [key_for(cls, key, self._home)]))[0]
 
-    def _open_together(self, cls: type[T], keys: list[Any]) -> Steps[list[T]]:
-        kind, keys = type_of(cls), [key_text(cls, key) for key in keys]
-        for key in keys:
-            require(key, str)
-            key.encode()  # names a lone surrogate
+    def _open_together(self, cls: type[T], keys: list[str]) -> Steps[list[T]]:
+        kind = type_of(cls)
         space = yield from cls._dunlin_place.space_to_open(self._of, keys)
         if all(local := [space.instance(cls, kind, key) for key in keys]):  # so a method can open them in its atomic
             return local  # type: ignore[return-value]

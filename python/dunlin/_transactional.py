@@ -1,11 +1,14 @@
 """Transactional objects: inside a transaction, an object that was opened outside stands for its private copy."""
 
 import functools
-from collections.abc import Callable
+import io
+import itertools
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any, TypeAlias
 
 from . import _native
-from ._attempt import Attempt, Home, Scope, count_reads, running
+from ._attempt import Attempt, Home, Scope, read_once, running
 from ._errors import error
 from ._origins import is_kept_frozen, origin, read_from
 from ._places import Found, Handle, Place
@@ -14,6 +17,8 @@ from ._waiting import Steps, await_, wait
 
 Stored: TypeAlias = Any  # an Object, whose module needs this one
 _FETCHED_MAX = 1000
+_CONTAINERS = (list, deque, set, bytearray, dict, defaultdict, OrderedDict, Counter)  # other subclasses may be views
+_ELEMENTS_MAX = 1_000_000  # of an iterator, which may have no end
 
 
 def _place_of(of: Stored) -> Steps[Home]:
@@ -41,8 +46,6 @@ def _copy_of(of: Stored) -> Steps[_native.Field]:
 def stands_for_itself(of: Stored) -> bool:
     """Quick, but it may miss a copy that the transaction has not used yet."""
     attempt = running()
-    if attempt:
-        attempt.reads += 1
     return not attempt or of._dunlin_own_field in attempt.fetched
 
 
@@ -50,7 +53,6 @@ def _present_field(of: Stored) -> _native.Field:
     own: _native.Field = of._dunlin_own_field
     if not (attempt := running()):
         return own
-    attempt.reads += 1
     if copy := attempt.copies.get(own):
         return copy
     if own in attempt.fetched or not isinstance(own, _native.Field) or is_kept_frozen(of):
@@ -100,11 +102,52 @@ def _made_live(found: Found) -> Steps[Found]:
     return found
 
 
+class _Elements(tuple[Any, ...]):
+    """What an iterator has given."""
+
+
+def _copied(value: Any, convert: Callable[[Any], Any]) -> Any:
+    """A copy of a container, with `convert` applied to its elements. Any other value is returned as it is."""
+    if type(value) is tuple:
+        return tuple(map(convert, value))
+    if type(value) not in _CONTAINERS:
+        return value
+    own = value.copy()
+    if isinstance(own, list | deque | dict):
+        for at, element in list(own.items() if isinstance(own, dict) else enumerate(own)):
+            own[at] = convert(element)
+    return own
+
+
+def _as_data(argument: Any) -> Any:
+    """An argument of a method, in a form from which `_for_run` can make it any number of times."""
+    if isinstance(argument, io.IOBase | AsyncIterator) or hasattr(type(argument), "fetchone"):
+        raise error("bad_call", f"this method may run several times, so it cannot take a {type(argument).__name__}; read that first, and pass its content")
+    if not isinstance(argument, Iterator):
+        return _copied(argument, _as_data)
+    elements = _Elements(map(_as_data, itertools.islice(argument, _ELEMENTS_MAX + 1)))
+    if len(elements) > _ELEMENTS_MAX:
+        raise error("bad_call", f"this method may run several times, so its {type(argument).__name__} is read first, but that has over {_ELEMENTS_MAX:,} elements; pass fewer")
+    return elements
+
+
+def _for_run(data: Any) -> Any:
+    return map(_for_run, data) if isinstance(data, _Elements) else _copied(data, _for_run)
+
+
 class MethodCall:
-    """A method as a transaction. The object on which it was called then shows its changes."""
+    """A method as a transaction. The object on which it was called then shows its changes.
+
+    Each run gets a copy of the arguments. Inside of another transaction, the method runs once, and takes them as they are.
+    """
 
     def __init__(self, of: Stored, code: Callable[..., Any], arguments: tuple[object, ...], named: dict[str, object]) -> None:
-        self._of, self._code, self._arguments, self._named = of, code, arguments, named
+        self._of, self._code = of, code
+        self._arguments: Callable[[], Any]
+        if running():
+            self._arguments = lambda: (map(read_once, arguments), {name: read_once(value) for name, value in named.items()})
+        else:
+            self._arguments = functools.partial(_for_run, _as_data((arguments, named)))
 
     def run(self) -> Any:
         return self._after(transact(functools.partial(_place_of, self._of), self._attempt))
@@ -122,11 +165,8 @@ class MethodCall:
         self._copy = copy
         if not copy.exists():
             raise error("not_found", f"{self._of._name} {copy.key()!r:.80}: there is no such object")
-        attempt = running()
-        assert attempt
-        for_run = functools.partial(attempt.arguments.for_run, count_reads=count_reads)
-        named = {name: for_run(value) for name, value in self._named.items()}
-        return self._code(read_from(origin(self._of)[0], self._of._of(copy)), *map(for_run, self._arguments), **named)
+        arguments, named = self._arguments()
+        return self._code(read_from(origin(self._of)[0], self._of._of(copy)), *arguments, **named)
 
     def _after(self, result: object) -> object:
         is_stale = _native.is_frozen(self._of._dunlin_own_field) and not is_kept_frozen(self._of)

@@ -11,10 +11,10 @@ from typing import Any
 
 from . import _native
 from ._arguments import shown
-from ._attempt import Attempt, Home, Wanted, current, include_pools, running
+from ._attempt import Attempt, Home, Iterators, Wanted, current, include_pools, running
 from ._caller import warn
 from ._errors import NotFound, error
-from ._reruns import Arguments
+from ._life import is_testing
 from ._waiting import Steps, await_, wait
 
 USUAL_TIMEOUT = 10
@@ -35,12 +35,17 @@ class _Call:
         self.result: Any = None
         self.wanted: Wanted | None = {} if is_awaited else None
         self._place, self._once, self._timeout, self._read_only = place, once, timeout, read_only
-        self._arguments, self._needs_thread = Arguments(), False
+        self._used_up: Iterators = {}
+        self._needs_thread = False
+        self._discards_run = is_testing()  # so that a function which cannot be repeated fails its first test
         self._call: _native.Call | None = None
         self._failure: Exception | None = None
 
     def must_run(self) -> Steps[bool]:
         """Ends the last attempt, and begins another if that has lost a conflict."""
+        if self._call and self._discards_run:
+            self._call.close()
+            self._call, self._discards_run = None, False
         if not self._call:
             _watch_changes()
             self._call = _native.new_call((yield from self._place()), self._once, self._timeout, self._read_only, self.wanted is not None)
@@ -48,11 +53,8 @@ class _Call:
             if self._failure:
                 raise self._failure
             self._attempt.clear()
-            self._arguments.settle()
             self._attempt.note_shard_changes(self._call)
             return False
-        else:
-            self._arguments.restore()
         if (earlier := (yield self._call.begin())) is not None:
             self.result = json.loads(earlier or "null")
         return earlier is None
@@ -70,7 +72,7 @@ class _Call:
 
     def __enter__(self) -> None:
         assert self._call
-        self._attempt = Attempt(self._call, self._arguments, self.wanted)
+        self._attempt = Attempt(self._call, self._used_up, self.wanted)
         self._outside = current.set(self._attempt)
 
     def take(self, result: object) -> None:
@@ -80,6 +82,7 @@ class _Call:
     def __exit__(self, _: object, failure: BaseException | None, __: object) -> bool:
         """An exception counts only if what the function has read was current."""
         call, self._attempt.call = self._attempt.open_call(), None
+        self._used_up |= self._attempt.iterators
         if not isinstance(failure, GeneratorExit):  # the garbage collector has another context
             current.reset(self._outside)
         if failure is None or isinstance(failure, Exception):
@@ -92,13 +95,7 @@ class _Call:
         """What a repeat gets. None undoes the changes."""
         if not self._failure and self._attempt.open_parts:
             self._failure = error("bad_call", "the transaction was undone, because a method inside of it still runs; await it first")
-        if not self._failure and (cause := self._attempt.spoiled_by):
-            self._failure = error(
-                "bad_call",
-                f"the transaction was undone, because a method inside of it has raised {type(cause).__name__} after a change; "
-                "let that method check before it changes, or catch the exception outside",
-            )
-            self._failure.__cause__ = cause
+        self._failure = self._failure or self._attempt.refusal
         if self._failure or self._once is None:
             return None if self._failure else ""
         try:

@@ -5,8 +5,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Generic, NoReturn, TypeVar
 
 from . import _native
-from ._arguments import SECRET, shown
+from ._arguments import SECRET
 from ._collections import Map
+from ._errors import as_bad_value, error
 from ._forms import Form, MapForm, ObjectForm, SetForm, ValueForm
 from ._origins import note_removal, read_from
 from ._plain import View, plain, without_secrets
@@ -16,15 +17,13 @@ from ._values import codec_of
 T = TypeVar("T")
 _EMPTY: Any = object()
 _PARTS = "tree"
+_STRINGS = codec_of(str)
 
 
 def _key(key: object) -> str:
-    if not isinstance(key, str):
-        raise TypeError(f"the key of an item of a Tree is a str, and {shown(key)} is not")
-    if not key:
-        raise ValueError("the key of an item of a Tree must not be empty; None stands for the top")
-    key.encode()  # names a lone surrogate
-    return key
+    if not (encoded := _STRINGS.encode(key)):
+        raise error("invalid_value", "the key of an item of a Tree must not be empty; None stands for the top")
+    return encoded.decode()
 
 
 def _key_or_none(key: object) -> str:
@@ -60,6 +59,9 @@ class Tree(View, Generic[T]):
         place = field.at(_PARTS).member("values").at(key)
         return element.read_state(lambda: place, None) if element.is_value else self._values(field)[key]
 
+    def _dunlin_part(self, key: str) -> tuple[str, _native.Field]:
+        return self._values(self._stored())._dunlin_part(self._require(key))
+
     def _require(self, key: str) -> str:
         if _key(key) not in self:
             raise KeyError(key)
@@ -70,7 +72,7 @@ class Tree(View, Generic[T]):
 
         For an Object, `value` is a dict with some of its fields. A key that the tree has raises ValueError.
         """
-        state = None if value is _EMPTY else self._form.element.state_of(value)
+        state = self._form.element.first_state() if value is _EMPTY else self._form.element.state_of(value)
         field = self._stored()
         _native.tree_add(field, _key(key), _key_or_none(parent), _key_or_none(before), state)
         added: T = self._value(field, key)
@@ -124,10 +126,10 @@ class Tree(View, Generic[T]):
         return map(operator.itemgetter(0), self.walk())
 
     def __len__(self) -> int:
-        return len(self.walk())
+        return _native.tree_size(self._stored())
 
     def __bool__(self) -> bool:
-        return bool(self.children())
+        return not _native.tree_is_empty(self._stored())
 
     def __eq__(self, other: object) -> bool:
         return bool(plain(self) == plain(other)) if isinstance(other, Tree | list) else NotImplemented
@@ -151,7 +153,8 @@ class Tree(View, Generic[T]):
 
     def _copy_of(self, frozen: _native.Field, key: str) -> Any:
         place = frozen.at(_PARTS).member("values").at(key)
-        return self._form.element.read_state(lambda: place, place.state())
+        value = self._form.element.read_state(lambda: place, place.state())
+        return read_from(self, value) if self._form.element.has_origin else value
 
 
 class _Maps(dict[str, Any]):
@@ -160,15 +163,14 @@ class _Maps(dict[str, Any]):
 
 class TreeForm(MapForm):
     def __init__(self, element: Form) -> None:
-        text = codec_of(str)
         self.element = element
-        self.values = MapForm(text, element)
+        self.values = MapForm(_STRINGS, element)
         members: dict[str, Form] = {
-            "edges": MapForm(text, SetForm(text)),
-            "order": MapForm(text, ValueForm("flag", codec_of(bool))),
+            "edges": MapForm(_STRINGS, SetForm(_STRINGS)),
+            "order": MapForm(_STRINGS, ValueForm("flag", codec_of(bool))),
             "values": self.values,
         }
-        super().__init__(text, ObjectForm("tree", lambda field: field, members))
+        super().__init__(_STRINGS, ObjectForm("tree", lambda field: field, members))
         self.name = f"tree<{element.name}>"
         self.read = lambda field: Tree(field, self)
         self.advice = "use add(), move() or del"
@@ -183,7 +185,7 @@ class TreeForm(MapForm):
             return value
         items = plain(value) if isinstance(value, Tree) else value
         if not isinstance(items, list | tuple) or not all(isinstance(one, Mapping) and "key" in one for one in items):
-            raise TypeError('a Tree takes a list such as [{"key": "a", "parent": None, "value": ...}], with each parent first')
+            raise as_bad_value(TypeError('a Tree takes a list such as [{"key": "a", "parent": None, "value": ...}], with each parent first'))
         edges, order = _native.links_of_items([(_key(one["key"]), _key_or_none(one.get("parent"))) for one in items])
         values = self.values.plain_of({one["key"]: one["value"] for one in items if "value" in one})
         return _Maps({_PARTS: {"edges": edges, "order": dict.fromkeys(order, True), "values": values}} if items else {})

@@ -7,6 +7,7 @@
 namespace dunlin::python {
 
 void bind_fields(nb::module_& m);
+void bind_table(nb::module_& m);
 void bind_trees(nb::module_& m);
 void bind_spaces(nb::module_& m);
 void bind_queries(nb::module_& m);

@@ -204,7 +204,8 @@ public:
         engine::access const locked(box_->of);
         return f(box_->value);
     }
-    template <class F> auto change(F f, bool const& is_declined = false) const {
+    /// A change that only removes may not begin an object, so it sets `Adds` to false.
+    template <bool Adds = true, class F> auto change(F f, bool const& is_declined = false) const {
         if (engine::transaction_mark) [[unlikely]]
             engine::mark_transaction([this] { return is_in_transaction(); });
         marks_at_end marking{*this, is_declined};
@@ -212,6 +213,7 @@ public:
         if constexpr (std::same_as<T, dynamic_field>) {
             auto const moment = box_->value.hold_time();
             box_->value.require_not_gone();
+            if (Adds) box_->value.require_first_values();
             return f(box_->value);
         } else {
             return f(box_->value);

@@ -1,9 +1,11 @@
 // Fields: types, and the fields of objects. Each call takes the lock once, so it is one step at its node.
 #include "bindings.hpp"
+#include "codec.hpp"
 #include "members.hpp"
 #include "states.hpp"
 #include <deque>
 #include <dunlin/dunlin.hpp>
+#include <nanobind/stl/string_view.h>
 #include <numeric>
 
 namespace dunlin::python {
@@ -23,21 +25,7 @@ void bind_types(nb::module_& m) {
                                             });
 }
 
-/// These bind a function of dynamic_field that takes numbers. They wrap its result if it is a field.
-template <class R, class... A> auto reading(R (dynamic_field::*call)(A...) const) {
-    return [call](any_field const& f, A... a) {
-        return f.read([&](dynamic_field const& d) {
-            if constexpr (std::same_as<R, dynamic_field>)
-                return f.with((d.*call)(a...));
-            else
-                return (d.*call)(a...);
-        });
-    };
-}
-template <class... A> auto changing(void (dynamic_field::*call)(A...) const) {
-    return [call](any_field const& f, A... a) { f.change([&](dynamic_field const& d) { (d.*call)(a...); }); };
-}
-/// The same for one that takes a value.
+/// Binds a function of dynamic_field that takes a value.
 auto with_value(bool (dynamic_field::*call)(dynamic_value const&) const) {
     return [call](any_field const& f, nb::handle value) {
         auto const v = value_for(f, value);
@@ -49,10 +37,10 @@ auto with_value(bool (dynamic_field::*call)(dynamic_value const&) const) {
 
 using value_span = std::span<dynamic_value const>;
 
-template <class R> auto with_values(R (*call)(dynamic_field const&, value_span)) {
+template <bool Adds, class R> auto with_values(R (*call)(dynamic_field const&, value_span)) {
     return [call](any_field const& f, nb::list const& values) {
         auto const all = values_for(f, values);
-        return f.change([&](dynamic_field const& d) { return call(d, all); });
+        return f.change<Adds>([&](dynamic_field const& d) { return call(d, all); });
     };
 }
 
@@ -96,10 +84,19 @@ std::vector<bool> holds_each(any_field const& f, nb::list const& values) {
 }
 
 /// The elements or keys that a program with other members in a struct has written.
-nb::list stray_values(any_field const& f, value_layout const& layout) {
+nb::list stray_values(any_field const& f, codec const& of) {
     auto all = f.read(std::mem_fn(&dynamic_field::values));
-    std::erase_if(all, [&](dynamic_value const& v) { return layout.describes(v.bytes()); });
+    std::erase_if(all, [&](dynamic_value const& v) { return of.describes(v.bytes()); });
     return from_values(all);
+}
+
+/// A list with one element or key, or an empty list.
+nb::list any_value(any_field const& f) {
+    thread_local std::uint32_t row = 0; // so a loop of pop() does not pass the rows of removed keys again and again
+    nb::list found;
+    if (auto const value = f.read([](dynamic_field const& d) { return d.any_value(row); }))
+        found.append(from_value(*value));
+    return found;
 }
 
 field_form const& element_form(any_field const& f) {
@@ -108,23 +105,19 @@ field_form const& element_form(any_field const& f) {
 }
 
 /// A list with the state of the first of these keys that the map has, or an empty list.
-nb::list first_element(any_field const& map, value_span keys, bool removes) {
+template <bool Removes> nb::list first_element(any_field const& map, nb::list const& sought) {
+    auto const keys = values_for(map, sought);
     std::optional<field_state> state;
-    map.change([&](dynamic_field const& d) {
+    auto const find = [&](dynamic_field const& d) {
+        auto const moment = d.hold_time(); // so that the element does not expire halfway
         auto const key = std::ranges::find_if(keys, [&](dynamic_value const& k) { return d.contains(k); });
         if (key != keys.end()) state = read_state(map, d.at(*key));
-        if (removes) remove_values(d, keys);
-    });
+        if (Removes) remove_values(d, keys);
+    };
+    Removes ? map.change<false>(find) : map.read(find);
     nb::list found;
     if (state) found.append(from_state(element_form(map), *state));
     return found;
-}
-
-nb::list find_element(any_field const& map, nb::list const& keys) {
-    return first_element(map, values_for(map, keys), false);
-}
-nb::list take_element(any_field const& map, nb::list const& keys) {
-    return first_element(map, values_for(map, keys), true);
 }
 
 /// It takes pairs of a key and a state.
@@ -150,18 +143,19 @@ nb::object put_missing_element(any_field const& map, nb::handle key, nb::handle 
 }
 
 void bind_collections(nb::class_<any_field>& c) {
-    c.def("size", reading(&dynamic_field::size))
+    c.def("size", [](any_field const& f) { return f.read(std::mem_fn(&dynamic_field::size)); })
         .def("contains", holds, nb::arg().none())
         .def("insert", with_value(&dynamic_field::insert), nb::arg().none())
         .def("values", [](any_field const& f) { return from_values(f.read(std::mem_fn(&dynamic_field::values))); })
+        .def("any_value", any_value)
         .def("holds", holds_each)
         .def("strays", stray_values)
-        .def("insert_all", with_values(insert_values))
-        .def("remove_all", with_values(remove_values))
-        .def("keep_only", with_values(keep_values))
-        .def("toggle", with_values(toggle_values))
-        .def("find", find_element)
-        .def("take", take_element)
+        .def("insert_all", with_values<true>(insert_values))
+        .def("remove_all", with_values<false>(remove_values))
+        .def("keep_only", with_values<false>(keep_values))
+        .def("toggle", with_values<true>(toggle_values))
+        .def("find", first_element<false>)
+        .def("take", first_element<true>)
         .def("put", put_elements)
         .def("put_if_missing", put_missing_element)
         .def(
@@ -188,22 +182,137 @@ std::size_t place_in(std::size_t size, std::int64_t index) {
     return std::size_t(index < 0 ? std::max(index, -end) + end : std::min(index, end));
 }
 
-/// Assigns to a slice with a step, or erases it if there is no tuple.
-void change_slice(any_field const& list, nb::slice const& part, std::optional<nb::tuple> const& values) {
+struct list_slice {
     Py_ssize_t start = 0, stop = 0, step = 0;
-    if (PySlice_Unpack(part.ptr(), &start, &stop, &step) < 0) throw nb::python_error();
+
+    explicit list_slice(nb::slice const& of) {
+        if (PySlice_Unpack(of.ptr(), &start, &stop, &step) < 0) throw nb::python_error();
+    }
+    /// Fits the ends to the list, and returns the number of elements between them.
+    std::size_t fit(dynamic_field const& list) {
+        return std::size_t(PySlice_AdjustIndices(Py_ssize_t(list.size()), &start, &stop, step));
+    }
+    std::size_t operator[](std::size_t k) const { return std::size_t(start + Py_ssize_t(k) * step); }
+};
+
+/// Elements of a list. They are read under the lock, and converted without it.
+class list_entries {
+    std::vector<dynamic_value> values_;
+    std::vector<std::pair<any_field, std::optional<field_state>>> fields_;
+
+public:
+    void read(any_field const& list, std::size_t at, bool with_state) {
+        if (!list.get().form().child) return values_.push_back(list.get().value_at(at));
+        auto const element = list.get().field_at(at);
+        fields_.emplace_back(list.with(element), with_state ? std::optional(read_state(list, element)) : std::nullopt);
+    }
+    /// Like the state of a list (states.hpp).
+    nb::list converted() const {
+        auto all = from_values(values_);
+        for (auto const& [field, state] : fields_)
+            all.append(nb::make_tuple(any_field(field), state ? from_state(field.get().form(), *state) : nb::none()));
+        return all;
+    }
+};
+
+/// The position where the slice begins, and its first `limit` elements.
+nb::tuple read_slice(any_field const& list, nb::slice const& part, std::size_t limit, bool with_states) {
+    list_slice slice(part);
+    list_entries entries;
+    list.read([&](dynamic_field const& d) {
+        auto const count = std::min(slice.fit(d), limit);
+        for (std::size_t k = 0; k < count; ++k) entries.read(list, slice[k], with_states);
+    });
+    return nb::make_tuple(slice.start, entries.converted());
+}
+
+nb::object read_element(any_field const& list, std::int64_t index) {
+    if (!list.get().form().child)
+        return from_value(list.read([&](dynamic_field const& d) { return d.value_at(position_in(d, index)); }));
+    list_entries entries;
+    list.read([&](dynamic_field const& d) { entries.read(list, position_in(d, index), true); });
+    return entries.converted()[0];
+}
+
+void swap_elements(dynamic_field const& list, std::size_t one, std::size_t other) {
+    auto const [low, high] = std::minmax(one, other);
+    list.move(high, low);
+    list.move(low + 1, high);
+}
+
+/// Gives these places new values. If they only exchange their values, the elements are moved instead. Otherwise two
+/// nodes that reorder at once would overwrite each other's values, and lose some.
+void assign_places(dynamic_field const& list, std::vector<std::size_t> const& places, value_span wanted) {
+    std::multimap<std::string_view, std::size_t> vacant; // the places that need another element, by its value
+    std::vector<dynamic_value> present;
+    for (std::size_t k = 0; k < places.size(); ++k) {
+        present.push_back(list.value_at(places[k]));
+        if (present[k] != wanted[k]) vacant.emplace(wanted[k].bytes(), k);
+    }
+    bool const differs = !vacant.empty();
+    std::vector<std::size_t> targets(places.size());
+    for (std::size_t k = 0; k < places.size(); ++k) {
+        auto const found = present[k] == wanted[k] ? vacant.end() : vacant.find(present[k].bytes());
+        targets[k] = found == vacant.end() ? k : vacant.extract(found).mapped();
+    }
+    for (std::size_t k = 0; k < places.size(); ++k) {
+        if (!differs || !vacant.empty()) {
+            list.set_at(places[k], wanted[k]);
+            continue;
+        }
+        for (auto to = targets[k]; to != k; to = targets[k]) {
+            swap_elements(list, places[k], places[to]);
+            std::swap(targets[k], targets[to]);
+        }
+    }
+}
+
+/// With a `ring`, this assignment ends a swap (python/dunlin/_swaps.py). The first place of the ring had this value.
+/// Each was assigned the value of the next, and the last one that of `index`. They get their values back, and move.
+void assign_element(any_field const& list, std::int64_t index, nb::handle value, std::vector<std::size_t> ring) {
+    auto const assigned = storable_value(list.get().form().value_kind, value);
+    list.change([&](dynamic_field const& d) {
+        auto const at = position_in(d, index, "list assignment index out of range");
+        bool const is_in_list = std::ranges::all_of(ring, [&](std::size_t one) { return one < d.size() && one != at; });
+        if (ring.empty() || !is_in_list || d.value_at(ring.back()) != d.value_at(at)) return d.set_at(at, assigned);
+        std::vector<dynamic_value> wanted;
+        for (auto const one : ring) wanted.push_back(d.value_at(one));
+        for (std::size_t k = 0; k < ring.size(); ++k) d.set_at(ring[k], k ? wanted[k - 1] : assigned);
+        ring.push_back(at);
+        wanted.push_back(assigned);
+        assign_places(d, ring, wanted);
+    });
+}
+
+/// Assigns to a slice, or erases it if there is no tuple.
+void change_slice(any_field const& list, nb::slice const& part, std::optional<nb::tuple> const& values) {
+    list_slice slice(part);
     auto const all = values ? values_for(list, *values) : std::vector<dynamic_value>();
     list.change([&](dynamic_field const& d) {
-        auto const count = PySlice_AdjustIndices(Py_ssize_t(d.size()), &start, &stop, step);
-        if (values && std::ssize(all) != count)
+        auto const count = slice.fit(d);
+        if (slice.step == 1) {
+            if (!all.empty()) return count ? d.replace_at(slice[0], count, all) : d.insert_at(slice[0], all);
+            if (count) d.erase_at(slice[0], count);
+        } else if (!values) {
+            for (std::size_t k = 0; k < count; ++k) d.erase_at(slice[slice.step > 0 ? count - 1 - k : k]);
+        } else if (all.size() == count) {
+            std::vector<std::size_t> places;
+            for (std::size_t k = 0; k < count; ++k) places.push_back(slice[k]);
+            assign_places(d, places, all);
+        } else {
             throw std::invalid_argument("attempt to assign sequence of size " + std::to_string(all.size()) +
                                         " to extended slice of size " + std::to_string(count));
-        for (Py_ssize_t k = 0; k < count; ++k) {
-            if (values)
-                d.set_at(std::size_t(start + k * step), all[std::size_t(k)]);
-            else
-                d.erase_at(std::size_t(start + k * (step > 0 ? step - 1 : step)));
         }
+    });
+}
+
+any_field insert_field(any_field const& list, std::int64_t index, nb::handle state) {
+    auto const content = to_state(element_form(list), state);
+    bool const is_empty = state.is_none();
+    return list.change([&](dynamic_field const& d) {
+        auto const element = d.insert_field(place_in(d.size(), index));
+        if (!is_empty) service::write_content(element, content);
+        return list.with(element);
     });
 }
 
@@ -287,64 +396,26 @@ void reverse_list(any_field const& list) {
 }
 
 void bind_lists(nb::class_<any_field>& c) {
-    c.def("value_at",
-          [](any_field const& f, std::int64_t index) {
-              return from_value(f.read([&](dynamic_field const& d) { return d.value_at(position_in(d, index)); }));
-          })
+    c.def("state_at", read_element)
+        .def("part", read_slice)
         .def("pop",
              [](any_field const& f, std::int64_t index) {
-                 return from_value(f.change([&](dynamic_field const& d) {
+                 return from_value(f.change<false>([&](dynamic_field const& d) {
                      auto const at = position_in(d, index);
                      auto value = d.value_at(at);
                      return d.erase_at(at), value;
                  }));
              })
-        .def("set_at",
-             [](any_field const& f, std::int64_t index, nb::handle value) {
-                 auto const v = value_for(f, value);
-                 f.change([&](dynamic_field const& d) {
-                     d.set_at(position_in(d, index, "list assignment index out of range"), v);
-                 });
-             })
-        .def("splice",
-             [](any_field const& f, std::int64_t from, std::int64_t to, nb::tuple const& values) {
-                 auto const all = values_for(f, values);
-                 f.change([&](dynamic_field const& d) {
-                     auto const first = place_in(d.size(), from),
-                                count = std::max(first, place_in(d.size(), to)) - first;
-                     if (!all.empty()) return count ? d.replace_at(first, count, all) : d.insert_at(first, all);
-                     if (count) d.erase_at(first, count);
-                 });
-             })
+        .def("set_at", assign_element, nb::arg(), nb::arg().none(), nb::arg())
         .def("erase_at",
              [](any_field const& f, std::int64_t index) {
-                 f.change([&](dynamic_field const& d) { d.erase_at(position_in(d, index)); });
+                 f.change<false>([&](dynamic_field const& d) { d.erase_at(position_in(d, index)); });
              })
         .def("field_at",
              [](any_field const& f, std::int64_t index) {
                  return f.read([&](dynamic_field const& d) { return f.with(d.field_at(position_in(d, index))); });
              })
-        .def("fields",
-             [](any_field const& f) {
-                 return f.read([&](dynamic_field const& d) {
-                     std::vector<any_field> all;
-                     for (std::size_t at = 0; at < d.size(); ++at) all.push_back(f.with(d.field_at(at)));
-                     return all;
-                 });
-             })
-        .def("insert_field",
-             [](any_field const& f, std::int64_t index) {
-                 return f.change(
-                     [&](dynamic_field const& d) { return f.with(d.insert_field(place_in(d.size(), index))); });
-             })
-        .def("state_at",
-             [](any_field const& f, std::int64_t index) {
-                 auto [element, state] = f.read([&](dynamic_field const& d) {
-                     auto const found = d.field_at(position_in(d, index));
-                     return std::pair(f.with(found), read_state(f, found));
-                 });
-                 return nb::make_tuple(std::move(element), from_state(element_form(f), state));
-             })
+        .def("insert_field", insert_field, nb::arg(), nb::arg().none())
         .def("change_slice", change_slice, nb::arg(), nb::arg().none())
         .def("append_copies", append_copies)
         .def("remove_named", remove_named, nb::arg(), nb::arg().none())
@@ -423,8 +494,8 @@ void bind_fields(nb::module_& m) {
     auto c = bind_class<any_field>(m, "Field");
     c.def("key", key_of)
         .def("identity", [](any_field const& f) { return f.read([](dynamic_field const& d) { return d.identity(); }); })
-        .def("exists", reading(&dynamic_field::exists))
-        .def("erase", changing(&dynamic_field::erase))
+        .def("exists", [](any_field const& f) { return f.read(std::mem_fn(&dynamic_field::exists)); })
+        .def("erase", [](any_field const& f) { f.change<false>(std::mem_fn(&dynamic_field::erase)); })
         .def("member",
              [](any_field const& f, std::string const& name) {
                  return f.read([&](dynamic_field const& d) { return f.with(d[name]); });
@@ -434,6 +505,10 @@ void bind_fields(nb::module_& m) {
                  return from_state(f.get().form(), f.read([&](dynamic_field const& d) { return read_state(f, d); }));
              })
         .def("get", [](any_field const& f) { return from_value(f.read(std::mem_fn(&dynamic_field::get))); })
+        .def("has_text",
+             [](any_field const& f, std::string_view text) {
+                 return f.read([&](dynamic_field const& d) { return d.has_bytes(text); });
+             })
         .def("set", with_value(&dynamic_field::set), nb::arg().none());
     bind_collections(c);
     bind_lists(c);

@@ -25,6 +25,14 @@ public:
         if (!place || !*place) throw nb::type_error("this descriptor is not complete");
         return *place;
     }
+    /// Null if it is not set.
+    nb::object find(nb::handle instance) {
+        auto* const member = member_in(instance);
+        auto value =
+            nb::steal(member ? PyMember_GetOne(reinterpret_cast<char const*>(instance.ptr()), member) : nullptr);
+        if (!value.is_valid()) PyErr_Clear();
+        return value;
+    }
     /// For a new instance.
     void fill(nb::handle instance, nb::object value) {
         auto** const place = place_in(instance);
@@ -129,12 +137,17 @@ nb::object read_count(any_field const& f, field_form::member const* inside) {
 }
 
 void store_count(any_field const& f, field_form::member const* inside, nb::handle count) {
+    // A transaction has no concurrent additions, so it may assign any number.
+    bool const assigns = f.get().is_frozen() && f.read([](dynamic_field const& d) { return d.is_in_transaction(); });
+    auto const assigned = assigns ? to_value('i', count).as<std::int64_t>() : 0;
     f.change([&](dynamic_field const& d) {
-        auto const difference = take_difference(count, d.identity(inside));
+        if (inside && !d.exists()) d[*inside].require_first_values();
+        auto const difference = assigns ? wide_int(assigned) - d.view<counter>(inside).value()
+                                        : wide_int(take_difference(count, d.identity(inside)));
         auto& stored = d.as<counter>(inside);
-        auto const sum = wide_int(stored.value()) + difference;
-        if (saturated(sum) != sum) throw_out_of_bound("a Counter has 64 bits");
-        stored += difference;
+        auto const sum = stored.value() + difference;
+        if (saturated(sum) != sum || saturated(difference) != difference) throw_out_of_bound("a Counter has 64 bits");
+        stored += std::int64_t(difference);
     });
 }
 
@@ -146,6 +159,7 @@ struct counter_member {
 struct value_member {
     field_form::member const* member;
     std::uint64_t reader = 0; // see kept_value; 0 if its values can change
+    bool has_references = false;
 };
 
 [[noreturn]] void throw_foreign() { throw nb::type_error("this object does not come from a node"); }
@@ -169,6 +183,16 @@ any_field const* field_with(nb::handle object, field_form::member const* member)
     return !std::less()(member, all.data()) && std::less()(member, all.data() + all.size()) ? f : nullptr;
 }
 
+/// False for an element, whose origin is its collection.
+bool is_object_of_main(nb::handle instance) {
+    auto const origin = origin_slot.find(instance);
+    if (!origin.is_valid()) return true;
+    nb::handle const in = PyTuple_GET_ITEM(origin.ptr(), 0);
+    static auto const space_type = nb::type<held<dynamic_objects>>();
+    return in.is_none() ||
+           (in.type().is(space_type) && nb::inst_ptr<held<dynamic_objects>>(in)->space_name() == "main");
+}
+
 void require_not_gone(nb::handle instance) {
     auto const object = field_slot.get(instance);
     if (auto const* const f = as_field(object)) f->read([](dynamic_field const& d) { d.require_not_gone(); });
@@ -176,7 +200,7 @@ void require_not_gone(nb::handle instance) {
 
 void keep_existing(nb::handle instance) {
     auto const object = field_slot.get(instance);
-    if (auto const* const f = as_field(object)) f->change([](dynamic_field const& d) { d.keep_existing(); });
+    if (auto const* const f = as_field(object)) f->change<false>([](dynamic_field const& d) { d.keep_existing(); });
 }
 
 PyObject* get_counter(PyObject* self, PyObject* instance, PyObject*) {
@@ -204,7 +228,7 @@ int set_counter(PyObject* self, PyObject* instance, PyObject* value) {
         if (!f) throw_foreign();
         auto const* const member = member_of<counter_member>(self);
         if (!value) keep_existing(instance);
-        value ? store_count(*f, member, value) : f->change([&](dynamic_field const& d) { d[*member].erase(); });
+        value ? store_count(*f, member, value) : f->change<false>([&](dynamic_field const& d) { d[*member].erase(); });
         return 0;
     } catch (...) { return raise_in_python(), -1; }
 }
@@ -215,7 +239,8 @@ PyObject* get_value(PyObject* self, PyObject* instance, PyObject*) {
         auto const object = field_slot.get(instance);
         auto const* const member = member_of<value_member>(self);
         auto const* const f = field_with(object, member);
-        if (!f) return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
+        if (!f || (nb::inst_ptr<value_member>(self)->has_references && !is_object_of_main(instance)))
+            return nb::handle(self).attr("read")(nb::handle(instance)).release().ptr();
         auto const make = [&](bool& keeps) {
             encoder bytes;
             auto const kind = f->read([&](dynamic_field const& d) {
@@ -237,9 +262,10 @@ void make_counter_member(counter_member* self, dynamic_type const& type, std::st
     new (self) counter_member{&type.form().at(name)};
 }
 
-void make_value_member(value_member* self, dynamic_type const& type, std::string const& name, bool is_constant) {
+void make_value_member(value_member* self, dynamic_type const& type, std::string const& name, bool is_constant,
+                       bool has_references) {
     static constinit std::atomic<std::uint64_t> last_reader = 1;
-    new (self) value_member{&type.form().at(name), is_constant ? ++last_reader : 0};
+    new (self) value_member{&type.form().at(name), is_constant ? ++last_reader : 0, has_references};
 }
 
 /// Otherwise all threads that use it would count its references in one word of memory.

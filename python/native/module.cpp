@@ -1,5 +1,6 @@
 // Module: puts dunlin._native together, and turns errors into exceptions.
 #include "bindings.hpp"
+#include "codec.hpp"
 #include "inspector.hpp"
 #include "last_stop.hpp"
 #include "values.hpp"
@@ -43,7 +44,7 @@ void raise_in_python() noexcept {
     try {
         throw;
     } catch (nb::python_error& e) { e.restore(); } catch (nb::builtin_exception const& e) {
-        PyErr_SetString(PyExc_TypeError, e.what());
+        PyErr_SetString(e.type() == nb::exception_type::value_error ? PyExc_ValueError : PyExc_TypeError, e.what());
     } catch (boost::system::system_error const& e) { raise_error(e); } catch (std::exception const& e) {
         PyErr_SetString(PyExc_RuntimeError, e.what());
     }
@@ -79,7 +80,9 @@ NB_MODULE(_native, m) {
     m.attr("SECOND_MACHINE") = dunlin::receipt::second_machine;
     bind_sigterm(m);
     bind_values(m);
+    bind_codec(m);
     bind_fields(m);
+    bind_table(m);
     bind_trees(m);
     bind_spaces(m);
     bind_rules(m);

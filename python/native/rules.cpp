@@ -21,15 +21,6 @@ using sharded_handle = held<sharded>;
 using life_id = std::optional<std::uint64_t>;
 using service::write_action, service::write_request, service::write_result;
 
-service::draft draft_of(dynamic_type type, nb::dict const& states) {
-    service::draft all{type, {}};
-    for (auto const [name, state] : states) {
-        auto const& member = type.form().at(nb::cast<std::string>(name));
-        all.fields.emplace_back(&member, to_state(*member.form, state));
-    }
-    return all;
-}
-
 /// Makes an operation of the coroutine make(scope).
 template <class T, class Make, class Convert> operation spawning(held<T> const& of, Make make, Convert convert) {
     auto const start = [&](T const& all, auto done) {
@@ -85,13 +76,14 @@ template <class T> void bind_reads(nb::module_& m) {
 
 /// `how` is create, update, erase, call, or fill: that updates one field, unless it has a value. create_missing is as
 /// in get_or_create(), and create_new is for a key that nobody else can have.
-write_request request_of(dynamic_type type, std::string const& how, std::string key, nb::dict const& states,
-                         life_id life) {
+write_request request_of(std::string const& how, std::string key, service::draft values, life_id life) {
+    auto const type = values.type;
+    values.merges = how == "update";
     auto const action = how.starts_with("create") ? write_action::create
                         : how == "erase"          ? write_action::erase
                         : how == "call"           ? write_action::call
                                                   : write_action::update;
-    write_request r{type.name(), std::move(key), action, draft_of(type, states), {life}};
+    write_request r{type.name(), std::move(key), action, std::move(values), {life}};
     r.declared = &static_cast<struct_ops const&>(type);
     r.has_new_key = how == "create_new";
     if (how == "create_missing") service::share_life(r);
@@ -115,10 +107,10 @@ template <class T, class Make, class Convert> nb::object writing(held<T> const& 
 }
 
 /// Returns the result if nothing must wait, and otherwise an operation. With `sought`, it is get_or_create().
-template <class T> nb::object write_one(held<T> const& of, dynamic_type type, std::string const& how,
-                                        std::string const& key, nb::dict const& states, life_id life,
-                                        nb::handle sought) {
-    auto r = request_of(type, how, key, states, life);
+template <class T> nb::object write_one(held<T> const& of, std::string const& how, std::string const& key,
+                                        service::draft const& values, life_id life, nb::handle sought) {
+    auto const type = values.type;
+    auto r = request_of(how, key, values, life);
     if (!sought.is_none()) service::share_life(r);
     if constexpr (std::same_as<T, dynamic_objects>) {
         bool must_wait = false;
@@ -162,19 +154,16 @@ nb::object exception_for(std::exception_ptr const& failure) {
     return failure ? nb::borrow(nb::python_error().value()) : nb::none();
 }
 
-/// A row is a key, states and a life. Python gets how many rows have ended, how many of these were made, the changes
+/// A row is a key, values and a life. Python gets how many rows have ended, how many of these were made, the changes
 /// of holders, and the exception of the next row or None.
-template <class T> nb::object write_many(held<T> const& of, dynamic_type type, std::string const& how,
-                                         std::vector<std::tuple<std::string, nb::dict, life_id>> const& given,
-                                         held<std::shared_ptr<selected_objects>> const* selected) {
+template <class T>
+nb::object write_many(held<T> const& of, std::string const& how,
+                      std::vector<std::tuple<std::string, service::draft const*, life_id>> const& given,
+                      held<std::shared_ptr<selected_objects>> const* selected) {
     std::vector<write_request> rows;
     std::vector<std::string> keys;
-    try {
-        for (auto const& [key, states, life] : given)
-            rows.push_back(request_of(type, how, keys.emplace_back(key), states, life));
-    } catch (...) {
-        if (rows.empty()) throw; // otherwise Python passes that row again
-    }
+    for (auto const& [key, values, life] : given)
+        rows.push_back(request_of(how, keys.emplace_back(key), *not_empty(values, "row"), life));
     if (selected)
         for (auto const test = selected->read([](auto const& all) { return all->test(); }); auto& one : rows)
             one.is_selected = test;
@@ -201,7 +190,7 @@ template <class T> nb::object write_many(held<T> const& of, dynamic_type type, s
 
 nb::object call_method(sharded_handle const& of, dynamic_type type, std::string const& key, std::string const& name,
                        nb::bytes const& arguments, life_id life) {
-    auto r = request_of(type, "call", key, {}, life);
+    auto r = request_of("call", key, {type, {}}, life);
     r.change = service::method_request{name, string_of(arguments)};
     r.patience = std::chrono::seconds(10);
     return writing(
@@ -225,9 +214,9 @@ void offer_method(sharded_handle const& s, dynamic_type type, std::string const&
 }
 
 /// Python gets their number, or None if it must write them itself.
-template <class T> nb::object write_selected(held<T> const& of, dynamic_type type, std::string const& how,
-                                             nb::dict const& states, held<dynamic_query> const& query) {
-    auto const make = [model = request_of(type, how, {}, states, {}), all = query.get().builder()](query_scope const&) {
+template <class T> nb::object write_selected(held<T> const& of, std::string const& how, service::draft const& values,
+                                             held<dynamic_query> const& query) {
+    auto const make = [model = request_of(how, {}, values, {}), all = query.get().builder()](query_scope const&) {
         return service::write_selected_at_once(all, model);
     };
     return writing(of, make, [](std::optional<std::size_t> count) { return later(count); });
@@ -235,9 +224,8 @@ template <class T> nb::object write_selected(held<T> const& of, dynamic_type typ
 
 template <class T> void bind_writes(nb::module_& m) {
     m.def("write_selected", write_selected<T>);
-    m.def("write", write_one<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none(),
-          nb::arg().none());
-    m.def("write_many", write_many<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
+    m.def("write", write_one<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg(), nb::arg().none(), nb::arg().none());
+    m.def("write_many", write_many<T>, nb::arg(), nb::arg(), nb::arg(), nb::arg().none());
 }
 
 void bind_methods(nb::module_& m) {
@@ -304,8 +292,8 @@ void bind_rules(nb::module_& m) {
     bind_writes<query_scope>(m);
     bind_methods(m);
     bind_checks(m);
-    m.def("refuse_checked_update", [](dynamic_type type, nb::dict const& states, held<dynamic_query> const& query) {
-        auto model = request_of(type, "update", {}, states, {});
+    m.def("refuse_checked_update", [](service::draft const& values, held<dynamic_query> const& query) {
+        auto model = request_of("update", {}, values, {});
         service::refuse_checked_update(query.get().builder(), model);
     });
     m.def("freeze",

@@ -74,7 +74,9 @@ field_content to_content(field_form const& form, nb::handle from) {
     } else if (letter == 'A') {
         state.values.push_back(to_value('s', from));
     } else {
-        state.values.push_back(storable_value(letter == 'E' ? 'd' : form.value_kind, from));
+        state.is_blank = nb::isinstance<nb::tuple>(from);
+        auto const value = state.is_blank ? nb::object(from[0]) : nb::borrow(from);
+        state.values.push_back(storable_value(letter == 'E' ? 'd' : form.value_kind, value));
     }
     return state;
 }

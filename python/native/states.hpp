@@ -2,7 +2,8 @@
 // or writes several parts of a field in one step passes a state.
 //
 //   field                      its state in Python
-//   value, counter, text       the value; None for a value that was never written
+//   value, counter, text       the value; None for a value that was never written. Writing also takes
+//                              (value,) for a value that reads like one that was never written
 //   expiry                     seconds since 1970, or None
 //   set                        {element: None}
 //   map, object                {key or name: state}

@@ -65,6 +65,9 @@ void bind_trees(nb::module_& m) {
     using dynamic = dynamic_field const&;
     m.def("tree_contains",
           [](any_field const& f, key k) { return f.read([&](dynamic d) { return d.view_tree().contains(k); }); });
+    m.def("tree_size",
+          [](any_field const& f) { return f.read([](dynamic d) { return d.view_tree().items("").size(); }); });
+    m.def("tree_is_empty", [](any_field const& f) { return f.read([](dynamic d) { return d.view_tree().empty(); }); });
     m.def("tree_parent", [](any_field const& f, key k) {
         return f.read([&](dynamic d) { return with_items(d.view_tree(), {k}).parent(k); });
     });

@@ -1,5 +1,5 @@
 #include "values.hpp"
-#include "mailbox.hpp"
+#include "bindings.hpp"
 #include <boost/json/value.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cmath>
@@ -9,10 +9,9 @@
 
 namespace dunlin::python {
 
-namespace {
-[[noreturn]] void throw_other_type(char const* wanted, nb::handle got) {
-    auto const text = std::string(wanted) + " is needed here, not " + nb::type_name(got.type()).c_str();
-    throw nb::type_error(text.c_str());
+void throw_other_type(char const* wanted, nb::handle got) {
+    auto const name = nb::cast<std::string>(got.type().attr("__name__"));
+    throw nb::type_error((std::string(wanted) + " is needed here, not " + name).c_str());
 }
 
 nb::object checked_object(PyObject* made) {
@@ -20,6 +19,15 @@ nb::object checked_object(PyObject* made) {
     return nb::steal(made);
 }
 
+void rethrow_as_bad_value() {
+    raise_in_python();
+    nb::python_error const problem;
+    auto const bad = nb::module_::import_("dunlin._errors").attr("as_bad_value")(problem.value());
+    PyErr_SetObject(bad.type().ptr(), bad.ptr());
+    throw nb::python_error();
+}
+
+namespace {
 template <class Number> Number checked_number(Number n) {
     if (n == Number(-1) && PyErr_Occurred()) throw nb::python_error();
     return n;
@@ -87,6 +95,13 @@ void free_count(PyObject* count) {
     Py_DECREF(count_type);
 }
 
+PyObject* refuse_overflow() noexcept {
+    try {
+        nb::module_::import_("dunlin._errors").attr("refuse_overflow")("a Counter has 64 bits");
+    } catch (...) { raise_in_python(); }
+    return nullptr;
+}
+
 template <int Sign> PyObject* add_to_count(PyObject* count, PyObject* other) {
     if (!PyLong_Check(other)) Py_RETURN_NOTIMPLEMENTED;
     auto note = note_of(count);
@@ -95,7 +110,7 @@ template <int Sign> PyObject* add_to_count(PyObject* count, PyObject* other) {
     auto const more = wide_int(PyLong_AsLongLongAndOverflow(other, &too_much)) * Sign;
     auto const difference = more + note.difference.value_or(0);
     if (too_large || too_much || saturated(value + more) != value + more || saturated(difference) != difference)
-        return PyErr_SetString(PyExc_OverflowError, "a Counter has 64 bits"), nullptr;
+        return refuse_overflow();
     note.difference = std::int64_t(difference);
     return new_count(std::int64_t(value + more), note);
 }
@@ -162,7 +177,7 @@ nb::object from_double(double number) {
 }
 } // namespace
 
-dynamic_value to_value(char kind, nb::handle from) {
+dynamic_value to_value(char kind, nb::handle from) try {
     auto* const o = from.ptr();
     bool const is_int = PyLong_Check(o) && !PyBool_Check(o);
     switch (kind) {
@@ -185,7 +200,7 @@ dynamic_value to_value(char kind, nb::handle from) {
         if (!PyBytes_Check(o)) throw_other_type("bytes", from);
         return {kind, string_of(nb::borrow<nb::bytes>(from))};
     }
-}
+} catch (...) { rethrow_as_bad_value(); }
 
 nb::object from_value(char kind, bytes_view bytes) {
     switch (kind) {
@@ -206,24 +221,6 @@ nb::object from_value(char kind, bytes_view bytes) {
     }
 }
 
-bool value_layout::describes(bytes_view value) const {
-    decoder in(value);
-    auto const reads = [&](value_layout const& part) { return part.describes(cut_value(in, part.kind)) && in.ok(); };
-    if (kind == 'v') {
-        return in.u() == parts.size() && std::ranges::all_of(parts, [&](value_layout const& member) {
-                   return cut_value(in, 's') == member.name && cut_value(in, 's') == bytes_view(&member.kind, 1) &&
-                          reads(member);
-               });
-    }
-    if (parts.empty()) return true;
-    if (kind == 'a') return in.u() == 0 || (char(in.u8()) == parts[0].kind && reads(parts[0]));
-    for (char const expected : std::string("\xff[\xff]") + parts[0].kind)
-        if (char(in.u8()) != expected) return false;
-    while (in.left())
-        if (!reads(parts[0])) return false;
-    return true;
-}
-
 nb::object make_count(std::int64_t value, std::uint64_t field) { return checked_object(new_count(value, {field})); }
 
 std::int64_t take_difference(nb::handle count, std::uint64_t field) {
@@ -239,7 +236,6 @@ void bind_values(nb::module_& m) {
     bind_count(m);
     bind_key(m);
     the_nan = nb::object(nb::module_::import_("math").attr("nan")).release();
-    nb::class_<value_layout>(m, "Layout", nb::is_final()).def(nb::init<std::string, char, std::vector<value_layout>>());
     m.def(
         "encode", [](char kind, nb::handle value) { return later_bytes(to_value(kind, value).bytes())(); }, nb::arg(),
         nb::arg().none());
@@ -249,16 +245,22 @@ void bind_values(nb::module_& m) {
         value_to_json(kind, string_of(bytes), shown);
         return json_text(shown);
     });
-    m.def("frame", [](char kind, nb::bytes const& bytes) {
+    // The arguments and the result of a shard function, as sharding::encoded() in lib/sharded.hpp has them.
+    m.def("join", [](std::vector<std::pair<char, nb::object>> const& natives) {
         encoder out;
-        put_value(out, kind, string_of(bytes));
+        for (auto const& [kind, native] : natives)
+            out.u8(std::uint8_t(kind)), put_value(out, 'y', to_value(kind, native).bytes());
         return later_bytes(out.take())();
     });
-    m.def("cut", [](char kind, nb::bytes const& bytes, std::size_t from) {
-        decoder in(bytes_view(bytes.c_str(), bytes.size()).substr(std::min(from, bytes.size())));
-        auto const value = cut_value(in, kind);
-        if (!in.ok()) throw nb::value_error("the bytes of a value are damaged");
-        return nb::make_tuple(nb::bytes(value.data(), value.size()), bytes.size() - in.left());
+    m.def("split", [](nb::bytes const& bytes) {
+        std::vector<std::pair<std::string, nb::object>> found;
+        for (decoder in(bytes_view(bytes.c_str(), bytes.size())); in.left();) {
+            auto const kind = char(in.u8());
+            auto const value = cut_value(in, 'y');
+            if (!in.ok()) throw nb::value_error("the bytes of a value are damaged");
+            found.emplace_back(std::string(1, kind), from_value(kind, value));
+        }
+        return found;
     });
 }
 

@@ -1,23 +1,20 @@
-// Values: converts between Python objects and the values of fields. It runs no Python code. Values of the kinds y, v
-// and a are bytes here, which python/dunlin/_values.py reads and writes.
+// Values: converts between the values of fields and "natives": Python's numbers and strings, the text of a decimal, and
+// bytes for all other kinds. It runs no Python code. codec.hpp makes natives of the other types.
 #pragma once
 #include "engine.hpp"
 
 namespace dunlin::python {
 
-/// Throws TypeError, OverflowError, or ValueError for a value that would read back as another.
+/// Takes the result of a C function of Python, and throws its error.
+nb::object checked_object(PyObject* made);
+[[noreturn]] void throw_other_type(char const* wanted, nb::handle got);
+/// For a handler: turns the errors with which Python refuses a value into BadValue.
+[[noreturn]] void rethrow_as_bad_value();
+
+/// Throws BadValue for a value of another type, and for one that would read back as another.
 dynamic_value to_value(char kind, nb::handle from);
 nb::object from_value(char kind, bytes_view bytes);
 inline nb::object from_value(dynamic_value const& v) { return from_value(v.kind(), v.bytes()); }
-
-/// The names and kinds of the members of a struct, as this program writes them, at every level of a value.
-struct value_layout {
-    std::string name; // of a member
-    char kind;
-    std::vector<value_layout> parts; // the members, or what an optional or a tuple holds
-
-    bool describes(bytes_view value) const;
-};
 
 /// Python runs `page.visits += 1` as a read, an addition and an assignment. So a read gives a Counter: an int that
 /// remembers its field. Adding to it gives one that also remembers the difference, and only that is assigned.

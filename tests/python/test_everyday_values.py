@@ -75,37 +75,6 @@ def row_class(hint, *default, name="Row"):
     return type(name, (dunlin.Object,), {"__annotations__": {"note": str, "value": hint}, **members})
 
 
-def store(node, cls, values):
-    for number, value in enumerate(values):
-        node.open(cls, f"k{9 - number}").value = value
-
-
-def stored(node, cls, count):
-    return [node.open(cls, f"k{9 - number}").value for number in range(count)]
-
-
-@pytest.mark.parametrize(("hint", "values"), RISING)
-def test_an_index_has_the_natural_order(hint, values):
-    cls = row_class(Indexed[hint], values[0])
-    with dunlin.Node(data="state") as node:
-        store(node, cls, values)
-    with node:
-        assert [row.value for row in node.all(cls).order_by("value")] == values
-        assert node.all(cls).where(value__gte=values[1]).count() == len(values) - 1
-        assert [repr(value) for value in stored(node, cls, len(values))] == list(map(repr, values))
-
-
-@pytest.mark.parametrize(("hint", "values"), RISING + UNORDERED)
-def test_reads_give_the_default_until_a_write_and_after_del(node, hint, values):
-    row = node.open(row_class(hint, values[-1]), "one")
-    assert (row.value, dunlin.exists(row)) == (values[-1], False)
-    for value in values:
-        row.value = value
-        assert row.value == value
-    del row.value
-    assert dunlin.plain(row) == {"note": "", "value": row.value} == {"note": "", "value": values[-1]}
-
-
 @pytest.mark.filterwarnings("ignore:.*give it a default")
 @pytest.mark.parametrize("hint", [Role, dunlin.Maximum[Role], *(hint for hint, _ in RISING)])
 def test_a_query_finds_an_unwritten_field_under_what_it_reads_as(node, hint):

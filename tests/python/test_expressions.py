@@ -361,11 +361,11 @@ def test_an_object_without_values_is_on_its_page(served):
 def test_update_many_gives_an_iterator_to_each_object(served):
     class Card(dunlin.Object):
         tags: dunlin.Set[str]
-        steps: dunlin.List[int]
+        steps: dunlin.Set[int]
 
     cards = [served.create(Card, tags={"old"}) for _ in range(3)]
     assert served.update_many(cards, tags=map(str.upper, "ab"), steps=(n for n in (1, 2))) == 3
-    assert all(one.tags == {"A", "B"} and one.steps == [1, 2] for one in cards)
+    assert all(one.tags == {"A", "B"} and one.steps == {1, 2} for one in cards)
 
 
 def test_a_bulk_erase_spares_an_object_that_has_got_a_child(library):

@@ -74,32 +74,6 @@ def test_a_new_object_is_empty(thing):
     assert dunlin.key(thing) == "one"
 
 
-@pytest.mark.parametrize(
-    ("field", "value"),
-    [
-        ("title", "a\0🐦"),
-        ("level", -(2**63)),
-        ("weight", 0.1),
-        ("born", datetime(2020, 1, 2, 3, 4, 5, 6, UTC)),
-        ("colour", Colour.BLUE),
-        ("home", Place("tower", None, ("a", ""))),
-        ("note", ""),
-        ("done", True),
-        ("body", "a 🐦"),
-    ],
-)
-def test_a_value_is_read_back_after_a_restart_until_it_is_deleted(field, value):
-    node = dunlin.Node(data="state")
-    with node:
-        empty = getattr(node.open(Thing, "one"), field)
-        setattr(node.open(Thing, "one"), field, value)
-    with node:
-        thing = node.open(Thing, "one")
-        assert getattr(thing, field) == value
-        delattr(thing, field)
-        assert getattr(thing, field) == empty
-
-
 def test_a_counter_is_an_int_that_does_not_follow_its_field(thing):
     thing.visits += 5
     thing.visits -= 2

@@ -203,13 +203,13 @@ def test_it_changes_a_transactional_object_by_a_transaction(filled):
 
     def double():
         seen.append(till.coins)
-        if len(seen) == 1:
+        if len(seen) == 2:  # the first run is thrown away
             with ThreadPoolExecutor() as pool:
                 assert pool.submit(ask, "PATCH", "/v1/main/Till/a", {"op": "set", "path": "/coins", "value": 5}).result()[0] == 200
         till.coins *= 2
 
     store.transact(double)
-    assert (seen, till.coins) == ([1, 5], 10)
+    assert (seen, till.coins) == ([1, 1, 5], 10)
     assert ask("DELETE", "/v1/main/Till/a")[0] == 204
     assert not store.load(Till, ["a"])
 

@@ -60,9 +60,9 @@ def test_it_names_what_is_wrong():
     with dunlin.Node() as node:
         with pytest.raises(TypeError, match="several keys"):
             node.open_many(Item, "abc")
-        with pytest.raises(TypeError, match="a class, and then"):
+        with pytest.raises(TypeError, match=r"\['a'\] is no subclass"):
             node.open_many(["a"], Item)
-        with pytest.raises(TypeError, match="str is needed here, not int"):
+        with pytest.raises(TypeError, match="its key is needed here, not int"):
             node.open_many(Item, ["a", 7])
         with pytest.raises(TypeError, match="no subclass"):
             node.open_many(dict, [])

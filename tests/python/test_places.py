@@ -21,6 +21,7 @@ import dunlin
 import pytest
 from conftest import PROGRAMS, eventually
 from dunlin import Q, Ref, field
+from dunlin._errors import WrongType
 
 ROOT = Path(__file__).parents[2]
 KINDS = ["ordinary", "transactional", "sharded", "sharded transactional"]
@@ -139,7 +140,7 @@ CALLS = {
     "create with a freed value": (lambda at: [erased(at, email="free"), at.new(email="free")][1].email, "free"),
     "create without a unique value": (lambda at: at.node.create(at.Climber), dunlin.BadCall),
     "create with a bad value": (lambda at: at.new(age=-1), dunlin.BadValue),
-    "create with a wrong type": (lambda at: at.new(age="old"), TypeError),
+    "create with a wrong type": (lambda at: at.new(age="old"), WrongType),
     "create with a missing parent": (lambda at: at.node.create(at.Locker, owner="nobody", number=1), dunlin.NotFound),
     "create with an empty parent": (lambda at: at.node.create(at.Locker, owner="", number=1), dunlin.NotFound),
     "create without a parent": (lambda at: at.node.create(at.Locker, number=1), dunlin.BadCall),
@@ -165,7 +166,7 @@ CALLS = {
     "get_or_create of several": (lambda at: [at.new(age=42), at.new(age=42), at.node.get_or_create(at.Climber, age=42)], dunlin.BadCall),
     "update of another field of one object": (lambda at: [at.new("seen", age=45), at.all.where(pk="seen", age=45).update(nick="seen")][1], 1),
     "load": (lambda at: at.node.load(at.Climber, ["ready", "nobody"]) == {"ready": at.ready}, True),
-    "update": (lambda at: dunlin.plain(at.node.update(at.new(falls=5, grips={"a"}), falls=2, grips={"b"}).grips), {"b"}),
+    "update": (lambda at: dunlin.plain(at.node.update(at.new(falls=5, grips={"a"}), falls=0, grips={"b"}).grips), {"b"}),
     "update of nothing": (lambda at: at.node.update(at.new(age=3)).age, 3),
     "update of the case": (lambda at: at.node.update(at.new(email="case"), email="CASE").email, "CASE"),
     "update to an empty parent": (lambda at: at.node.update(at.node.create(at.Locker, owner=at.ready, number=3), owner=""), dunlin.NotFound),
@@ -201,9 +202,9 @@ BULK_CALLS = {
     "erase_many": (lambda at: [at.new(age=113), at.new(age=113)], lambda at, one, objects: (at.node.erase_many(objects), at.all.where(age=113).count()), (2, 0)),
     "load": (lambda at: [dunlin.key(at.new()) for _ in "ab"], lambda at, one, keys: len(at.node.load(at.Climber, keys)), 2),
     "a value of create": (lambda at: "xy", lambda at, one, routes: list(at.new(routes=routes).routes), ["x", "y"]),
-    "a value of update": (lambda at: "xy", lambda at, one, routes: list(at.node.update(one, routes=routes).routes), ["x", "y"]),
-    "a value of update_many": (lambda at: "xy", lambda at, one, routes: [at.node.update_many([one, at.new()], age=114, routes=routes), [list(each.routes) for each in at.all.where(age=114).objects()]][1], [["x", "y"]] * 2),
-    "a value of a query's update": (lambda at: "xy", lambda at, one, routes: [at.new(age=115), at.new(age=115), at.all.where(age=115).update(routes=routes), [list(each.routes) for each in at.all.where(age=115).objects()]][3], [["x", "y"]] * 2),
+    "a value of update": (lambda at: "xy", lambda at, one, routes: sorted(at.node.update(one, grips=routes).grips), ["x", "y"]),
+    "a value of update_many": (lambda at: "xy", lambda at, one, routes: [at.node.update_many([one, at.new()], age=114, grips=routes), [sorted(each.grips) for each in at.all.where(age=114).objects()]][1], [["x", "y"]] * 2),
+    "a value of a query's update": (lambda at: "xy", lambda at, one, routes: [at.new(age=115), at.new(age=115), at.all.where(age=115).update(grips=routes), [sorted(each.grips) for each in at.all.where(age=115).objects()]][3], [["x", "y"]] * 2),
     "the values of a lookup": (lambda at: [at.new(age=116).age], lambda at, one, ages: at.all.where(age__in=ages).count(), 1),
     "the values of a Q": (lambda at: [at.new(age=117).age], lambda at, one, ages: at.all.where(Q(age__in=ages)).count(), 1),
     "load of references": (lambda at: [dunlin.ref(at.new()) for _ in "ab"], lambda at, one, refs: len(at.node.load(refs)), 2),
@@ -219,6 +220,7 @@ BULK_CHANGES = {
 }
 # Like CALLS, but with a result for each of KINDS. The manual has a row with each of these names.
 DIFFERENCES = {
+    "`update` with a new value for a counter or a list": (lambda at: at.node.update(at.new(falls=5), falls=2).falls, [2 if "transactional" in one else dunlin.BadType for one in KINDS]),
     "Read an object after its `update`": (lambda at: after(at.node.get_or_create(at.Climber, email="read")[0], lambda one: at.node.update(one, age=4)).age, [4, 4, 0, 0]),
     "`exists` after its `erase`": (lambda at: dunlin.exists(erased(at)), [False, False, True, True]),
     "`open`": (lambda at: at.node.open(at.Climber, "ready").age, [1, 1, dunlin.BadCall, dunlin.BadCall]),
@@ -273,14 +275,25 @@ def test_the_table_of_calls_after_a_conflict(at):
     assert {name: after_a_conflict(at, call) for name, (call, _) in wanted.items()} == {name: result for name, (_, result) in wanted.items()}
 
 
-@pytest.mark.parametrize(("at", "has_conflict"), [(one, False) for one in KINDS] + [(one, True) for one in KINDS if "transactional" in one], indirect=["at"])
-def test_the_table_of_calls_with_iterators(at, has_conflict):
+def test_the_table_of_calls_with_iterators(at):
     def result(elements, call):
         one, iterator = at.new(grips={"a", "b"}), iter(elements(at))
-        return after_a_conflict(at, lambda at: call(at, one, iterator)) if has_conflict else outcome(lambda at: call(at, one, iterator), at)
+        return outcome(lambda at: call(at, one, iterator), at)
 
-    rows = BULK_CALLS | BULK_CHANGES if has_conflict else BULK_CALLS
-    assert {name: result(*row[:2]) for name, row in rows.items()} == {name: row[2] for name, row in rows.items()}
+    assert {name: result(*row[:2]) for name, row in BULK_CALLS.items()} == {name: row[2] for name, row in BULK_CALLS.items()}
+
+
+@pytest.mark.parametrize("at", [one for one in KINDS if "transactional" in one], indirect=True)
+def test_each_run_of_a_transaction_needs_an_iterator_of_its_own(at):
+    def results(elements, call):
+        one, given = at.new(grips={"a", "b"}), elements(at)
+        kept = iter(given)
+        with pytest.raises(dunlin.BadCall, match="an earlier run has used up"):
+            after_a_conflict(at, lambda at: call(at, one, kept))
+        return after_a_conflict(at, lambda at: call(at, one, iter(given)))
+
+    rows = BULK_CALLS | BULK_CHANGES
+    assert {name: results(*row[:2]) for name, row in rows.items()} == {name: row[2] for name, row in rows.items()}
 
 
 def test_the_manual_lists_the_differences():
@@ -322,7 +335,7 @@ def test_many_rows_have_the_result_of_a_loop(at):
             said.append(stored())
         found[side] = said
     assert found["a"] == found["b"]
-    assert {one[0] for one in found["a"] if isinstance(one, tuple)} == {dunlin.Taken, dunlin.BadValue, TypeError}
+    assert {one[0] for one in found["a"] if isinstance(one, tuple)} == {dunlin.Taken, dunlin.BadValue, WrongType}
 
 
 def test_rows_can_hand_on_their_unique_values(at):
@@ -474,6 +487,7 @@ MAY_ASK = {
     "lib/service/calls/get.cpp": (1, "warm reads stay direct"),
     "lib/query_body.cpp": (4, "the same"),
     "python/dunlin/_space.py": (3, "the same"),
+    "python/dunlin/_references.py": (1, "a sharded class has the same objects for all spaces"),
     "lib/gateway/object_changes.cpp": (1, "so do plain changes"),
     "lib/dynamic.hpp": (1, "a public function"),
     "python/native/queries.cpp": (1, "a call to shards must not block in the disk"),

@@ -1,6 +1,7 @@
 """When a transaction runs again, what it gets then, and what a call inside of it leaves after an error."""
 
 import asyncio
+import collections
 import contextlib
 import contextvars
 import csv
@@ -113,46 +114,37 @@ def test_an_object_that_one_transaction_has_seen_expired_is_gone_for_all_later_o
     [
         (lambda: map(int, "12"), ["1", "2"]),
         (lambda: csv.reader(["a"]), ["['a']"]),
-        (lambda: io.StringIO("a\nb"), ["a\n", "b"]),
         (lambda: itertools.islice(itertools.count(), 2), ["0", "1"]),
     ],
 )
-@pytest.mark.parametrize("is_nested", [False, True])
-def test_each_run_of_a_method_gets_whole_arguments(inn, source, lines, is_nested):
+def test_each_run_of_a_method_gets_whole_arguments(inn, source, lines):
     stay, given = inn.node.create(inn.Stay, 1), source()
     meanwhile = once_elsewhere(lambda: inn.node.update(stay, night=2))
-    inn.node.transact(lambda: stay.add_lines(given, meanwhile)) if is_nested else stay.add_lines(given, meanwhile)
+    stay.add_lines(given, meanwhile)
     assert (list(inn.node.get(inn.Stay, 1).lines), len(meanwhile.runs)) == (lines, 2)
 
 
-def test_a_stream_that_cannot_be_read_again_ends_the_call(inn):
-    class Pipe(io.StringIO):
-        def seekable(self):
-            return False
+def test_a_method_reads_a_generator_that_fills_one_dict_again_and_again(inn):
+    def rows():
+        row = {}
+        for row["night"] in 5, 6:
+            yield row
 
     stay = inn.node.create(inn.Stay, 1)
-    with pytest.raises(dunlin.BadCall, match="has used up its Pipe"):
-        stay.add_lines(Pipe("a"), once_elsewhere(lambda: inn.node.update(stay, night=2)))
-    assert list(inn.node.get(inn.Stay, 1).lines) == []
+    stay.add_lines(rows(), lambda: None)
+    assert stay.lines == ["{'night': 5}", "{'night': 6}"]
 
 
-def test_a_rerun_gets_no_stale_elements_and_leaves_containers_alone(inn):
-    stay, other = inn.node.create(inn.Stay, 1), inn.node.create(inn.Stay, 2)
-    with pytest.raises(dunlin.BadCall, match="has used up its generator"):
-        stay.add_lines((one.night for one in [other]), once_elsewhere(lambda: inn.node.update(other, night=2)))
-    shared, stack = ["a"], [1, 2]
-    stay.add_lines(shared, once_elsewhere(lambda: (shared.append("b"), inn.node.update(stay, night=3))))
-    stay.add_lines(stack, once_elsewhere(lambda: (stack.clear(), inn.node.update(stay, night=4))))
-    assert (shared, list(inn.node.get(inn.Stay, 1).lines)) == (["a", "b"], ["a", "b", "1", "2"])
+def test_a_method_refuses_at_once_what_it_could_not_give_to_a_second_run(inn):
+    async def stream():
+        yield "a"
 
-
-def test_a_rerun_reads_a_cursor_that_it_has_executed_again_only_once(inn):
-    stay = inn.node.create(inn.Stay, 1)
-    meanwhile = once_elsewhere(lambda: inn.node.update(stay, night=2))
+    stay, runs = inn.node.create(inn.Stay, 1), []
     with contextlib.closing(sqlite3.connect(":memory:")) as db:
-        cursor = db.cursor()
-        inn.node.transact(lambda: stay.add_lines(cursor.execute("values (?), (7)", [stay.night]), meanwhile))
-    assert inn.node.get(inn.Stay, 1).lines == ["(2,)", "(7,)"]
+        for source in io.StringIO("a"), [io.BytesIO()], db.execute("values (1)"), stream(), itertools.count():
+            with pytest.raises(dunlin.BadCall, match="may run several times"):
+                stay.add_lines(source, lambda: runs.append(1))
+    assert not runs
 
 
 class Hand(dunlin.Object, transactional=True):
@@ -160,49 +152,71 @@ class Hand(dunlin.Object, transactional=True):
     top: int
 
     @dunlin.method
-    def draw(self, deck):
-        self.cards.append(deck.pop())
-
-
-def test_the_methods_of_a_rerun_take_from_one_list(node):
-    first, second = node.create(Hand), node.create(Hand)
-    deck, meanwhile = [1, 2, 3, 4], once_elsewhere(lambda: node.update(first, top=2))
-    node.transact(lambda: (first.draw(deck), second.draw(deck), meanwhile()))
-    assert (first.cards, second.cards, deck, len(meanwhile.runs)) == ([4], [3], [1, 2], 2)
-
-
-def test_each_run_of_a_bulk_call_gets_the_whole_iterator(inn):
-    def rows():
-        row = {}
-        for row["night"] in 5, 6:
-            yield row
-
-    stay, new, lines, guests = inn.node.create(inn.Stay, 1), rows(), iter("ab"), iter("cd")
-    meanwhile = once_elsewhere(lambda: inn.node.update(stay, night=2))
-    inn.node.transact(lambda: (inn.node.create_many(inn.Stay, new), stay.lines.extend(lines), stay.guests.update(guests), meanwhile()))
-    stay = inn.node.get(inn.Stay, 1)
-    assert (inn.all.sum("night"), stay.lines, stay.guests, len(meanwhile.runs)) == (13, ["a", "b"], {"c", "d"}, 2)
-
-
-def test_a_rerun_refuses_a_list_that_it_has_filled_with_other_elements(node):
-    def draw_top():
-        deck[:] = [hand.top]
-        hand.draw(deck)
+    def draw(self, decks, meanwhile=lambda: None):
+        self.cards.append(decks["red"].pop())
         meanwhile()
 
-    hand = node.create(Hand, top=1)
-    deck, meanwhile = [], once_elsewhere(lambda: node.update(hand, top=2))
-    with pytest.raises(dunlin.BadCall, match="filled with other elements"):
-        node.transact(draw_top)
-    assert hand.cards == []
+    @dunlin.method
+    async def adraw(self, *, decks, meanwhile):
+        self.draw(decks, meanwhile)
 
 
-@pytest.mark.parametrize(("first", "then"), [(3, 1), (1, 3)])
-def test_the_caller_keeps_what_the_committed_run_has_left(node, first, then):
-    hand, deck = node.create(Hand, top=first), [1, 2, 3, 4]
-    meanwhile = once_elsewhere(lambda: node.update(hand, top=then))
-    node.transact(lambda: ([hand.draw(deck) for _ in range(hand.top)], meanwhile()))
-    assert (len(hand.cards), deck + hand.cards[::-1]) == (then, [1, 2, 3, 4])
+@pytest.mark.parametrize("is_awaited", [False, True])
+@pytest.mark.parametrize("kind", [list, collections.deque])
+def test_each_run_of_a_method_gets_a_copy_of_its_containers(node, kind, is_awaited):
+    hand, decks = node.create(Hand), {"red": kind([1, 2, 3])}
+    meanwhile = once_elsewhere(lambda: node.update(hand, top=2))
+    asyncio.run(hand.adraw(decks=decks, meanwhile=meanwhile)) if is_awaited else hand.draw(decks, meanwhile)
+    assert (hand.cards, list(decks["red"])) == ([3], [1, 2, 3])
+    assert len(meanwhile.runs) > 1
+
+
+def test_the_methods_inside_of_a_transaction_share_its_containers(node):
+    def deal():
+        decks = {"red": [1, 2, 3]}
+        first.draw(decks)
+        second.draw(decks, meanwhile)
+
+    first, second = node.create(Hand), node.create(Hand)
+    meanwhile = once_elsewhere(lambda: node.update(first, top=2))
+    node.transact(deal)
+    assert (first.cards, second.cards, len(meanwhile.runs)) == ([3], [2], 2)
+
+
+@pytest.mark.parametrize("is_caught", [False, True])
+def test_a_transaction_fails_if_a_later_run_passes_a_used_iterator(inn, is_caught):
+    def add():
+        stay.night = 7
+        with contextlib.suppress(*[dunlin.BadCall] * is_caught):
+            stay.add_lines(lines, meanwhile)
+
+    stay, lines = inn.node.create(inn.Stay, 1), iter("ab")
+    meanwhile = once_elsewhere(lambda: inn.node.update(stay, night=2))
+    with pytest.raises(dunlin.BadCall, match="an earlier run has used up its str_"):
+        inn.node.transact(add)
+    stay = inn.node.get(inn.Stay, 1)
+    assert (stay.night, stay.lines) == (2, [])
+
+
+@pytest.mark.parametrize("is_awaited", [False, True])
+def test_fresh_nodes_throw_the_first_run_of_a_transaction_away(is_awaited):
+    def transact(function, **options):
+        return asyncio.run(node.atransact(function, **options)) if is_awaited else node.transact(function, **options)
+
+    async def draw():
+        hand = await node.aget(Hand, "a")
+        hand.cards.append(deck.pop())
+        return len(deck)
+
+    with dunlin.fresh_nodes():
+        node, deck, rows = dunlin.Node(), [1, 2, 3], iter([{}])
+        hand = node.create(Hand, "a")
+        function = draw if is_awaited else lambda: hand.cards.append(deck.pop()) or len(deck)
+        assert [transact(function, id="draw") for _ in range(2)] == [1, 1]
+        assert hand.cards == [2]
+        with pytest.raises(dunlin.BadCall, match="used up its list_iterator"):
+            transact(lambda: node.create_many(Hand, rows))
+        assert node.all(Hand).count() == 1
 
 
 def test_objects_that_keep_expiring_do_not_starve_a_transaction(inn):

@@ -118,8 +118,8 @@ def test_create_and_update_may_be_part_of_an_atomic(node):
         node.create(Story, title="undone")
         raise KeyError
     with node.atomic():
-        story = node.create(Story, title="kept")
-        node.update(story, reads=4)
+        story = node.create(Story, title="draft", reads=4)
+        node.update(story, title="kept")
         with pytest.raises(dunlin.BadCall, match="outside of an atomic"):
             node.create(Writer, nick="ada")
     assert [(one.title, one.reads) for one in node.all(Story).objects()] == [("kept", 4)]
@@ -158,7 +158,7 @@ def test_references_are_followed_both_ways_and_loaded_together(node):
     assert {key: one.nick for key, one in node.load(one.writer for one in page).items()} == {dunlin.key(ada): "ada"}
     assert node.load([None]) == {}
     assert json.loads(TypeAdapter(Story).dump_json(page[0]))["writer"] == dunlin.key(ada)
-    with pytest.raises(TypeError, match="a Writer or its key is needed here, not Story"):
+    with pytest.raises(dunlin.BadValue, match="a Writer or its key is needed here, not Story"):
         stories[0].writer = stories[1]
 
 
@@ -203,12 +203,12 @@ def test_slips_say_what_to_write(node):
         (lambda: node.create(Writer), "Writer.nick needs a value"),
         (lambda: node.create(Remark), "Remark.story needs a value"),
         (lambda: node.get(Writer, nik="ada"), "no field 'nik'"),
-        (lambda: node.get(Story, story.writer), r"Ref\[Writer\]"),
+        (lambda: node.get(Story, story.writer), "not Writer"),
         (lambda: node.update(Writer, nick="bob"), r"node.get\(Writer, key\)"),
         (lambda: node.erase(story.writer), r"node.get\(ref\)"),
         (lambda: story.writer.nick, r"node.get\(ref\)"),
     ]:
-        with pytest.raises((dunlin.BadCall, TypeError, AttributeError), match=advice):
+        with pytest.raises((dunlin.BadCall, dunlin.BadValue, TypeError, AttributeError), match=advice):
             slip()
     assert (node.all(Writer).count(), node.all(Remark).count()) == (1, 0)
 
@@ -536,8 +536,9 @@ def test_objects_stand_for_references_inside_collections(node):
     ballad = node.create(Ballad, **fields(ada))
     assert (ballad.fans, ballad.copies[0].name) == ({"ada"}, "ada")
     assert dunlin.plain(ballad) == dunlin.plain(node.create(Ballad, **fields("ada")))
-    assert dunlin.plain(node.update(ballad, **fields(bob))) == dunlin.plain(node.create(Ballad, **fields("bob")))
-    with pytest.raises(TypeError, match="not Ballad"):
+    lists = {"line": [ada], "mentions": [{"of": ada}]}  # they take no new value
+    assert dunlin.plain(node.update(ballad, **fields(bob) | lists)) == dunlin.plain(node.create(Ballad, **fields("bob") | lists))
+    with pytest.raises(dunlin.BadValue, match="not Ballad"):
         node.create(Ballad, fans=[ballad])
 
 
@@ -551,60 +552,3 @@ def test_a_field_that_a_subclass_declares_anew_warns_of_its_lost_rules(node):
             seats = 2
 
     assert node.create(GroupTicket, seats=9).seats == 9
-
-
-def test_a_reference_warns_of_an_object_of_a_subclass(node):
-    class Fable(Story):
-        moral: str
-
-    story, fable = node.create(Story, "a"), node.create(Fable, "a")
-    with pytest.warns(UserWarning, match=r"a Fable has its own keys.*Ref\[Fable\]"):
-        remark = node.create(Remark, story=fable)
-    assert node.get(remark.story) == story
-
-
-def test_only_a_reference_with_an_erase_rule_refuses_an_object_of_another_space(node):
-    north = node.space("north")
-    own = north.create(Story, "own")
-    remark = north.create(Remark, "r", story=own)
-    north.create(Story, "a")
-    for space in node, node.space("south"):
-        foreign = space.create(Story, "a")
-        for call in (
-            lambda story: north.create(Remark, story=story),
-            lambda story: north.create_many(Remark, [{"story": story}]),
-            lambda story: north.get_or_create(Remark, "new", defaults={"story": story}),
-            lambda story: north.update(remark, story=story),
-            lambda story: north.update_many([remark], story=story),
-            lambda story: north.all(Remark).update(story=story),
-        ):
-            with pytest.raises(dunlin.BadCall, match="not an object of the space 'north'"):
-                call(foreign)
-    assert [north.get(one.story) for one in north.all(Remark).objects()] == [own]
-    assert space.get(north.create(Writer, nick="ada", favorite=foreign).favorite) == foreign
-
-
-def test_assignments_and_sets_refuse_an_object_of_another_space(node):
-    class Shelf(dunlin.Object):
-        stories: dunlin.Set[Ref[Story]] = field(set_none=True)
-        seen: dunlin.Set[Ref[Story]]
-
-    class Folder(dunlin.Object, transactional=True):
-        parent: "Ref[Folder] | None" = field(cascade=True)
-
-    north = node.space("north")
-    own, foreign, shelf = north.create(Story, "a"), node.create(Story, "a"), north.create(Shelf)
-    folder, other = north.create(Folder, "a"), node.create(Folder, "b")
-    for call in (
-        lambda: shelf.stories.add(foreign),
-        lambda: shelf.stories.update([own, foreign]),
-        lambda: shelf.stories.symmetric_difference_update([foreign]),
-        lambda: setattr(shelf, "stories", [foreign]),
-        lambda: node.transact(lambda: setattr(folder, "parent", other)),
-    ):
-        with pytest.raises(dunlin.BadCall, match="not an object of the space 'north'"):
-            call()
-    assert not shelf.stories
-    shelf.stories.add(own)
-    shelf.seen.add(foreign)
-    assert shelf.stories == shelf.seen == {"a"}

@@ -289,7 +289,7 @@ def test_every_kind_of_field_is_written_alike_at_a_holder(node):
     first = {"count": 5, "is_new": True, "best": 1.5, "log": "a 🐦", "tags": {b"\xff", b""}, "stops": [1, None]}
     first |= {"crew": [{"row": 1}, {}], "load": {Berth(2): {0.1: 2, 1e300: 0}}, "until": datetime(2100, 1, 1, tzinfo=UTC)}
     first |= {"names": {"": None, "$bytes:AA": "x", "a/b": "\udcff", "\udcff": ""}}
-    second = {"count": 2, "is_new": False, "best": 0.5, "log": "", "tags": [b"x"], "crew": [], "load": {}, "until": None}
+    second = {"count": 5, "is_new": False, "best": 0.5, "log": "", "tags": [b"x"], "crew": [], "load": {}, "until": None}
 
     def states(cls):
         yield dunlin.plain(one := node.create(cls, **first), secrets=True)
@@ -359,7 +359,7 @@ def test_an_older_holder_replaces_a_counter_or_a_text_that_was_a_value():
         made = {key: old.create(Values, key, count=5, body="a") for key in "abcdefgh"}
         with new:
             for key, one in made.items():
-                assert new.update(new.get(Merging, key), count=7, body="b") == {"count": 7, "body": "b"}
+                assert new.update(new.get(Merging, key), count=0, body="b") == {"count": 0, "body": "b"}
                 old.update(one, body="c")
                 assert new.get(Merging, key).body == "c"
 

@@ -272,6 +272,7 @@ public:
         if (ledger_ && chance_.happens(0.5))
             limits.commit_retention = std::chrono::milliseconds(100 + chance_.below(2000));
         c_.set_thresholds(limits);
+        c_.discard_first_runs(false); // as in production; the history has real conflicts
         if (chance_.happens(0.3)) c_.close_runs(1, 5s);
         settings_ = [=](std::size_t, dunlin::options& o) {
             o.voters(voters);

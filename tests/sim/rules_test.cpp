@@ -356,6 +356,7 @@ awaitable<void> fill_jars(blog& c, std::size_t i, std::vector<std::int64_t>& see
 bool strike_transaction(int steps, strike how, bool is_sharded) {
     std::vector<std::int64_t> seen, struck;
     blog c(seed(22), is_sharded);
+    c.discard_first_runs(false); // each step should be one of the real run
     auto const declare = [&](std::size_t i) {
         is_sharded ? c.shards.at(i).first.declare<jar>() : c.node(i).declare<jar>();
     };

@@ -134,13 +134,11 @@ export async function createView(view, space, type) {
         const key = keyInput.isChanged() ? keyInput.read() : ownKey, path = model.path + pathOf(key)
         try {
             await model.gateway.change(path, operations, {headers: {"If-None-Match": "*"}})
-            await model.get(pathOf(key)) // an object without any value does not exist
         } catch (cause) {
             if (cause.status === 412 && key === ownKey)
                 throw new Error(`Your earlier attempt has created the object, with the key "${key}".`, {cause})
             if (cause.status === 412) throw new Error(`The key "${key}" is taken. Choose another key.`, {cause})
-            const isEmpty = !operations.length && [400, 404].includes(cause.status)
-            throw isEmpty ? new Error("The object is empty. Fill in its fields.", {cause}) : cause
+            throw cause
         }
         return key
     })

@@ -46,6 +46,9 @@ struct node_context {
     std::unique_ptr<timer> make_timer() const { return seams.clock.make_timer(executor); }
     std::unique_ptr<store_runner> make_runner() const;
     dunlin::thresholds const& thresholds() const { return outside ? outside->thresholds : usual_thresholds; }
+    bool discards_first_runs() const {
+        return outside && outside->discards_first_runs && outside->discards_first_runs();
+    }
     std::chrono::nanoseconds sync_deadline() const {
         return time_span<std::chrono::nanoseconds>(settings.sync_deadline());
     }

@@ -8,7 +8,6 @@
 #include "../../../net/explain.hpp"
 #include "../../space/core/object/snapshots.hpp"
 #include "../../space/core/schema/shapes.hpp"
-#include "../rules/first_run.hpp"
 #include "../rules/steps.hpp"
 
 namespace dunlin::service {
@@ -212,40 +211,13 @@ static pinned copy_for(write_request const& r, bytes_view snapshot, std::int64_t
     return {nullptr, made};
 }
 
-std::string rehearsal::emptied_field(struct_ops const& type, boost::json::value const& after) const {
-    for (auto const& m : type.members()) {
-        if (!m.id || first_before_.at(m.name) == first_after_.at(m.name)) continue;
-        auto const& old = m.type->kind()[0] == 'R' ? boost::json::value() : first_before_.at(m.name);
-        if (rules::is_emptied(old, first_after_.at(m.name), after.at(m.name))) return m.name;
-    }
-    return {};
-}
-
-/// The other state may be the reason for an empty value, so the function gets the first state once more.
-void rehearsal::require_kept_values(write_request const& r, boost::json::value const& after,
-                                    std::int64_t now_ms) const {
-    if (emptied_field(*r.declared, after).empty()) return;
-    auto const again = copy_for(r, first_snapshot_, now_ms);
-    std::get<rules::filler>(r.change)(again);
-    if (auto const field = emptied_field(*r.declared, fields_as_json(object_in(again))); !field.empty())
-        rules::throw_emptied(r.declared->name(), field);
-}
-
-std::vector<operation> rehearsal::run(write_request const& r, bytes_view snapshot, std::int64_t now_ms) {
+std::vector<operation> rehearse(write_request const& r, bytes_view snapshot, std::int64_t now_ms) {
     auto const& type = *r.declared;
     auto const changed = copy_for(r, snapshot, now_ms), repeated = copy_for(r, snapshot, now_ms);
     auto const* const fields = object_in(changed).value();
-    auto const before = fields_as_json(object_in(changed));
     std::get<rules::filler>(r.change)(changed);
     if (r.action == write_action::create) check_new_object(type, r.key, fields, nullptr);
     auto const after = fields_as_json(object_in(changed));
-    if (first_after_.is_null()) {
-        first_snapshot_ = snapshot;
-        first_before_ = before;
-        first_after_ = after;
-    } else {
-        require_kept_values(r, after, now_ms);
-    }
 
     difference found;
     auto* const second = const_cast<void*>(object_in(repeated).value());

@@ -56,11 +56,17 @@ awaitable<write_result> send_write(sharding::address const& in, write_request co
     co_return read_write_outcome(bytes);
 }
 
+/// Like that of a transaction, this function may run again. So a simulator throws its first run away.
+std::vector<operation> rehearse_update(space const& main, write_request const& r, bytes_view snapshot,
+                                       std::int64_t now_ms) {
+    if (r.is_of_program && rules::living_node(main)->context.discards_first_runs()) rehearse(r, snapshot, now_ms);
+    return rehearse(r, snapshot, now_ms);
+}
+
 /// The change is made only if the object is still as the function has seen it.
 awaitable<write_result> send_function(sharding::address const& in, space const& main, write_request const& r) {
     using namespace std::chrono_literals;
     auto const& context = main.body()->context();
-    rehearsal trial;
     auto sent = r;
     auto const end = context.now() + r.patience;
     for (std::chrono::nanoseconds pause = 1ms; context.now() < end;
@@ -69,7 +75,7 @@ awaitable<write_result> send_function(sharding::address const& in, space const& 
         sent.condition.version = 0; // no object has it, so this only fetches the snapshot
         auto const seen = co_await send_write(in, sent);
         if (!seen.exists) throw_not_found(r.type, r.key);
-        sent.change = operation_list{trial.run(r, seen.snapshot, seen.now_ms)};
+        sent.change = operation_list{rehearse_update(main, r, seen.snapshot, seen.now_ms)};
         sent.condition.version = version_of(seen.snapshot);
         auto done = co_await send_write(in, sent);
         if (!rare_path<"write: the object has changed since its copy">(done.is == verdict::no_match)) co_return done;
@@ -90,15 +96,17 @@ void prepare(sharding::address const& in, space const& main, write_request& r) {
     sharding::declare(in, *r.declared);
     if (creates && r.key.empty()) r.key = rules::new_key_for(*r.declared, context), r.has_new_key = true;
     if (auto const* const values = r.as<draft>()) values->check(creates ? &r.key : nullptr);
-    if (creates && r.as<rules::filler>()) r.change = operation_list{rehearsal().run(r, {}, context.now_ms())};
+    if (auto const* const values = r.as<draft>(); values && values->needs_object())
+        r.change = rules::filler([all = *values](pinned const& copy) { all.write_to(copy); });
+    if (creates && r.as<rules::filler>()) r.change = operation_list{rehearse(r, {}, context.now_ms())};
     r.lines = has_values ? schema_lines(*r.declared) : std::vector<std::string>();
 }
 
 /// Makes the request on a copy of its object, and returns the guarded fields that this changes. Throws if it fails.
-std::vector<rules::guard> try_on_copy(write_request& r, in_shards::holders_snapshot const& seen) {
+std::vector<rules::guard> try_on_copy(space const& main, write_request& r, in_shards::holders_snapshot const& seen) {
     constexpr std::size_t bytes_max = 512 << 10;              // well below the limit of a call
     if (auto const* const function = r.as<rules::filler>()) { // it need not run again while the object stays as it is
-        r.change = operation_list{rehearsal().run(r, seen.bytes, seen.now_ms), {}, *function};
+        r.change = operation_list{rehearse_update(main, r, seen.bytes, seen.now_ms), {}, *function};
         r.condition.version = version_of(seen.bytes);
     }
     if (!rules::can_be_key(r.key) || request_bytes(r).size() > bytes_max) throw_bad_call("it may be refused");
@@ -133,7 +141,7 @@ awaitable<std::size_t> count_possible(query_scope scope, space main, std::span<w
         for (; count < rows.size() && !(rows[count].creates() && (*seen)[count].exists); ++count) {
             prepare(*scope.shards(), main, rows[count]);
             if (!rows[count].creates() && !(*seen)[count].exists) continue; // it is gone, which ends no list
-            for (auto const& one : try_on_copy(rows[count], (*seen)[count])) wanted.push_back({count, one});
+            for (auto const& one : try_on_copy(main, rows[count], (*seen)[count])) wanted.push_back({count, one});
         }
     } catch (std::exception const&) {} // the request itself reports that
     auto const refused = co_await rules::first_refused(main, scope, type, std::move(wanted), true);

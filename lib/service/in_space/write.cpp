@@ -411,19 +411,29 @@ awaitable<write_results> in_space::write_some(space in, std::span<write_request>
 std::optional<write_result> in_space::write_at_once(space const& in, write_request const& r) {
     auto const& type = *r.declared;
     bool const creates = r.action == write_action::create;
-    auto object =
-        r.action == write_action::erase && !type.is_transactional() ? rules::get_at_once(in, type, r.key) : pinned();
+    auto const* const values = r.as<draft>();
+    bool const needs_rules =
+        r.action == write_action::update &&
+        (!values || r.condition.unwritten || in.body()->overloaded() ||
+         std::ranges::any_of(values->fields, [](auto const& one) { return one.first->form->is_guarded; }));
+    bool const is_local =
+        !creates && !needs_rules && !in.body()->types().registry.is_transactional(r.type) && !type.is_transactional();
+    auto object = is_local ? rules::get_at_once(in, type, r.key) : pinned();
     bool const is_unheard_of = creates && r.key.empty() && !type.has_lives() && rules::makes_uuids(type) &&
                                rules::serves_at_once(in) && !in.body()->overloaded();
     if (!atomic_now && !is_unheard_of && object.is_empty()) return std::nullopt;
 
     if (creates) return create_at_once(in, r);
-    if (auto const* const values = r.as<draft>()) values->check(nullptr);
+    if (values) values->check(nullptr);
     if (object.is_empty()) object = rules::insider::open_now(in, type, r.key);
     write_result done{.object = std::move(object).tied(r.condition.life)};
     done.existed = done.object.exists();
     if (!done.existed && r.action != write_action::erase) throw_not_found(r.type, r.key);
-    r.action == write_action::erase ? done.object.erase() : apply_change(r, done.object, nullptr);
+    auto const change = [&] { apply_change(r, done.object, nullptr); };
+    if (r.action == write_action::erase)
+        done.object.erase();
+    else
+        atomic_now ? change() : void(in.atomic(change));
     return done;
 }
 

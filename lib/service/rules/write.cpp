@@ -93,6 +93,7 @@ public:
 
     bool creates() const { return what_.creates; }
     bool is_of_program() const { return what_.first; }
+    bool changes_others() const { return first() && first()->changes_others(); }
     bool needs_nothing() const { return wanted_.empty() && !needs_key_; }
     /// Gives a failure of the voters the words of a chosen key, if nothing else needs them.
     void explain(boost::system::error_code failed) const;
@@ -137,14 +138,14 @@ std::vector<guard> writing::make_change() {
     std::vector<guard> all;
     for (auto const& m : o.made_by()->members())
         if (m.is_guarded()) all.emplace_back(o, m);
-    bool const repeats = first() && first()->can_repeat();
+    bool const repeats = first() && first()->is_recorded();
+    if (repeats) first()->require_repeatable();
     if (what_.creates && !what_.is_import) body_.turns().let_erases_win(*o.type());
     if (what_.creates) begin(body_, o, life_);
     body_.turns().may_change_guarded = true;
     auto const end = [](bool* may) { *may = false; };
     std::unique_ptr<bool, decltype(end)> const permit(&body_.turns().may_change_guarded, end);
     repeats ? first()->repeat() : what_.make();
-    if (first() && !repeats) first()->require_kept_values();
     if (what_.shares_life) record_origin(body_, o, origins::unclaimed);
     if (what_.creates) mark_as_created(body_, o);
     if (!o.live()) return {};
@@ -315,9 +316,9 @@ awaitable<void> writing::prepare() {
         if (one.member->rules->is_unique || one.member->rules->is_paired) co_await prepare_name(one);
 }
 
-/// A function that must run again does that at the beginning of an atomic, because first_run looks at the whole turn.
+/// A change that may be refused, or whose function must run again, is left to the beginning of the next batch.
 bool writing::make(bool is_first) {
-    if (!is_as_before() || (!is_first && first() && !first()->can_repeat())) return false;
+    if (!is_as_before() || (!is_first && first() && !(first()->is_recorded() && first()->is_current()))) return false;
     auto& o = *o_;
     cleanups::names freed;
     for (auto const& one : names_)
@@ -492,6 +493,7 @@ awaitable<std::vector<written>> write_batch::attempt() {
     std::vector<written> results;
     receipt made;
     for (count_ = 0; count_ < rows.size() && !made; ++count_) try {
+            if (count_ && rows[count_ - 1].changes_others()) break; // the next function may read these
             // Recording the run of a function costs more than an entry of its own.
             made = co_await rows[count_].try_change(!count_ && (rows.size() == 1 || rows.front().is_of_program()));
         } catch (...) {

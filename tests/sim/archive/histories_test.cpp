@@ -98,6 +98,7 @@ public:
         limits.archive_outbox_bytes = std::size_t(1000) << chance_.below(12);
         limits.archive_log_bytes = std::size_t(1000) << chance_.below(12);
         c_.set_thresholds(limits);
+        c_.discard_first_runs(false); // as in production; the history has real conflicts
         if (chance_.happens(0.5)) c_.close_runs(2, 10s);
         c_.bucket().page_names = std::size_t(2) << chance_.below(8);
         has_transactions_ = chance_.happens(0.6);

@@ -74,7 +74,8 @@ void edit(fellow& m, text word) {
 template <class Place> awaitable<void> act(Place in, text key, text what, text value) {
     auto const fill = [&](fellow& m) {
         edit(m, value);
-        if (what != "edit") m.email = std::exchange(value, {});
+        if (what != "edit") m.email = value;
+        if (std::same_as<Place, dunlin::space>) value.clear(); // there, the function runs only once
     };
     if (what == "create") {
         co_await in.template create<fellow>(key, fill);

@@ -32,6 +32,11 @@ struct card {
 };
 DUNLIN_OBJECT(card, code, secret, on, open, best, uses, few, strict, rows, order, note, expires, life)
 
+struct prepaid_card {
+    dunlin::bounded_counter credit;
+};
+DUNLIN_OBJECT(prepaid_card, credit)
+
 struct login {
     dunlin::with_default<bool, true> is_active;
     dunlin::counter failures;
@@ -87,24 +92,48 @@ TEST(meant, a_function_that_waits_runs_once_and_stores_what_an_atomic_would) {
     ASSERT_SETTLES(c);
 }
 
-TEST(meant, a_function_runs_again_if_its_object_changes_and_fails_if_it_has_moved_a_value) {
+/// Updates the card with a new code, for which the call must wait. `meanwhile` happens during that wait.
+void update_beside(cluster& c, dunlin::ref<card> const& one, std::function<void(card&)> const& change,
+                   std::function<void()> const& meanwhile) {
+    int runs = 0;
+    auto const whole = [&](card& k) {
+        EXPECT_EQ(++runs, 1);
+        boost::asio::post(c.node(0).executor(), meanwhile);
+        k.code = k.code.value() + "+";
+        change(k);
+    };
+    c.run(0, [&](dunlin::node& n) { return n.update(one, whole); });
+}
+
+TEST(meant, a_function_runs_once_and_its_changes_merge_with_those_made_while_it_waits) {
     cluster c(1, seed(2), make_lone);
     auto const one = make_card(c, "one", "a");
-    auto const update = [&](text const& code, std::function<text()> const& secret) {
-        bool is_first = true;
-        auto const change = [&](card& k) {
-            if (std::exchange(is_first, false)) boost::asio::post(c.node(0).executor(), [one] { one->uses += 1; });
-            k.code = code;
-            k.secret = secret();
-        };
-        c.run(0, [&](dunlin::node& n) { return n.update(one, change); });
-    };
-    update("b", [&] { return std::to_string(one->uses); });
-    EXPECT_EQ(one->secret, "1");
     text moved = "moved";
-    EXPECT_THROW(update("c", [&] { return std::exchange(moved, {}); }), system_error);
-    EXPECT_EQ(one->code.value() + one->secret.value(), "b1");
-    EXPECT_TRUE(make_card(c, "other", "c").exists());
+    update_beside(
+        c, one, [&](card& k) { k.secret = std::exchange(moved, {}), k.uses += 2, k.few.insert(2), k.note.append("n"); },
+        [&] { one->uses += 1, one->few.insert(1), one->order.push_back(1); });
+    EXPECT_EQ(one->code.value() + one->secret.value() + one->note.str(), "a+movedn");
+    EXPECT_EQ(one->uses, 3);
+    EXPECT_EQ(one->few.size() + one->order.size(), 3U);
+}
+
+TEST(meant, a_call_that_waits_fails_rather_than_undo_an_edit_of_its_text) {
+    cluster c(1, seed(2), make_lone);
+    auto const one = make_card(c, "one", "a");
+    auto const append = [](card& k) { k.note.append("mine"); };
+    EXPECT_THROW(update_beside(c, one, append, [&] { one->note.append("theirs"); }), system_error);
+    EXPECT_EQ(one->code.value() + one->note.str(), "atheirs");
+    EXPECT_TRUE(make_card(c, "other", "a+").exists());
+}
+
+TEST(meant, a_function_that_deposits_and_spends_runs_once) {
+    cluster c(2, seed(2)); // so that create() waits for its key
+    c.advance(5s);
+    int runs = 0;
+    auto const fill = [&](prepaid_card& k) { ++runs, k.credit.deposit(5), k.credit.try_spend(2); };
+    auto const one = c.run(0, [&](dunlin::node& n) { return n.create<prepaid_card>("a", fill); });
+    EXPECT_EQ(runs, 1);
+    EXPECT_EQ(one->credit.value(), 3);
 }
 
 TEST(meant, a_ref_from_create_changes_neither_its_erased_object_nor_the_next_one) {

@@ -176,7 +176,7 @@ TYPED_TEST(places, an_update_of_many_sees_the_earlier_rows) {
     EXPECT_EQ(c.result(all.update([](T& member) { return member.age > 6; })), 2U);
     int runs = 0;
     EXPECT_EQ(c.result(all.update([&](T& member) { member.age = ++runs; })), 9U);
-    EXPECT_EQ(runs, 9);
+    EXPECT_EQ(runs, (std::same_as<T, ordinary> ? 9 : 18)); // the cluster throws a first run away if others may follow
     EXPECT_EQ(c.result(all.erase()), 9U);
     EXPECT_TRUE(c.stored<T>().empty());
 }

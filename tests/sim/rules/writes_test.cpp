@@ -115,6 +115,7 @@ TEST(sharded_writes, a_function_has_the_same_effect_as_in_main) {
 TEST(sharded_writes, concurrent_updates_see_each_other) {
     harbour h;
     auto const b = h.create([](barge&) {});
+    h.discard_first_runs(false);
     int runs = 0, done = 0;
     auto const raise = [&](barge& one) { one.level = one.level + 1, ++runs; };
     for (std::size_t k = 0; k < 60; ++k)

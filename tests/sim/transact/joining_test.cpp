@@ -112,6 +112,7 @@ TEST(a_read_of_the_node, shows_the_changes_of_the_transaction_that_awaits_it) {
     c.run(0, [&](dunlin::node&) { return poor.count(boost::asio::use_awaitable); });
     std::vector<std::size_t> seen;
     c.transact([&](transaction t) -> awaitable<void> {
+        seen.clear();
         auto const five = holding(5);
         auto const own = co_await t.get<purse>("a");
         own->coins = 7;
@@ -161,6 +162,7 @@ TEST(a_helper_of_a_transaction, takes_effect_once_while_others_compete) {
 
 TEST(another_coroutine, stays_outside_of_a_transaction_also_if_that_starts_it) {
     bank c;
+    c.discard_first_runs(false); // the function has a side effect
     auto& n = c.node(0);
     auto const five = holding(5);
     auto const beside = [&](std::string key) -> awaitable<void> { co_await n.create<purse>(key, five); };

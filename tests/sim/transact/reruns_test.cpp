@@ -21,6 +21,7 @@ void put(cluster& c, std::size_t i, std::string const& key, std::string const& q
 
 /// Runs `read` and a change at node 0. During the first run, `meanwhile` happens. Returns the number of runs.
 template <class Read> int runs_beside(cluster& c, Read read, std::function<void()> const& meanwhile) {
+    c.discard_first_runs(false);
     int runs = 0;
     bool has_ended = false;
     auto const note = [](task& t) { t.queue = "elsewhere", t.rank = 1000; };
@@ -63,30 +64,40 @@ TEST(a_query, conflicts_only_with_the_objects_that_it_could_select) {
     EXPECT_EQ(runs_beside(c, oldest, [&] { put(c, 1, "g", mail, 4); }), 2);
 }
 
-TEST(an_update, that_runs_again_stores_its_value_or_fails_if_it_has_moved_that_away) {
-    for (bool const moves : {false, true}) {
-        voting_cluster c(3, seed(1));
-        put(c, 0, "a", "mail", 0);
-        c.advance(1s);
-        int refused = 0, done = 0;
-        for (std::size_t i = 0; i < 3; ++i)
-            c.spawn(i, [&](dunlin::node& n) -> awaitable<void> {
-                std::string note = "a note that is too long to be stored inline";
-                auto const change = [&](task& t) {
-                    t.note = moves ? std::move(note) : std::string(note);
-                    t.queue = t.rank == 0 ? "first" : ""; // a retry may empty a field on purpose
-                    t.rank += 1;
-                };
-                auto const one = co_await n.get<task>("a");
-                auto const [failed, made] = co_await n.update(one, change, as_values);
-                failed ? ++refused : ++done;
-                EXPECT_TRUE(!failed || failed == node_errc::bad_call);
-                EXPECT_TRUE(failed || one->note != "");
-            });
-        c.advance(10s);
-        EXPECT_EQ(refused, moves ? 2 : 0);
-        EXPECT_EQ(c.node(0).local<task>("a")->rank, done);
-    }
+TEST(a_simulated_cluster, throws_the_first_run_away) {
+    voting_cluster c(3, seed(1));
+    put(c, 0, "a", "mail", 0);
+    int runs = 0;
+    auto const count = [&](task& t) { t.note = t.note.value() + std::to_string(++runs); };
+    auto const whole = [&](transaction t) -> awaitable<void> {
+        auto const own = co_await t.get<task>("a");
+        count(*own);
+    };
+    auto const one = c.run(0, [](dunlin::node& n) { return n.get<task>("a"); });
+    c.run(0, [&](dunlin::node& n) { return n.transact(whole); });
+    c.run(0, [&](dunlin::node& n) { return n.update(one, count); });
+    for (int k = 0; k < 2; ++k) c.run(0, [&](dunlin::node& n) { return n.transact_once("id", whole); });
+    EXPECT_EQ(one->note.value(), "246");
+    EXPECT_EQ(runs, 6);
+    EXPECT_TRUE(figures(c, 0).conflicts.empty());
+}
+
+TEST(an_update, that_runs_again_sees_the_change_that_has_won) {
+    voting_cluster c(3, seed(1));
+    put(c, 0, "a", "mail", 0);
+    c.advance(1s);
+    for (std::size_t i = 0; i < 3; ++i)
+        c.spawn(i, [&](dunlin::node& n) -> awaitable<void> {
+            auto const change = [](task& t) {
+                t.queue = t.rank == 0 ? "first" : "";
+                t.rank += 1;
+            };
+            auto const one = co_await n.get<task>("a");
+            co_await n.update(one, change);
+        });
+    c.advance(10s);
+    EXPECT_EQ(c.node(0).local<task>("a")->rank, 3);
+    EXPECT_EQ(c.node(0).local<task>("a")->queue.value(), "");
 }
 
 awaitable<void> keep_moving(cluster& c, std::size_t i, bool const& ends, nanoseconds& longest) {
@@ -109,6 +120,7 @@ TEST(a_report, of_a_minute_sees_one_moment_and_delays_no_writer) {
         bool ends = false;
         nanoseconds longest{};
         voting_cluster c(3, seed(2));
+        c.discard_first_runs(false);
         for (int k = 0; k < 10; ++k) put(c, 0, key_of(k), "mail", 100);
         c.spawn(1, [&](dunlin::node&) { return keep_moving(c, 1, ends, longest); });
         int runs = 0;
@@ -139,6 +151,7 @@ TEST(a_report, of_a_minute_sees_one_moment_and_delays_no_writer) {
 TEST(a_report, fails_with_a_clear_error_if_too_much_changes_or_if_it_writes) {
     cluster c(1, seed(3), {}, false);
     c.set_thresholds({.report_bytes = 1000});
+    c.discard_first_runs(false);
     c.restart(0);
     std::string failure;
     auto const read = [&](bool writes) {

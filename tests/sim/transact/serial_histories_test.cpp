@@ -330,6 +330,7 @@ public:
         if (happens(3)) limits.index_page_objects = 1 + below(3);
         if (of_seed % 3 == 0) limits.value_reads = 1;
         c_.set_thresholds(limits);
+        c_.discard_first_runs(false); // as in production; the history has real conflicts
         c_.declares_more = [this](std::size_t i, dunlin::node& n) {
             c_.at.at(i).players.declare<far_visit>();
             are_holds_sharded_ ? c_.at.at(i).players.declare<hold>() : n.declare<hold>();

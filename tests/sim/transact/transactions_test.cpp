@@ -135,6 +135,7 @@ TEST(a_transaction, that_only_reads_sees_what_has_returned_at_another_node) {
 
 TEST(a_transaction, that_is_slow_loses_no_change_whose_commit_is_forgotten) {
     voting_cluster c(3, seed(15));
+    c.discard_first_runs(false);
     add(c, 0, 10);
     int runs = 0;
     auto const slowly = [&](transaction t) -> awaitable<void> {
@@ -222,6 +223,7 @@ TEST(a_transaction, of_a_distant_node_does_not_starve_on_a_hot_object_or_with_a_
     std::int64_t count = 0;
     bool ends = false;
     voting_cluster c(3, seed(4));
+    c.discard_first_runs(false);
     dunlin::sim::faults slow;
     slow.delay_min = 40ms;
     auto const far = (decider(c) + 1) % 3;

@@ -87,6 +87,7 @@ struct old_cluster : voting_cluster {
     bool is_confirmed = false;
 
     explicit old_cluster(std::uint64_t of_seed) : voting_cluster(3, of_seed) {
+        discard_first_runs(false); // the tests count runs
         for (std::size_t i = 0; i < size(); ++i) node(i).space("match");
         advance(5s);
         move_at(*this, 0, "first", 1);
