@@ -98,7 +98,7 @@ WRITES: dict[str, Callable[[str], object]] = {
     "space": lambda key: tenant_of(key).get_or_create(Note, key, defaults={"title": key}),
     "job": lambda key: mails.push("mail " + key),
     "waiting job": lambda key: bills.push("bill " + key),
-    "shard": lambda key: node.create(Device, key, title=key),
+    "shard": lambda key: node.get_or_create(Device, key, defaults={"title": key}),
     "unique": lambda key: node.create(User, key, email=key),
     "transaction": pay,
     "number": lambda _: node.next_number("orders"),
