@@ -67,7 +67,7 @@ upgrade_tests() {
 
 # ---- the long tests. A part takes at most 20 minutes on two cores, after those before it; split one that takes longer.
 
-long_parts=(simulator orders seeds histories suites points processes benchmarks hosts tidy includes fuzz_inputs asan_layers tsan)
+long_parts=(simulator orders seeds histories suites points processes benchmarks hosts drawn tidy includes fuzz_inputs asan_layers tsan)
 
 # These parts take some tests of the label long_simulator, and `simulator` takes all others.
 orders_tests='/heavy_(exhaustive|[a-z]+_model)\.'
@@ -88,7 +88,7 @@ install_for() { # PART
 long_part() { # PART
     (install_for "$1") || true
     case $1 in
-    hosts) . tests/python/run.sh ;;
+    hosts | drawn) . tests/python/run.sh ;;
     fuzz_inputs)
         built quick test_programs # the next build takes the objects of the large test programs from it
         tested sanitized asan_layers sanitized

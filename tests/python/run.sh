@@ -1,4 +1,4 @@
-# What `./run tests python` and `./run tests hosts` do; sourced by ./run. They install the package in build/python, and test it there.
+# What `./run tests python`, `hosts` and `drawn` do; sourced by ./run. They install the package in build/python, and test it there.
 # The package links the libraries of build/quick. With the argument `whole`, pip compiles them, as it does for users.
 . tests/python/environment.sh
 
@@ -6,6 +6,11 @@ built quick dunlin python_peer
 install_test_packages
 check 'pip install' install_package "${2:-}"
 check 'pip has brought the command' env PATH=/nowhere "$environment/bin/dunlin" --version
+if [ "$1" = drawn ]; then
+    DUNLIN_SEED=${DUNLIN_SEED:-$(date +%s)000} DUNLIN_DRAWN_SECONDS=${DUNLIN_DRAWN_SECONDS:-600} \
+        run_pytest drawn tests/python/test_drawn_classes.py --capture=no # shows each seed
+    return
+fi
 if [ "$1" = hosts ]; then
     check 'the hosts are installed' install_hosts
     run_pytest hosts tests/python/hosts
